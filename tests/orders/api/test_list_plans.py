@@ -13,9 +13,13 @@ from tests.shop import Shop, open_shop
 
 
 @pytest.fixture(scope="module")
-def crowded(database: str) -> Shop:
-    """Open a merchant with hundreds of rows, beside others with as many."""
-    shops = [open_shop("crowded") for _ in range(2)]
+def crowded(alone: None) -> Shop:
+    """Open a merchant with hundreds of rows, beside another with as many.
+
+    A plan follows from the statistics of the whole table, so these are the same in every run: no
+    other test's rows are there, and the merchants' ids sort in the order of their rows.
+    """
+    shops = [open_shop("acme"), open_shop("rival")]
     for shop in shops:
         write_orders(shop, 600, spread=timedelta(minutes=1))
         write_operations(shop, 600)
@@ -65,6 +69,8 @@ class TestThePlan:
             assert not any("Seq Scan" in line for line in lines), plan
             if "_id=" not in path and "_key=" not in path:
                 assert not any("Sort" in line for line in lines), plan
+                # An index over all merchants would read through everybody else's rows.
+                assert any("Index Cond" in line and crowded.id in line for line in lines), plan
 
     def test_of_a_page_takes_one_statement_however_many_rows(self, crowded: Shop) -> None:
         crowded.get("{m}/orders")  # the API key is known from here on
