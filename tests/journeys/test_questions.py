@@ -42,6 +42,11 @@ def reader(request: pytest.FixtureRequest, acme: Shop, visit: Visit) -> Visitor:
     return someone
 
 
+def only_for(*roles: str) -> pytest.MarkDecorator:
+    """Run a journey with a `reader` of each of these roles, as the others may not make it."""
+    return pytest.mark.parametrize("reader", roles, indirect=True)
+
+
 @pytest.fixture
 def number() -> str:
     """Return the number that a shop gives an order, and that no other test has."""
@@ -85,18 +90,17 @@ class TestWhatCustomersAsk:
         reader.see("Refused: the card has insufficient funds. No money was taken.")
         took("Why was my card refused?", reader)
 
-    def test_i_got_no_confirmation(self, acme: Shop, visit: Visit, number: str) -> None:
+    @only_for("manager", "support", "finance")
+    def test_i_got_no_confirmation(self, acme: Shop, reader: Visitor, number: str) -> None:
         order = buy(acme, buyer=JOHN, metadata={"merchant_order_id": number})
-        support = visit()
-        staff_of("support").enter(support)
 
-        support.search(number)
-        support.follow("Send receipt")
-        support.press("Send the receipt")
+        reader.search(number)
+        reader.follow("Send receipt")
+        reader.press("Send the receipt")
 
-        support.see("Receipt to jm@example.com")
+        reader.see("Receipt to jm@example.com")
         assert Mail.objects.get(checkout=order.checkout).recipient == "jm@example.com"
-        took("I got no confirmation", support)
+        took("I got no confirmation", reader)
 
 
 class TestFinding:
@@ -123,21 +127,19 @@ class TestFinding:
 
 
 class TestADaysWork:
-    def test_refund_in_part(self, acme: Shop, visit: Visit) -> None:
-        for person in (member_of(acme, "manager"), staff_of("finance")):
-            order = buy(acme, metadata={"merchant_order_id": person.username})
-            someone = visit()
-            person.enter(someone)
+    @only_for("manager", "finance")
+    def test_refund_in_part(self, acme: Shop, reader: Visitor, number: str) -> None:
+        order = buy(acme, metadata={"merchant_order_id": number})
 
-            someone.search(person.username)
-            someone.follow("Refund")
-            someone.fill("Amount in USD", "10,50")
-            someone.page.get_by_label(re.compile("^Reason")).fill("Zip broken")
-            someone.press(re.compile("^Refund 10.50 USD"))
+        reader.search(number)
+        reader.follow("Refund")
+        reader.fill("Amount in USD", "10,50")
+        reader.page.get_by_label(re.compile("^Reason")).fill("Zip broken")
+        reader.press(re.compile("^Refund 10.50 USD"))
 
-            someone.see("10.50 USD was refunded")
-            assert acme.order(order.id)["amount_refunded"] == 1050
-            took("Refund in part", someone)
+        reader.see("10.50 USD was refunded")
+        assert acme.order(order.id)["amount_refunded"] == 1050
+        took("Refund in part", reader)
 
     def test_ask_for_approval_and_approve(self, acme: Shop, visit: Visit, number: str) -> None:
         order = buy(acme, metadata={"merchant_order_id": number})
@@ -158,27 +160,29 @@ class TestADaysWork:
         assert acme.order(order.id)["amount_refunded"] == 3500
         took("Ask for approval, and approve", support, finance)
 
-    def test_ship_twenty(self, acme: Shop, manager: Visitor) -> None:
-        orders = [buy(acme, metadata={"merchant_order_id": f"W-{n}"}) for n in range(20)]
-        lines = "\n".join(f"W-{number}\tTRACK-{number}\tDHL" for number in range(20))
+    @only_for("manager", "support", "finance")
+    def test_ship_twenty(self, acme: Shop, reader: Visitor, number: str) -> None:
+        orders = [buy(acme, metadata={"merchant_order_id": f"{number}-{n}"}) for n in range(20)]
+        lines = "\n".join(f"{number}-{n}\tTRACK-{n}\tDHL" for n in range(20))
 
-        manager.follow(re.compile("^To ship"))
-        manager.press("Ship many…")
-        manager.page.get_by_role("textbox", name=re.compile("^Order, tracking number")).fill(lines)
-        manager.press("See what will happen")
-        manager.press("Ship 20 orders")
+        reader.follow(re.compile("^To ship"))
+        reader.press("Ship many…")
+        reader.page.get_by_role("textbox", name=re.compile("^Order, tracking number")).fill(lines)
+        reader.press("See what will happen")
+        reader.press("Ship 20 orders")
 
-        manager.see("20 of 20 shipped")
+        reader.see("20 of 20 shipped")
         assert {acme.order(order.id)["status"] for order in orders} == {"shipped"}
-        took("Ship twenty orders", manager)
+        took("Ship twenty orders", reader)
 
-    def test_export_a_month(self, acme: Shop, manager: Visitor) -> None:
+    @only_for("viewer", "manager", "finance", "auditor")
+    def test_export_a_month(self, acme: Shop, reader: Visitor) -> None:
         buy(acme)
 
-        manager.follow("Exports")
-        with manager.page.expect_download() as waiting:
-            manager.press("Export")
+        reader.follow("Exports")
+        with reader.page.expect_download() as waiting:
+            reader.press("Export")
 
         text = Path(waiting.value.path()).read_text("utf-8-sig")
         assert {"date", "gross", "fee", "net"} <= set(next(csv.reader(text.splitlines())))
-        took("Export a month", manager)
+        took("Export a month", reader)
