@@ -202,6 +202,8 @@ def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
     if filters.orders or (filters.signs and Sign.CHARGED_WITHOUT_ORDER not in filters.signs):
         return []
     held = OrphanCharge.held().exclude(checkout_session_id="")
+    if filters.merchants is not None:
+        held = held.filter(merchant__in=filters.merchants)
     ids = list(held.values_list("checkout_session_id", flat=True)[:FEW])
     if not ids:
         return []

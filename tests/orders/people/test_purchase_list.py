@@ -9,11 +9,12 @@ import pytest
 from django.utils import timezone
 
 from orders.actions.watch_anomalies import watch_anomalies
-from orders.models import Comment
+from orders.models import Comment, Merchant
 from orders.people.purchase_list import AT_ONCE
 from orders.purchase_signs import Sign
 from orders.queries.work_queues import QUEUES
 from orders.sandbox.client import SandboxControl
+from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.rows import a_checkout, an_operation, an_order, brought_to
 from tests.orders.people.test_exports import lines
 from tests.orders.queries.test_purchase_facts import checkouts_without_orders, paid_orders
@@ -26,6 +27,8 @@ ROW = re.compile(r'<th scope="row" class="of-name"><a [^>]*>…?([^<]+)</a>')
 TAB = re.compile(r'<a href="[^"]*"[^>]*>([^<]+?) <span class="count(?: some)?">([^<]+)</span></a>')
 NEXT = re.compile(r'rel="next" href="\?([^"]+)"')
 PREVIOUS = re.compile(r'rel="prev" href="\?([^"]+)"')
+
+pytestmark = pytest.mark.usefixtures("alone")
 
 
 def names(page: str) -> list[str]:
@@ -113,7 +116,6 @@ class TestTheList:
                 page = manager.see(f"/orders/?state={sign}")
                 assert set(names(page)) == ends(expected), sign
 
-    @pytest.mark.usefixtures("alone")
     @pytest.mark.parametrize("is_refused_first", [False, True])
     def test_has_a_charge_that_only_the_provider_knows(
         self, acme: Shop, stripe: SandboxControl, manager: Person, is_refused_first: bool
@@ -127,6 +129,20 @@ class TestTheList:
         for filters in ("", "?state=charged_without_order", "?queue=being_checked"):
             assert names(manager.see(f"/orders/{filters}")) == [checkout[-8:]], filters
         assert names(manager.see("/orders/?state=refused")) == []
+
+    def test_has_a_lost_charge_however_many_another_merchant_has(
+        self, acme: Shop, rival: Shop, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr("orders.queries.purchase_lists.FEW", 1)
+        lost = [(shop, shop.checkout()) for shop in (rival, acme)]
+        for shop, checkout in lost:
+            an_orphan_charge(
+                merchant=Merchant.objects.get(id=shop.id), checkout_session_id=checkout
+            )
+
+        for shop, checkout in lost:
+            page = member_of(shop, "viewer").see("/orders/?queue=being_checked")
+            assert names(page) == [checkout[-8:]]
 
     def test_has_a_purchase_once_that_was_refused_before_it_was_paid(
         self, acme: Shop, stripe: SandboxControl, manager: Person
