@@ -41,7 +41,10 @@ def database(
 
 @pytest.fixture(scope="module")
 def alone(database: str) -> Iterator[None]:
-    """Have an empty database for one module, whose tests speak of everything in it."""
+    """Have an empty database for one module, whose tests speak of everything in it.
+
+    Needed by whatever depends on other merchants' rows: periodic tasks, restores, query plans.
+    """
     with own_database(f"{database}_alone"):
         yield
 

@@ -18,6 +18,9 @@ from tests.shop import Shop, open_shop
 
 FACES = ("viewer", "finance")
 
+# Staff export the rows of all merchants.
+pytestmark = pytest.mark.usefixtures("alone")
+
 
 def at(face: str, shop: Shop) -> tuple[Person, str, dict[str, str]]:
     """Return somebody, where their exports are, and what they say besides to get a shop's."""

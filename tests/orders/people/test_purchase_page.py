@@ -18,6 +18,9 @@ HEADLINE = re.compile(r'<p class="headline">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')
 ANSWER = re.compile(r'<p class="answer (\w*)">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')
 BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
 
+# A restore closes all merchants, and compares each with its provider.
+pytestmark = pytest.mark.usefixtures("alone")
+
 
 @dataclass
 class Reader:
