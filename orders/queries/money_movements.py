@@ -6,12 +6,12 @@ report. What it has not told yet is missing, and `known_until` says from when on
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from datetime import datetime
 
 from django.db.models import Min, QuerySet
 
-from orders.models import BalanceReading, BalanceTransaction, Order
+from orders.models import BalanceReading, BalanceTransaction, Merchant, Order
 from orders.queries.exports import Spelling, portions
 
 OLDEST_FIRST = ("made_at", "id")
@@ -33,8 +33,14 @@ def movements(
     return rows.exclude(kind=BalanceTransaction.Kind.PAYOUT)
 
 
-def known_until(merchant_ids: Iterable[str]) -> datetime | None:
-    """Return until when all of these merchants' movements are here; None where none ever were."""
+def known_until(merchant_ids: Collection[str]) -> datetime | None:
+    """Return until when all of these merchants' movements are here.
+
+    None while the balance of one was never read: that it has no rows says nothing then.
+    """
+    unread = Merchant.objects.filter(id__in=merchant_ids, balance_readings=None)
+    if unread.exclude(stripe_secret_key_sealed="").exists():
+        return None
     readings = BalanceReading.objects.filter(merchant__in=merchant_ids)
     until: datetime | None = readings.aggregate(until=Min("read_until"))["until"]
     return until
@@ -61,7 +67,7 @@ def movement_rows(
             yield _line(row, order, spelling)
     if complete_until is not None:
         until = complete_until.astimezone(spelling.zone)
-        yield [f"Not complete: the provider was last asked on {until:%Y-%m-%d at %H:%M %Z}."]
+        yield [f"Not complete: movements since {until:%Y-%m-%d %H:%M %Z} may be missing."]
 
 
 def _orders_of(portion: list[BalanceTransaction]) -> dict[tuple[str, str], Order]:

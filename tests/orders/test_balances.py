@@ -18,10 +18,15 @@ from orders.queries.money_movements import known_until, movement_rows, movements
 from orders.sandbox.client import SandboxControl
 from orders.tasks import read_balances
 from tests.orders.api.payments import payment_of
+from tests.orders.models.rows import a_merchant
+from tests.orders.people.test_exports import lines, taken
 from tests.patience import PATIENCE
-from tests.shop import Shop
+from tests.shop import Shop, open_shop
 
 SOON = timedelta(hours=1)
+
+# The worker reads the balances of all merchants, and stops after a while.
+pytestmark = pytest.mark.usefixtures("alone")
 
 
 def balance_of(stripe: SandboxControl, shop: Shop) -> dict[str, int]:
@@ -40,8 +45,8 @@ def read(shop: Shop) -> None:
 def exported(shop: Shop) -> list[dict[str, str]]:
     now = timezone.now()
     rows = movements([shop.id], begin=now - SOON, end=now + SOON)
-    lines = csv_lines(movement_rows(rows, spelling=PLAIN, complete_until=None))
-    text = b"".join(lines).decode("utf-8-sig")
+    content = csv_lines(movement_rows(rows, spelling=PLAIN, complete_until=None))
+    text = b"".join(content).decode("utf-8-sig")
     return list(csv.DictReader(io.StringIO(text, newline="")))
 
 
@@ -139,3 +144,15 @@ class TestAnIncompleteFile:
         *_, last = movement_rows(rows, spelling=PLAIN, complete_until=until)
 
         assert last[0].startswith("Not complete") != is_complete
+
+    def test_is_that_of_all_merchants_while_one_was_never_read(self, acme: Shop) -> None:
+        day = f"{timezone.now() - timedelta(days=2):%Y-%m-%d}"
+        form = {"file": "money-movements", "merchant": "", "since": day, "until": day}
+        a_merchant()  # without a provider's key, and so without a balance
+        read(acme)
+        assert lines(taken("finance", acme, **form)) == []
+
+        open_shop("unread")
+
+        [row] = lines(taken("finance", acme, **form))
+        assert row["date"] == f"Not complete: movements since {day} 00:00 UTC may be missing."
