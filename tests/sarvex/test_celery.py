@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Iterator
 
+import pytest
+from celery import Task
 from django.core.management import call_command
 from django.db import transaction
 
@@ -11,6 +14,18 @@ from orders.models import Merchant
 from sarvex import heartbeats
 from sarvex.celery import app
 from tests.shop import Shop
+
+
+@pytest.fixture
+def idle_task() -> Iterator[Task[[], None]]:
+    """Register a task for one test: others check which tasks there are."""
+
+    @app.task(name="tests.nothing", shared=False)
+    def do_nothing() -> None:
+        """Find nothing to do."""
+
+    yield do_nothing
+    del app.tasks[do_nothing.name]
 
 
 class TestATaskThatItsCallerRuns:
@@ -24,14 +39,12 @@ class TestATaskThatItsCallerRuns:
         assert last_runs is not None
         assert last_runs["orders.prune"] >= before
 
-    def test_leaves_the_callers_transaction_alone(self, acme: Shop) -> None:
-        @app.task(name="tests.nothing")
-        def do_nothing() -> None:
-            """Find nothing to do."""
-
+    def test_leaves_the_callers_transaction_alone(
+        self, acme: Shop, idle_task: Task[[], None]
+    ) -> None:
         with transaction.atomic():
             Merchant.objects.filter(id=acme.id).update(name="Renamed")
-            do_nothing.apply()
+            idle_task.apply()
             assert Merchant.objects.get(id=acme.id).name == "Renamed"
 
         assert Merchant.objects.get(id=acme.id).name == "Renamed"
