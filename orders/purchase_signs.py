@@ -39,6 +39,26 @@ class Sign(StrEnum):
     UNPAID = "unpaid"
 
 
+# The states without an order in which it is known that no money was taken.
+NOTHING_TAKEN = {
+    Sign.LAPSED,
+    Sign.REFUSED,
+    Sign.NOT_SENT,
+    Sign.CANCELED,
+    Sign.EXPIRED,
+    Sign.UNPAID,
+}
+# The states in which other money may have moved than an order's amounts say.
+IN_DOUBT = {
+    Sign.CHARGED_TWICE,
+    Sign.CHARGED_WITHOUT_ORDER,
+    Sign.BEING_CHECKED,
+    Sign.DIFFERS_AT_PROVIDER,
+    Sign.RESTORING,
+    Sign.UNDER_WAY,
+}
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PurchaseFacts:
     """What the sentences about a purchase need. Amounts are in minor units of `currency`.

@@ -21,7 +21,7 @@ from orders.payments.keys import Change
 from orders.payments.modify import order_of
 
 NOT_SET_UP = "Mail is not set up here."
-NOT_PAID = "No money was taken for this order, so there is no receipt."
+NOT_PAID = "There is a receipt only for money that is known to be captured."
 
 
 class NothingPaid(Refusal):

@@ -8,6 +8,7 @@ from orders.currencies import format_amount
 from orders.mails.notices import name_of
 from orders.mails.write import Letter
 from orders.models import Mail, Operation, Order
+from orders.queries.money import money_position
 
 BRANDS = {"amex": "American Express", "jcb": "JCB", "unionpay": "UnionPay"}
 
@@ -32,11 +33,13 @@ def receipt(order: Order) -> Letter:
         ("Tax", checkout.tax_amount),
         ("Discount", -checkout.discount_amount),
     ]
-    paid = [("Paid", order.amount_captured)]
-    if order.amount_refunded:
-        paid.append(("Refunded", -order.amount_refunded))
-    if order.amount_refund_pending:
-        paid.append(("Refund on its way", -order.amount_refund_pending))
+    position = money_position(order)
+    paid = [
+        ("Paid", position.captured),
+        ("Refunded", -position.refunded),
+        ("Refund on its way", -position.held_by_open_refunds),
+        ("Refund being checked", -position.held_by_unknown_refunds),
+    ]
     bought_at = order.created_at.astimezone(ZoneInfo(order.merchant.time_zone))
     return Letter(
         kind=Mail.Kind.RECEIPT,
@@ -49,7 +52,7 @@ def receipt(order: Order) -> Letter:
             "items": items,
             "extras": [(words, money(amount)) for words, amount in extras if amount],
             "total": money(order.amount_total),
-            "paid": [(words, money(amount)) for words, amount in paid],
+            "paid": [(words, money(amount)) for words, amount in paid if amount],
             "card": _card_of(order),
         },
     )

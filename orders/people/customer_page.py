@@ -15,15 +15,18 @@ from django.views.decorators.http import require_safe
 from orders.currencies import format_amount
 from orders.people.purchase_named import purchase_named
 from orders.people.viewer import Viewer
-from orders.purchase_signs import Sign
+from orders.purchase_signs import IN_DOUBT, NOTHING_TAKEN, Sign
 from orders.queries.lookups import MOST, checkouts_of_buyer
+from orders.queries.money import money_position
 from orders.queries.purchases import Purchase, purchases_of
 
 SUMS = {
-    "Captured": "amount_captured",
-    "Refunded": "amount_refunded",
-    "On its way back": "amount_refund_pending",
-    "Disputed": "amount_disputed",
+    "Authorised": "authorised",
+    "Captured": "captured",
+    "Refunded": "refunded",
+    "On its way back": "held_by_open_refunds",
+    "Refund being checked": "held_by_unknown_refunds",
+    "Disputed": "disputed",
 }
 
 
@@ -38,6 +41,8 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "purchase": purchase,
         "rows": rows_of(purchases, viewer),
         "sums": _sums(purchases),
+        "is_nothing_taken": all(each.state.code in NOTHING_TAKEN for each in purchases),
+        "doubts": [each.state for each in purchases if each.state.code in IN_DOUBT],
         "refused": sum(each.state.code == Sign.REFUSED for each in purchases),
         "purchase_address": viewer.address("purchase", purchase_id=purchase.id),
         "are_all": len(purchases) < MOST,
@@ -84,8 +89,9 @@ def _sums(purchases: Iterable[Purchase]) -> list[tuple[str, list[tuple[str, str]
     """Return what was captured and what went back, for each currency by itself."""
     sums: dict[str, Counter[str]] = defaultdict(Counter)
     for purchase in purchases:
-        if (order := purchase.order) is not None:
-            sums[order.currency].update({words: getattr(order, SUMS[words]) for words in SUMS})
+        if purchase.order is not None:
+            money = money_position(purchase.order)
+            sums[money.currency].update({words: getattr(money, SUMS[words]) for words in SUMS})
     return [
         (
             currency.upper(),

@@ -22,7 +22,7 @@ from orders.people.purchase_history import history_of
 from orders.people.purchase_named import purchase_named, title_of
 from orders.people.repeats import repeat_of
 from orders.people.viewer import Viewer
-from orders.purchase_signs import Sign
+from orders.purchase_signs import NOTHING_TAKEN, Sign
 from orders.purchase_states import PurchaseState
 from orders.queries.charged_twice import Answer, was_charged_twice
 from orders.queries.likely_duplicates import intended_repeats_of
@@ -32,14 +32,6 @@ from orders.queries.wording import address_lines
 
 # The states in which the next step brings the order to its buyer.
 LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.INQUIRY}
-NOTHING_TAKEN = {
-    Sign.LAPSED,
-    Sign.REFUSED,
-    Sign.NOT_SENT,
-    Sign.CANCELED,
-    Sign.EXPIRED,
-    Sign.UNPAID,
-}
 MOST_OTHERS = 4  # purchases of the same buyer; the customer's page has them all
 
 

@@ -18,6 +18,7 @@ from idempotency.models import OutboxEvent
 from orders.actions.send_receipt import NothingPaid, send_receipt
 from orders.models import Mail
 from orders.queries.timeline import MAIL, purchase_timeline
+from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.orders.mails.servers import DIES, HANGS, TAKES, MailServer, text_of
@@ -87,6 +88,20 @@ class TestAReceipt:
             "Questions about your order? Acme will help you.",
         ]
         assert "Hello Bo &lt;Ek&gt;," in text_of(mail, "html")
+
+    def test_promises_no_refund_whose_outcome_is_unknown(
+        self, acme: Shop, stripe: SandboxControl, mails: MailServer
+    ) -> None:
+        order_id = acme.bought()
+        stripe.fault("drop_before", account=acme.account, path="/v1/refunds", method="POST")
+        assert acme.ask(order_id, "refund", {"amount": 500}).status == 202
+
+        ask_for_receipt(acme, order_id)
+        deliver()
+
+        [mail] = mails.received
+        assert "on its way" not in text_of(mail)
+        assert "Refund being checked: -5.00 USD" in text_of(mail)
 
     def test_is_not_given_for_money_that_is_only_reserved(
         self, acme: Shop, mails: MailServer

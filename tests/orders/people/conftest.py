@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 import pytest
 
+from idempotency import arrivals
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 
@@ -39,3 +40,25 @@ def desk_of(face: str, shop: Shop, role: str = "") -> Desk:
 def desk(acme: Shop, request: pytest.FixtureRequest) -> Desk:
     """Sit down at each face in turn."""
     return desk_of(request.param, acme)
+
+
+@dataclass
+class Reader:
+    """Somebody who reads the pages of one face."""
+
+    person: Person
+    base: str
+    end: str
+
+    def see(self, purchase_id: str, page: str = "", *, status: int = 200) -> str:
+        """Open a purchase's page, or another one about it."""
+        arrivals.flush_and_wait()
+        return self.person.see(f"{self.base}{purchase_id}{page}{self.end}", status=status)
+
+
+@pytest.fixture(params=["merchant", "staff"])
+def reader(request: pytest.FixtureRequest, acme: Shop) -> Reader:
+    """Sit somebody down at each face."""
+    if request.param == "merchant":
+        return Reader(member_of(acme, "manager"), "/orders/", "")
+    return Reader(staff_of("finance"), "/admin/purchases/", "/")

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 
 import pytest
 
-from idempotency import arrivals
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
-from tests.people import Person, member_of, staff_of
+from tests.orders.people.conftest import Reader
+from tests.people import member_of
 from tests.restores import after_restore, bought, close_all, lose_checkout, lose_purchase
 from tests.shop import Shop, new_key
 
@@ -20,28 +19,6 @@ BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
 
 # A restore closes all merchants, and compares each with its provider.
 pytestmark = pytest.mark.usefixtures("alone")
-
-
-@dataclass
-class Reader:
-    """Somebody who reads the pages of one face."""
-
-    person: Person
-    base: str
-    end: str
-
-    def see(self, purchase_id: str, page: str = "", *, status: int = 200) -> str:
-        """Open a purchase's page, or another one about it."""
-        arrivals.flush_and_wait()
-        return self.person.see(f"{self.base}{purchase_id}{page}{self.end}", status=status)
-
-
-@pytest.fixture(params=["merchant", "staff"])
-def reader(request: pytest.FixtureRequest, acme: Shop) -> Reader:
-    """Sit somebody down at each face."""
-    if request.param == "merchant":
-        return Reader(member_of(acme, "manager"), "/orders/", "")
-    return Reader(staff_of("finance"), "/admin/purchases/", "/")
 
 
 def headline(page: str) -> tuple[str, str]:
@@ -261,27 +238,3 @@ class TestWhetherTheCustomerWasChargedTwice:
             "No. 35.00 USD was charged once.",
             "zoe@example.com has no other order of these goods for 35.00 USD within 24 hours.",
         )
-
-
-class TestACustomer:
-    def test_has_all_purchases_refusals_and_refunds_on_one_page(
-        self, acme: Shop, rival: Shop, reader: Reader
-    ) -> None:
-        first = acme.bought(buyer=BUYER, metadata={"merchant_order_id": "W-1"})
-        acme.ask(first, "refund", {"amount": 500})
-        acme.bought(buyer=BUYER, currency="eur", metadata={"merchant_order_id": "W-2"})
-        refused = acme.checkout(buyer=BUYER, metadata={"merchant_order_id": "W-3"})
-        acme.complete(refused, new_key(), "pm_card_chargeDeclined")
-        acme.bought(buyer={"email": "bo@example.com"}, metadata={"merchant_order_id": "W-4"})
-        rival.bought(buyer=BUYER, metadata={"merchant_order_id": "W-5"})
-
-        page = reader.see(refused, "/customer")
-
-        assert re.findall(r">(W-\d)</a>", page) == ["W-3", "W-2", "W-1"]
-        sums = re.findall(r"<dt>([^<]*)</dt><dd>([^<]*)</dd>", page)
-        assert sums[:3] == [
-            ("Captured", "35.00 EUR"),
-            ("Captured", "35.00 USD"),
-            ("Refunded", "5.00 USD"),
-        ]
-        assert "1 payment refused." in page
