@@ -38,6 +38,8 @@ class TestRefunding:
 
         manager.page.keyboard.press("Enter")
         manager.page.wait_for_url("**/refund?intent=*")
+        # A browser applies autofocus when it first draws a page, which may be after it has loaded.
+        manager.page.locator("form:focus").wait_for()
         manager.page.keyboard.press("Tab")
         manager.page.keyboard.press("Enter")
 
