@@ -1,0 +1,1 @@
+"""Upgrades from every release: its data opens whole and its interfaces still work."""

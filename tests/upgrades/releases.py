@@ -1,0 +1,38 @@
+"""The releases that Sarvex upgrades from. To add one, add a line to `RELEASES`."""
+
+from __future__ import annotations
+
+import subprocess
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+@dataclass(frozen=True)
+class Release:
+    version: str
+    commit: str
+    stored_format: int
+
+    def extract(self, folder: Path) -> Path:
+        """Write the release's tree from this clone's history into `folder`, and return it."""
+        archive = subprocess.run(
+            ["git", "archive", self.commit, ":!docs/images"], cwd=ROOT, capture_output=True
+        )
+        if archive.returncode:
+            pytest.fail(
+                f"The upgrade test needs commit {self.commit} (version {self.version}). In a "
+                f"shallow clone, run `git fetch --unshallow`.\n{archive.stderr.decode()}",
+                pytrace=False,
+            )
+        subprocess.run(["tar", "-x"], input=archive.stdout, cwd=folder, check=True)
+        return folder
+
+
+RELEASES = (
+    Release("0.1.0", "2a2f3ab", stored_format=1),
+    Release("0.2.0", "71603a1", stored_format=2),
+)
