@@ -8,7 +8,8 @@ import orjson
 
 from idempotency.answers import Answer
 from idempotency.models import IdempotencyRecord
-from orders.decline_codes import visible_code
+from orders.base.decline_codes import visible_code
+from orders.base.verbs import VERBS
 from orders.documents import operation_and_order_document, operation_document
 from orders.errors import PROBLEM_TYPE, REFUSALS, problem
 from orders.handlers.base import (
@@ -20,7 +21,6 @@ from orders.handlers.base import (
     Outcome,
 )
 from orders.models import Operation, Order
-from orders.verbs import VERBS
 
 JSON_TYPE = "application/json"
 RETRY_AFTER_A_PERSON = "3600"

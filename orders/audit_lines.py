@@ -9,8 +9,8 @@ from typing import Any
 from audit.models import MutationAttempt
 from audit.record import line_at_once, new_mutation_id
 from idempotency.answers import Claim
+from orders.base.verbs import VERBS
 from orders.models import ApiKey, ExternalMovement, Operation, Order
-from orders.verbs import VERBS
 
 Phase = MutationAttempt.Phase
 

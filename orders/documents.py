@@ -1,4 +1,4 @@
-"""The objects of the API: each member is declared once, as `orders.json_documents` explains.
+"""The objects of the API: each member is declared once, as `orders.base.json_documents` explains.
 
 To add a member, add its line: it is then in the answers, in webhooks and in the OpenAPI document.
 """
@@ -9,8 +9,16 @@ from datetime import datetime
 from typing import Annotated, Any, Literal
 
 from audit.models import MutationAttempt
-from orders.decline_codes import visible_code
-from orders.json_documents import GIVEN, OPTIONAL, SAME_ROW, Component, Document, source, time_text
+from orders.base.decline_codes import visible_code
+from orders.base.json_documents import (
+    GIVEN,
+    OPTIONAL,
+    SAME_ROW,
+    Component,
+    Document,
+    source,
+    time_text,
+)
 from orders.models import (
     CheckoutSession,
     ExternalMovement,

@@ -10,7 +10,7 @@ from typing import Annotated, Any, ClassVar, NamedTuple
 
 import orjson
 
-from orders.json_documents import GIVEN, OPTIONAL, Component, Document
+from orders.base.json_documents import GIVEN, OPTIONAL, Component, Document
 
 PROBLEM_TYPE = "application/problem+json"
 

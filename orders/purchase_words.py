@@ -10,9 +10,9 @@ from datetime import datetime
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
+from orders.base.verbs import VERBS
 from orders.currencies import format_amount
 from orders.purchase_signs import PurchaseFacts
-from orders.verbs import VERBS
 
 BANKS_TAKE = "Banks usually take 5 to 10 days."
 NO_MONEY_TAKEN = "No money was taken."

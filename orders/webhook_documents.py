@@ -7,13 +7,13 @@ from typing import Annotated, Any, Literal
 
 import orjson
 
+from orders.base.json_documents import GIVEN, Document, source
 from orders.documents import (
     ExternalMovementWithOrderDocument,
     OperationDocument,
     OperationWithOrderDocument,
     OrderDocument,
 )
-from orders.json_documents import GIVEN, Document, source
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 
 

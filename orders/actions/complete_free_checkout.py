@@ -13,6 +13,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.rows import write
 from orders import audit_lines, locks
 from orders.answers import done
+from orders.base.constraints import violated_rule
 from orders.checkout_rules import (
     PASSED,
     refuse_other_amount,
@@ -28,7 +29,6 @@ from orders.payments.merchant_orders import ONE_PAYMENT, paid_by_another
 from orders.payments.new_orders import create_order
 from orders.queries.checkouts import read_checkout
 from orders.restore_rules import refuse_after_restore
-from orders.rules import violated_rule
 
 
 def complete_free_checkout(

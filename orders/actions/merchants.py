@@ -10,7 +10,7 @@ from django.db import IntegrityError, transaction
 
 from audit.record import record
 from orders import audit_lines, locks
-from orders.actor_names import PEOPLE, has_unseen, is_one_line, reads_as_person
+from orders.base.actor_names import PEOPLE, has_unseen, is_one_line, reads_as_person
 from orders.currencies import is_currency
 from orders.models import ApiKey, Merchant
 from orders.models.merchants import new_api_key

@@ -25,6 +25,7 @@ from orders.actions.possible_verdicts import (
     why_not,
 )
 from orders.answers import done
+from orders.base.constraints import violated_rule
 from orders.currencies import format_amount
 from orders.documents import operation_document
 from orders.errors import Invalid, NotFound, Refusal
@@ -37,7 +38,6 @@ from orders.payments.movements import MOVEMENTS
 from orders.payments.provider_changes import ProviderSilent, sync_payment
 from orders.payments.settle import ONE_MOVEMENT_ONE_OPERATION, settle_locked
 from orders.queries.operation_messages import RELEASED_UNCONFIRMED
-from orders.rules import violated_rule
 
 
 class NotIndeterminate(Refusal):

@@ -15,11 +15,11 @@ from django.db.models import QuerySet
 from audit.record import record
 from orders import locks
 from orders.audit_lines import noted
+from orders.base.inline import Inline
 from orders.errors import Invalid, NotFound
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.models.secrets import decrypt, encrypt
 from orders.models.webhooks import new_endpoint_id, new_webhook_secret
-from orders.queries.inline import Inline
 from orders.webhooks.address_guard import AddressRefused, checked_url
 from orders.webhooks.claims import make_due
 

@@ -8,7 +8,7 @@ from itertools import chain
 from types import NoneType
 from typing import Annotated, Any, Literal, get_args, get_origin
 
-from orders.json_documents import Component, Document, is_document, without_null
+from orders.base.json_documents import Component, Document, is_document, without_null
 
 Schema = dict[str, Any]
 

@@ -13,8 +13,8 @@ from idempotency.answers import Answer, Claim
 from idempotency.fingerprints import Uncanonical, fingerprint
 from orders.access import Principal
 from orders.api.problems import request_id_of
+from orders.base.json_documents import time_text
 from orders.errors import Invalid, Refusal
-from orders.json_documents import time_text
 
 RESERVED = "sarvex:"
 ACCEPTED = 202

@@ -10,8 +10,8 @@ from drf_spectacular.utils import OpenApiExample, OpenApiResponse
 
 from orders.api.document_schemas import page_of, reference, schema_of
 from orders.api.examples import problem_example
+from orders.base.json_documents import Document
 from orders.errors import PROBLEM_TYPE, REFUSALS, ProblemDocument
-from orders.json_documents import Document
 
 Schema = dict[str, Any]
 

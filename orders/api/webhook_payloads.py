@@ -12,7 +12,7 @@ from orders import events
 from orders.api import examples
 from orders.api.document_schemas import reference, schema_of
 from orders.api.webhook_examples import FAILED_OPERATION
-from orders.json_documents import Document
+from orders.base.json_documents import Document
 from orders.webhook_documents import (
     ExternalMovementEventDataDocument,
     OperationEventDataDocument,

@@ -19,8 +19,8 @@ from orders.api import webhook_schemas as schemas
 from orders.api.endpoints import MERCHANT, Endpoint
 from orders.api.inputs import NothingInput, RedeliverInput, WebhookEndpointInput, validated
 from orders.api.orders import moment_of, one_of
+from orders.base.json_documents import time_text
 from orders.errors import Invalid
-from orders.json_documents import time_text
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.queries.paging import page
 from orders.webhook_documents import (

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
-from orders.storable import Storable
+from orders.base.storable import Storable
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -12,10 +12,10 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any, Protocol
 
+from orders.base.storable import Storable
 from orders.clock import RemoteClock
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.look_up_request import LookUpRequest
-from orders.storable import Storable
 
 # Codes of refusals that say how the payment stands.
 AUTHORIZATION_GONE = "authorization_gone"  # the reserved money was released; nothing to capture

@@ -6,13 +6,13 @@ from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.views.decorators.http import require_safe
 
+from orders.base.id_formats import LONGEST
 from orders.models import Member
 from orders.pages.members import for_members, viewer_of
 from orders.pages.rendering import page
 from orders.people.customer_page import rows_of
 from orders.queries.purchases import purchases_of
 from orders.queries.request_status import what_happened
-from orders.queries.shapes import LONGEST
 
 
 @require_safe

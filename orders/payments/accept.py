@@ -17,6 +17,7 @@ from idempotency.claims import ClaimedKey, State, claim_key, take_again
 from idempotency.rows import write
 from orders import audit_lines, events
 from orders.answers import under_way
+from orders.base.constraints import violated_rule
 from orders.clock import Stopwatch
 from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.base import Handler
@@ -32,7 +33,6 @@ from orders.payments.plans import AskFirst, Intent, MoneyRequest, Plan, Turn
 from orders.payments.provider_time import begin_sending
 from orders.payments.submit import submit
 from orders.restore_rules import refuse_after_restore
-from orders.rules import violated_rule
 
 Seen = TypeVar("Seen")
 

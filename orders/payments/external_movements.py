@@ -10,11 +10,11 @@ import structlog
 from idempotency.rows import Rows
 from orders import audit_lines, events
 from orders.audit_lines import Origin
+from orders.base.id_formats import OPERATION_ID
 from orders.handlers.base import Reversal
 from orders.models import ExternalMovement, Operation, Order, ProviderEvent
 from orders.order_rules import UNDER_WAY
 from orders.payments import balance
-from orders.queries.shapes import OPERATION_ID
 
 log = structlog.get_logger(__name__)
 MOVED_NOTHING = (Operation.Status.FAILED, Operation.Status.CANCELLED)

@@ -16,6 +16,7 @@ from django.db.models import QuerySet
 
 from idempotency.rows import write
 from orders import locks
+from orders.base.id_formats import ORDER_ID
 from orders.clock import database_now
 from orders.handlers.base import (
     KEY_TAKEN,
@@ -31,7 +32,6 @@ from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation, Order, OrphanCharge
 from orders.models.orders import request_digits
 from orders.payments.hold_orphan import hold_orphan
-from orders.queries.shapes import ORDER_ID
 
 log = structlog.get_logger(__name__)
 

@@ -12,8 +12,8 @@ from django.db import IntegrityError, transaction
 
 from idempotency.rows import Rows, write
 from orders import locks
+from orders.base.constraints import violated_rule
 from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, Order
-from orders.rules import violated_rule
 
 ONE_PAYMENT = "one_paid_checkout_per_merchant_order"
 

@@ -12,6 +12,7 @@ from functools import partial
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from orders.answers import done
+from orders.base.id_formats import ORDER_ID
 from orders.checkout_rules import CheckoutInProgress, paid_and_lost
 from orders.documents import OrphanChargeDocument
 from orders.errors import Invalid, NotFound, Refusal
@@ -24,7 +25,6 @@ from orders.payments.double_charges import update_charged_twice
 from orders.payments.hold_orphan import checkout_of, line_of
 from orders.payments.keys import Change
 from orders.payments.plans import Turn
-from orders.queries.shapes import ORDER_ID
 
 
 class OrphanNotHeld(Refusal):

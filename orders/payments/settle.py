@@ -20,15 +20,15 @@ from idempotency.claims import answered, released
 from idempotency.rows import Rows, later, write
 from orders import audit_lines, events, locks
 from orders.answers import declined, done, nothing_was_sent
+from orders.base.constraints import violated_rule
+from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.currencies import format_amount
-from orders.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.handlers.base import AMOUNT_MISMATCH, Outcome, Result
 from orders.models import Operation, Order
 from orders.payments.late_outcomes import record_late_outcome, response_for_audit
 from orders.payments.lost_requests import held_for_another
 from orders.payments.movements import MOVEMENTS
 from orders.payments.unresolved import REFERENCE_TAKEN, record_unresolved
-from orders.rules import violated_rule
 
 log = structlog.get_logger(__name__)
 

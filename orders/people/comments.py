@@ -15,7 +15,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST
 
 from orders.actions.comment import comment, follow_up
-from orders.actor_names import PEOPLE
+from orders.base.actor_names import PEOPLE
 from orders.errors import NotFound
 from orders.models import CheckoutSession
 from orders.people.viewer import Viewer

@@ -13,6 +13,7 @@ from urllib.parse import urlencode
 from django import forms
 from django.db.models import Q
 
+from orders.base.id_formats import LONGEST
 from orders.currencies import AmountUnreadable, read_amount
 from orders.models import Merchant, Order
 from orders.people.viewer import Viewer
@@ -25,7 +26,6 @@ from orders.queries.order_lists import (
     shown_with_status,
 )
 from orders.queries.purchase_lists import PurchaseFilters
-from orders.queries.shapes import LONGEST
 from orders.queries.totals import start_of_day
 from orders.queries.work_queues import QUEUES
 

@@ -13,6 +13,7 @@ from django.utils.safestring import SafeString
 from django.views.decorators.http import require_safe
 
 from audit.snapshot import one_moment
+from orders.base.id_formats import LONGEST
 from orders.currencies import format_amount
 from orders.models import CheckoutSession
 from orders.people.viewer import Viewer
@@ -20,7 +21,6 @@ from orders.purchase_signs import Sign
 from orders.purchase_states import PurchaseState
 from orders.queries.purchases import Purchase, purchases_of
 from orders.queries.search import SearchResult, search
-from orders.queries.shapes import LONGEST
 
 AT_ONCE, MORE, MOST = 50, 200, 1_000
 # Of these nobody knows yet where the money is, so they come first.

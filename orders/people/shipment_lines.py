@@ -6,7 +6,7 @@ import csv
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from orders import storable
+from orders.base import storable
 
 MOST_LINES = 500
 LONGEST_CARRIER, LONGEST_TRACKING_NUMBER, LONGEST_LINE = 100, 200, 500

@@ -10,6 +10,7 @@ from datetime import datetime
 
 from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
 
+from orders.base.inline import Inline
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order, OrphanCharge
 from orders.purchase_warnings import top_up
@@ -37,7 +38,6 @@ from orders.queries.anomaly_kinds import (
 from orders.queries.duplicate_anomalies import likely_duplicates
 from orders.queries.findings import compared, without_closed, without_intended
 from orders.queries.history_words import provider_name
-from orders.queries.inline import Inline
 from orders.queries.likely_duplicates import DAY, MONEY_IS_THERE, paying_for
 from orders.queries.operation_anomalies import (
     charges_without_orders,

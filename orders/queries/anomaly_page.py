@@ -6,7 +6,7 @@ import re
 from datetime import datetime
 from typing import Annotated, Any, Literal
 
-from orders.json_documents import Document, source
+from orders.base.json_documents import Document, source
 from orders.queries.anomalies import anomalies
 from orders.queries.anomaly_kinds import (
     CAPTURED_MORE,

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
+from orders.base.verbs import VERBS
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
@@ -18,7 +19,6 @@ from orders.queries.operation_messages import (
     pending_message,
     public_error,
 )
-from orders.verbs import VERBS
 
 ONCE, MORE_THAN_ONCE, NOT_AT_ALL = "once", "more_than_once", "not_at_all"
 NOT_KNOWN, UNDER_WAY = "not_known", "under_way"

@@ -5,7 +5,8 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from audit.models import MutationAttempt
-from orders.actor_names import PEOPLE
+from orders.base.actor_names import PEOPLE
+from orders.base.verbs import VERBS
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
 from orders.models import CheckoutSession, Operation, Order
@@ -16,7 +17,6 @@ from orders.queries.operation_messages import (
     pending_message,
     public_error,
 )
-from orders.verbs import VERBS
 
 Type = Operation.Type
 BEING_CHECKED = "It is being looked up, and is not sent a second time meanwhile."

@@ -7,9 +7,9 @@ from typing import Any, Literal
 
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.access import Principal
+from orders.base.json_documents import GIVEN, Document, source
 from orders.documents import OperationDocument, operation_document
 from orders.errors import NotFound
-from orders.json_documents import GIVEN, Document, source
 from orders.models import ExternalMovement, Operation, OrphanCharge
 from orders.models.orders import request_digits
 from orders.queries.evidence import first_request

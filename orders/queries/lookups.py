@@ -17,6 +17,19 @@ from django.db.models.lookups import Exact, In
 from audit.models import MutationAttempt
 from audit.queries import lines_of_attempt, lines_of_request
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
+from orders.base.id_formats import (
+    API_KEY,
+    ATTEMPT_ID,
+    CHECKOUT_ID,
+    EVENT_ID,
+    HANDLER_KEY,
+    KEY,
+    OPERATION_ID,
+    ORDER_ID,
+    PROVIDER_ID,
+    unquoted,
+)
+from orders.base.inline import Inline
 from orders.models import (
     ApiKey,
     CheckoutSession,
@@ -30,19 +43,6 @@ from orders.models import (
 from orders.models.buyers import BuyerEmail, RequestedBuyerEmail
 from orders.models.checkouts import MerchantOrderId
 from orders.models.orders import request_digits
-from orders.queries.inline import Inline
-from orders.queries.shapes import (
-    API_KEY,
-    ATTEMPT_ID,
-    CHECKOUT_ID,
-    EVENT_ID,
-    HANDLER_KEY,
-    KEY,
-    OPERATION_ID,
-    ORDER_ID,
-    PROVIDER_ID,
-    unquoted,
-)
 
 MOST = 200
 MOST_OF_BUYER = 5_000

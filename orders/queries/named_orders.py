@@ -9,8 +9,8 @@ from collections.abc import Iterable, Sequence
 from django.db.models import Q, QuerySet
 from django.db.models.functions import Right
 
+from orders.base.inline import Inline
 from orders.models import Order
-from orders.queries.inline import Inline
 
 ORDER_ID = re.compile(r"[0-9a-f]{24}")
 END_OF_ID = re.compile(r"[0-9a-f]{6,23}")

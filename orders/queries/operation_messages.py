@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
+from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.handlers.base import (
     AMOUNT_NOT_ALLOWED,
     BY_HAND,

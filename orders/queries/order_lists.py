@@ -7,8 +7,8 @@ from datetime import datetime
 
 from django.db.models import F, Q, QuerySet
 
+from orders.base.inline import Inline
 from orders.models import Order
-from orders.queries.inline import Inline
 from orders.queries.lookups import has_email, scope
 from orders.queries.text_matches import matching
 

@@ -7,9 +7,9 @@ from typing import Any
 
 from django.db.models import Q, QuerySet
 
+from orders.base.inline import Inline
 from orders.handlers.base import INSUFFICIENT_FUNDS
 from orders.models import ExternalMovement, Operation
-from orders.queries.inline import Inline
 
 _INDETERMINATE = Q(status=Inline(Operation.Status.INDETERMINATE))
 _REFUND = Q(type=Operation.Type.REFUND)

@@ -6,6 +6,7 @@ from django.db.models import Exists, F, OuterRef, Q, QuerySet
 from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan
 
+from orders.base.inline import Inline
 from orders.handlers.base import BY_HAND
 from orders.models import (
     CheckoutSession,
@@ -16,7 +17,6 @@ from orders.models import (
     RefundRequest,
 )
 from orders.purchase_signs import Sign
-from orders.queries.inline import Inline
 from orders.queries.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.queries.refunds_owed import AMOUNT_OWED, UncoveredRefunds
 

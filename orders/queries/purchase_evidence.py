@@ -13,13 +13,13 @@ from audit.evidence import proven
 from audit.masking import MASKED, masked
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, OutboxEvent
+from orders.base.json_documents import time_text
 from orders.documents import (
     ExternalMovementDocument,
     checkout_document,
     operation_document,
     order_document,
 )
-from orders.json_documents import time_text
 from orders.models import Operation, Order, ProviderEvent, WebhookDelivery
 from orders.models.merchant_events import KEPT
 from orders.queries.evidence import Requests, requests_about

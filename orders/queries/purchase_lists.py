@@ -14,9 +14,9 @@ from typing import Any
 from django.db.models import Exists, OuterRef, Q, QuerySet, Subquery, Value
 from django.db.models.lookups import Exact
 
+from orders.base.inline import Inline
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.purchase_signs import Sign
-from orders.queries.inline import Inline
 from orders.queries.order_lists import NEWEST_FIRST, Count
 from orders.queries.paging import page_of, place_of
 from orders.queries.purchase_facts import checkout_has_state

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 
 from idempotency.models import IdempotencyRecord
+from orders.base.id_formats import EMAIL, KEY, unquoted
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
 from orders.queries import wording
@@ -17,7 +18,6 @@ from orders.queries.double_charge_rules import (
 )
 from orders.queries.lookups import checkouts_of_buyer, named_by
 from orders.queries.purchase_facts import states_of_orders
-from orders.queries.shapes import EMAIL, KEY, unquoted
 from orders.queries.verdicts import checkout_verdict, key_verdict
 
 NOT_FOUND = "Nothing here has this key, id or address."

@@ -12,10 +12,10 @@ from dataclasses import dataclass, field
 from django.db.models import Case, Q, When
 from django.utils import timezone
 
+from orders.base.id_formats import LONGEST, PART_OF_ORDER_ID, looks_like_an_id, unquoted
 from orders.models import CheckoutSession, Merchant, Order
 from orders.queries.lookups import Named, named_by
 from orders.queries.order_lists import NEWEST_FIRST, Count
-from orders.queries.shapes import LONGEST, PART_OF_ORDER_ID, looks_like_an_id, unquoted
 from orders.queries.text_matches import (
     VERY_MANY,
     Matches,

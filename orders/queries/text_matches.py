@@ -18,12 +18,12 @@ from zoneinfo import ZoneInfo
 from django.db.models import BooleanField, F, Field, Func, Q, QuerySet
 from django.utils import timezone
 
+from orders.base.id_formats import ADDRESS, LONGEST, looks_like_an_id, unquoted
+from orders.base.inline import Inline
 from orders.models import CheckoutSession, Order
 from orders.models.search import total_mark
-from orders.queries.inline import Inline
 from orders.queries.lookups import checkouts_of_buyer, has_email, named_by, scope
 from orders.queries.readings import Reading, readings
-from orders.queries.shapes import ADDRESS, LONGEST, looks_like_an_id, unquoted
 from orders.queries.similar_names import similar_names
 from orders.search_words import query
 

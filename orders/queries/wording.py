@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from typing import Any
 
 from idempotency.models import OutboxEvent
+from orders.base.verbs import VERBS
 from orders.currencies import format_amount
 from orders.events import FOR_MERCHANTS
 from orders.models import Order, RefundRequest, WebhookDelivery
-from orders.verbs import VERBS
 
 OUTCOMES = {
     "fresh": "The first one with its key.",

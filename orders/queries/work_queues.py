@@ -14,6 +14,7 @@ from typing import Any
 from django.db.models import F, Q, QuerySet
 from django.utils import timezone
 
+from orders.base.inline import Inline
 from orders.models import (
     ExternalMovement,
     Merchant,
@@ -26,7 +27,6 @@ from orders.purchase_signs import Sign
 from orders.queries.anomalies import anomalies
 from orders.queries.anomaly_kinds import LIKELY_DUPLICATE, TWO_PAYMENTS
 from orders.queries.comments import due_follow_ups
-from orders.queries.inline import Inline
 from orders.queries.pending import unfunded_refunds
 from orders.queries.purchase_conditions import (
     MAY_HAVE_CHANGED,

@@ -19,7 +19,7 @@ from django.db.models.functions import Now
 
 from idempotency.delivery import COLUMNS
 from idempotency.models import OutboxEvent
-from orders.json_documents import time_text
+from orders.base.json_documents import time_text
 from orders.models import (
     Merchant,
     MerchantEvent,

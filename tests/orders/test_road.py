@@ -16,7 +16,8 @@ from tests.orders.test_rows_written import partial_refund, purchase
 from tests.shop import Shop
 
 HOUSE = Path(__file__).parents[2]
-ROAD = tuple(f"orders/{folder}/" for folder in ("payments", "actions", "handlers"))
+FOLDERS = ("actions", "checkouts", "fulfilment", "refunds", "payments", "handlers")
+ROAD = tuple(f"orders/{folder}/" for folder in FOLDERS)
 MOST = 15
 
 

@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone
 
 from orders.actions import send_webhook
-from orders.json_documents import time_text
+from orders.base.json_documents import time_text
 from orders.models import Merchant, WebhookDelivery
 from orders.webhooks.publish import publish_events
 from tests.orders.api.problems import problem
