@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from orders.core.order_rules import OrderRefusal
 from orders.models import RefundRequest
-from orders.order_rules import OrderRefusal
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,7 +8,7 @@ from typing import Annotated, Any, Literal
 import orjson
 
 from orders.base.json_documents import GIVEN, Document, source
-from orders.documents import (
+from orders.core.documents import (
     ExternalMovementWithOrderDocument,
     OperationDocument,
     OperationWithOrderDocument,

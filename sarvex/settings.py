@@ -483,7 +483,7 @@ SPECTACULAR_SETTINGS = {
     "SCHEMA_PATH_PREFIX": r"/merchants/\{merchant_id\}",
     "ENUM_NAME_OVERRIDES": {
         "CheckoutSessionCapture": ["automatic", "manual"],
-        "EventType": "orders.events.FOR_MERCHANTS",
+        "EventType": "orders.core.events.FOR_MERCHANTS",
     },
     "POSTPROCESSING_HOOKS": [
         "drf_spectacular.hooks.postprocess_schema_enums",

@@ -18,12 +18,12 @@ from django.db.models.functions import Least, Now
 from audit.record import record
 from idempotency.models import OutboxEvent
 from idempotency.rows import write
-from orders import audit_lines, locks
 from orders.actions.differences import Comparison, Difference
 from orders.actions.reconcile_provider import compare_older
 from orders.actions.record_comparison import record_comparison
 from orders.clock import database_now
-from orders.events import ORDER_INTENT
+from orders.core import audit_lines, locks
+from orders.core.events import ORDER_INTENT
 from orders.handlers.base import Outcome, ProviderUnreadable, Result
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import ExternalMovement, Merchant, MerchantEventStream, Operation, Order

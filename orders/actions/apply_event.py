@@ -7,8 +7,8 @@ while an older response about its operation may still be in flight.
 from __future__ import annotations
 
 from orders.actions.compare_payment import MONEY, compare_payment
-from orders.audit_lines import Origin
 from orders.clock import database_now
+from orders.core.audit_lines import Origin
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import Outcome, ProviderEventData, ProviderPayment, Result
 from orders.models import Merchant, Operation, Order, ProviderEvent

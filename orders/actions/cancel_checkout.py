@@ -7,16 +7,16 @@ from datetime import datetime
 from idempotency import arrivals
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
-from orders import audit_lines, locks
-from orders.answers import done
-from orders.checkout_rules import refuse_unless_open
-from orders.documents import checkout_document
+from orders.core import audit_lines, locks
+from orders.core.answers import done
+from orders.core.checkout_rules import refuse_unless_open
+from orders.core.checkouts import read_checkout
+from orders.core.documents import checkout_document
+from orders.core.restore_rules import refuse_after_restore
 from orders.errors import NotFound, Refusal
 from orders.models import CheckoutSession
 from orders.payments import keys
 from orders.payments.keys import Change
-from orders.queries.checkouts import read_checkout
-from orders.restore_rules import refuse_after_restore
 
 
 def cancel_checkout(*, claim: Claim, now: datetime) -> Answer:

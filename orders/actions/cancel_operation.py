@@ -12,13 +12,13 @@ from audit.record import record
 from idempotency.answers import Answer, Claim
 from idempotency.claims import answered
 from idempotency.rows import write
-from orders import audit_lines, events, locks
-from orders.answers import done
-from orders.documents import operation_and_order_document
+from orders.core import audit_lines, events, locks
+from orders.core.answers import done
+from orders.core.documents import operation_and_order_document
+from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Refusal
 from orders.models import Operation
 from orders.payments.movements import MOVEMENTS
-from orders.restore_rules import refuse_after_restore
 
 
 class AlreadySent(Refusal):

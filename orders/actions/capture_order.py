@@ -6,8 +6,8 @@ from datetime import datetime
 from functools import partial
 
 from idempotency.answers import Answer, Claim
+from orders.core.order_rules import all_reserved
 from orders.models import Operation
-from orders.order_rules import all_reserved
 from orders.payments.accept import move_money
 from orders.payments.modify import Modification
 

@@ -6,9 +6,9 @@ from datetime import datetime
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
-from orders import audit_lines
 from orders.actions.confirm_repeat import remember_repeat
-from orders.answers import done
+from orders.core import audit_lines
+from orders.core.answers import done
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import Finding
 from orders.payments import keys

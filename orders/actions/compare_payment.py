@@ -5,8 +5,8 @@ from __future__ import annotations
 from contextlib import suppress
 
 from orders.actions.differences import Difference
-from orders.audit_lines import Origin
 from orders.clock import database_now
+from orders.core.audit_lines import Origin
 from orders.currencies import format_amount
 from orders.handlers.base import ProviderPayment
 from orders.models import Merchant, Operation, Order, OrphanCharge

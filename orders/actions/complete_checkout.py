@@ -13,11 +13,11 @@ from django.conf import settings
 from idempotency.answers import Answer, Claim
 from idempotency.claims import State
 from idempotency.fingerprints import fingerprint
-from orders import locks
 from orders.actions.complete_free_checkout import complete_free_checkout
-from orders.charge_details import Payment as Payment
-from orders.charge_details import describe
-from orders.checkout_rules import (
+from orders.core import locks
+from orders.core.charge_details import Payment as Payment
+from orders.core.charge_details import describe
+from orders.core.checkout_rules import (
     PASSED,
     CheckoutSeen,
     refuse_other_amount,
@@ -25,6 +25,7 @@ from orders.checkout_rules import (
     refuse_too_small_a_charge,
     refuse_unless_open,
 )
+from orders.core.checkouts import read_checkout
 from orders.errors import Refusal
 from orders.models import CheckoutSession, Operation, OrphanCharge
 from orders.models.orders import Order, derive_order_id
@@ -42,7 +43,6 @@ from orders.payments.orphans import (
 )
 from orders.payments.plans import Intent, Plan, Turn
 from orders.payments.submit import submit
-from orders.queries.checkouts import read_checkout
 
 # How our own keys begin under which a charge gets its order whose key has another answer.
 TAKEN_UP = "sarvex:taken-up:"

@@ -11,24 +11,24 @@ from audit.record import new_mutation_id
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from idempotency.rows import write
-from orders import audit_lines, locks
-from orders.answers import done
 from orders.base.constraints import violated_rule
-from orders.checkout_rules import (
+from orders.core import audit_lines, locks
+from orders.core.answers import done
+from orders.core.checkout_rules import (
     PASSED,
     refuse_other_amount,
     refuse_second_payment,
     refuse_unless_open,
 )
-from orders.documents import order_document
+from orders.core.checkouts import read_checkout
+from orders.core.documents import order_document
+from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import Order
 from orders.models.orders import derive_order_id
 from orders.payments import keys
 from orders.payments.merchant_orders import ONE_PAYMENT, paid_by_another
 from orders.payments.new_orders import create_order
-from orders.queries.checkouts import read_checkout
-from orders.restore_rules import refuse_after_restore
 
 
 def complete_free_checkout(

@@ -7,14 +7,14 @@ from datetime import datetime
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from idempotency.rows import write
-from orders.answers import done
-from orders.documents import order_document
+from orders.core.answers import done
+from orders.core.documents import order_document
+from orders.core.order_rules import refuse_unless_allowed, refuse_while_settling
+from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Refusal
-from orders.order_rules import refuse_unless_allowed, refuse_while_settling
 from orders.payments import balance, keys
 from orders.payments.keys import Change
 from orders.payments.modify import note_refusal, order_of
-from orders.restore_rules import refuse_after_restore
 
 
 def confirm_order(*, claim: Claim, stock_available: bool | None = None, now: datetime) -> Answer:

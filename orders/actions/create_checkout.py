@@ -11,9 +11,9 @@ import orjson
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
-from orders import audit_lines
+from orders.core import audit_lines
+from orders.core.documents import checkout_document
 from orders.currencies import refusal_for
-from orders.documents import checkout_document
 from orders.errors import Invalid, Refusal
 from orders.models import CheckoutSession
 from orders.models.checkouts import new_checkout_id

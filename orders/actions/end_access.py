@@ -12,7 +12,7 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from audit.record import record
 from orders.actions.merchants import revoke_locked
-from orders.audit_lines import noted
+from orders.core.audit_lines import noted
 from orders.models import ApiKey, Member
 
 

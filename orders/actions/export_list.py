@@ -8,7 +8,7 @@ from django.db import transaction
 
 from audit.record import record
 from idempotency.answers import Claim
-from orders import audit_lines
+from orders.core import audit_lines
 
 
 @transaction.atomic(durable=True)

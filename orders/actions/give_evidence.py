@@ -11,10 +11,10 @@ from django.template.loader import render_to_string
 from audit.chain import seal_lines_of
 from audit.sealed_files import seal
 from idempotency.arrivals import flush_and_wait
+from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.models import Order
 from orders.queries.purchase_evidence import purchase_evidence
-from orders.queries.wording import address_lines
 
 JSON, PAGE = "evidence.json", "evidence.html"
 

@@ -9,8 +9,8 @@ from django.core.exceptions import ValidationError
 from django.db import IntegrityError, transaction
 
 from audit.record import record
-from orders import audit_lines, locks
 from orders.base.actor_names import PEOPLE, has_unseen, is_one_line, reads_as_person
+from orders.core import audit_lines, locks
 from orders.currencies import is_currency
 from orders.models import ApiKey, Merchant
 from orders.models.merchants import new_api_key

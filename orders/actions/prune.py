@@ -11,8 +11,8 @@ from django.db.models import Q
 from audit.chain import seal_trail
 from audit.prune import prune_trail
 from idempotency.reap import Reaped, reap
+from orders.core.checkouts import COMPLETING
 from orders.models import Finding, Mail, ShipmentBatch
-from orders.queries.checkouts import COMPLETING
 from orders.webhooks.prune import prune_events
 
 # Money is kept for good: an operation keeps the key that it was asked under. So does a free order.

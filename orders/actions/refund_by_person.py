@@ -10,9 +10,9 @@ from django.db.models import Q, QuerySet
 from idempotency.answers import Answer, Claim
 from idempotency.rows import Rows
 from orders.actions.refund_order import hold_refund
+from orders.core.order_rules import OrderRefusal
 from orders.currencies import format_amount
 from orders.models import Operation, Order, RefundRequest
-from orders.order_rules import OrderRefusal
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
 from orders.refund_request_rules import Seen, refuse_decided

@@ -7,13 +7,13 @@ from functools import partial
 
 from idempotency.answers import Answer, Claim
 from idempotency.rows import Rows
-from orders.currencies import format_amount
-from orders.models import ExternalMovement, Operation, Order
-from orders.order_rules import (
+from orders.core.order_rules import (
     InvalidTransition,
     amount_to_refund,
     refuse_other_refunded,
 )
+from orders.currencies import format_amount
+from orders.models import ExternalMovement, Operation, Order
 from orders.payments.accept import move_money
 from orders.payments.keys import KeyReused
 from orders.payments.modify import Refund

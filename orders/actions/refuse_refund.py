@@ -9,7 +9,7 @@ from django.db import transaction
 
 from idempotency.answers import Claim
 from idempotency.rows import write
-from orders import audit_lines, locks
+from orders.core import audit_lines, locks
 from orders.errors import NotFound
 from orders.mails.notices import refund_decided
 from orders.models import RefundRequest

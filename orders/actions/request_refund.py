@@ -8,12 +8,12 @@ from django.db import transaction
 
 from idempotency.answers import Claim
 from idempotency.rows import write
-from orders import audit_lines
+from orders.core import audit_lines
+from orders.core.order_rules import OrderRefusal, amount_to_refund, refuse_other_refunded
 from orders.errors import Refusal
 from orders.mails.notices import refund_requested
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import new_refund_request_id
-from orders.order_rules import OrderRefusal, amount_to_refund, refuse_other_refunded
 from orders.payments.keys import KeyReused
 from orders.payments.modify import note_refusal, order_of
 from orders.refund_request_rules import Seen, refuse_decided

@@ -14,7 +14,6 @@ from audit.record import record
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from idempotency.rows import Rows
-from orders import audit_lines, events, locks
 from orders.actions.possible_verdicts import (
     FAILED,
     SUCCEEDED,
@@ -24,10 +23,12 @@ from orders.actions.possible_verdicts import (
     was_other_refund,
     why_not,
 )
-from orders.answers import done
 from orders.base.constraints import violated_rule
+from orders.core import audit_lines, events, locks
+from orders.core.answers import done
+from orders.core.documents import operation_document
+from orders.core.operation_messages import RELEASED_UNCONFIRMED
 from orders.currencies import format_amount
-from orders.documents import operation_document
 from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.base import BY_HAND, NO_SUCH_ID, OTHER_PAYMENT, Outcome, Result
 from orders.handlers.registry import handler_for
@@ -37,7 +38,6 @@ from orders.payments.keys import Change
 from orders.payments.movements import MOVEMENTS
 from orders.payments.provider_changes import ProviderSilent, sync_payment
 from orders.payments.settle import ONE_MOVEMENT_ONE_OPERATION, settle_locked
-from orders.queries.operation_messages import RELEASED_UNCONFIRMED
 
 
 class NotIndeterminate(Refusal):

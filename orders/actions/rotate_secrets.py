@@ -16,8 +16,8 @@ from audit.chain import seal_trail
 from audit.prune import renew_evidence
 from audit.record import record
 from audit.verify import needs_former_secret
-from orders import locks
-from orders.audit_lines import noted
+from orders.core import locks
+from orders.core.audit_lines import noted
 from orders.models import Merchant, WebhookEndpoint
 from orders.models.secrets import SecretUnreadable, decrypt, encrypt, needs_former_key
 

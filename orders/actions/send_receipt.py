@@ -10,8 +10,8 @@ from django.core.validators import validate_email
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
-from orders import audit_lines
-from orders.answers import done
+from orders.core import audit_lines
+from orders.core.answers import done
 from orders.errors import Invalid, Refusal
 from orders.mails.receipts import receipt
 from orders.mails.write import write_mail

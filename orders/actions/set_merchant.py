@@ -11,10 +11,10 @@ from django.core.exceptions import ValidationError
 from django.db import transaction
 
 from audit.record import record
-from orders import locks
 from orders.actions.merchants import NoSuchMerchant, check_settings
 from orders.actions.set_refund_limit import change_limit, check_limit
-from orders.audit_lines import noted
+from orders.core import locks
+from orders.core.audit_lines import noted
 from orders.handlers.base import CredentialsRefused, KeyCheck
 from orders.handlers.registry import handler_for
 from orders.models import Merchant

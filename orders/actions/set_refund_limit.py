@@ -6,8 +6,8 @@ from datetime import datetime
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
-from orders import audit_lines, locks
-from orders.answers import done
+from orders.core import audit_lines, locks
+from orders.core.answers import done
 from orders.currencies import TABLE, format_amount, is_currency
 from orders.errors import Invalid, NotFound
 from orders.models import Merchant

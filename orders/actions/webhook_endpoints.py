@@ -13,9 +13,9 @@ from django.db import transaction
 from django.db.models import QuerySet
 
 from audit.record import record
-from orders import locks
-from orders.audit_lines import noted
 from orders.base.inline import Inline
+from orders.core import locks
+from orders.core.audit_lines import noted
 from orders.errors import Invalid, NotFound
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.models.secrets import decrypt, encrypt

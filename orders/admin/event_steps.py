@@ -11,7 +11,7 @@ from idempotency.models import OutboxEvent
 from orders.actions.redeliver_event import redeliver_event
 from orders.admin.showing import moment
 from orders.admin.steps import RowStep
-from orders.queries import wording
+from orders.core import wording
 
 
 class Redeliver(RowStep[OutboxEvent]):

@@ -14,7 +14,7 @@ from orders.admin.event_steps import EVENT_STEPS
 from orders.admin.lists import Column, Filters, Looking, one_of
 from orders.admin.showing import link_to_subject, merchant_link, moment
 from orders.admin.steps import offers, step_paths
-from orders.queries import wording
+from orders.core import wording
 
 # How far the delivery of an event has come, by the columns that say so.
 DELIVERY: dict[str, dict[str, Any]] = {

@@ -18,7 +18,7 @@ from orders.admin.showing import (
     moment,
     state,
 )
-from orders.queries import wording
+from orders.core import wording
 
 
 class KeyFilters(Filters):

@@ -26,8 +26,8 @@ from django.utils.html import format_html
 from django.utils.text import capfirst
 
 from orders.admin.showing import NOTHING, as_json, link_to
+from orders.core.paging import page_of
 from orders.errors import Invalid
-from orders.queries.paging import page_of
 
 Row = TypeVar("Row", bound=Model)
 PER_PAGE = 50

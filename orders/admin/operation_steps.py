@@ -21,16 +21,16 @@ from orders.actions.resolve_operation import resolve_operation
 from orders.admin.showing import age, end_of, money
 from orders.admin.steps import RowStep
 from orders.clock import database_now
+from orders.core.operation_messages import (
+    MAY_COMPLETE_LATE,
+    pending_message,
+)
 from orders.currencies import format_amount
 from orders.handlers.base import Outcome, Result
 from orders.models import Operation
 from orders.payments import reconcile
 from orders.people.fields import reason_field
 from orders.people.step_forms import StepForm
-from orders.queries.operation_messages import (
-    MAY_COMPLETE_LATE,
-    pending_message,
-)
 
 VERDICTS = {SUCCEEDED: "The money moved", FAILED: "No money moved"}
 WORDS = {

@@ -25,9 +25,9 @@ from orders.admin.showing import (
     outcome_of,
 )
 from orders.admin.steps import offers, step_paths
+from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.models import Operation
 from orders.queries.lookups import named_by, scope
-from orders.queries.pending import IS_UNKNOWN, IS_WAITING
 
 CONDITIONS = {"unknown": IS_UNKNOWN, "waiting": IS_WAITING, "misconfigured": Q(misconfigured=True)}
 

@@ -14,7 +14,7 @@ from rest_framework.authentication import BaseAuthentication
 from rest_framework.request import Request
 
 from idempotency.later import LaterWriter
-from orders.access import Principal
+from orders.core.access import Principal
 from orders.errors import Refusal
 from orders.models import ApiKey, Merchant
 from orders.models.merchants import hash_api_key

@@ -21,10 +21,10 @@ from orders.api.capacity import slow_request
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
 from orders.api.inputs import CheckoutInput, CompleteInput, NothingInput, validated
+from orders.core.checkouts import checkout_as_seen_by
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
 from orders.payments import keys
-from orders.queries.checkouts import checkout_as_seen_by
 
 
 class CreateCheckout(Endpoint):

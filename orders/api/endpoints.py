@@ -9,12 +9,12 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.views import APIView
 
-from orders.access import Principal
 from orders.api.bodies import read_body, read_optional_body
-from orders.checkout_rules import CheckoutAlreadyCompleted, CheckoutInProgress, paid_and_lost
+from orders.core.access import Principal
+from orders.core.checkout_rules import CheckoutAlreadyCompleted, CheckoutInProgress, paid_and_lost
+from orders.core.restore_rules import ClosedAfterRestore, refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import ApiKey, Merchant, OrphanCharge
-from orders.restore_rules import ClosedAfterRestore, refuse_after_restore
 
 AGENT, MERCHANT, OPERATOR = ApiKey.Role.AGENT, ApiKey.Role.MERCHANT, ApiKey.Role.OPERATOR
 

@@ -12,7 +12,7 @@ import orjson
 
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
-from orders.documents import (
+from orders.core.documents import (
     CompleteAttemptDocument,
     PurchaseDocument,
     checkout_document,
@@ -21,9 +21,9 @@ from orders.documents import (
     operation_document,
     order_document,
 )
+from orders.core.purchase_signs import Sign
 from orders.errors import problem
 from orders.models import CheckoutSession, Operation, Order
-from orders.purchase_signs import Sign
 from orders.queries.anomaly_kinds import LIKELY_DUPLICATE, Anomaly
 from orders.queries.anomaly_page import AnomalyDocument
 from orders.queries.keys import ArrivalDocument, IdempotencyKeyDocument

@@ -11,9 +11,9 @@ from django.http import HttpRequest, HttpResponse
 
 from idempotency.answers import Answer, Claim
 from idempotency.fingerprints import Uncanonical, fingerprint
-from orders.access import Principal
 from orders.api.problems import request_id_of
 from orders.base.json_documents import time_text
+from orders.core.access import Principal
 from orders.errors import Invalid, Refusal
 
 RESERVED = "sarvex:"

@@ -12,8 +12,8 @@ from django.utils.encoding import iri_to_uri
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
+from orders.core.events import FOR_MERCHANTS
 from orders.currencies import MAX_AMOUNT, is_currency
-from orders.events import FOR_MERCHANTS
 from orders.handlers.base import PAYMENT_METHODS
 from orders.handlers.registry import known_handlers
 

@@ -9,8 +9,8 @@ from rest_framework.response import Response
 from audit.queries import attempts
 from orders.api import schemas
 from orders.api.endpoints import MERCHANT, OPERATOR, Endpoint
-from orders.documents import mutation_document
-from orders.queries.paging import page
+from orders.core.documents import mutation_document
+from orders.core.paging import page
 
 
 class ListMutations(Endpoint):

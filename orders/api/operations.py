@@ -10,7 +10,6 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from orders import access
 from orders.actions.cancel_operation import cancel_operation
 from orders.api import schemas
 from orders.api.capacity import slow_request
@@ -19,10 +18,11 @@ from orders.api.idempotent import claim_from, reply
 from orders.api.inputs import NothingInput, validated
 from orders.api.orders import one_of
 from orders.clock import database_now
-from orders.documents import operation_document
+from orders.core import access
+from orders.core.documents import operation_document
+from orders.core.paging import page
 from orders.models import Operation
 from orders.payments import reconcile
-from orders.queries.paging import page
 
 
 class ListOperations(Endpoint):

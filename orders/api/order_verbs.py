@@ -13,7 +13,6 @@ from drf_spectacular.utils import extend_schema, extend_schema_view
 from rest_framework.request import Request
 
 from idempotency.answers import Answer, Claim
-from orders import access
 from orders.actions.capture_order import capture_order
 from orders.actions.confirm_order import confirm_order
 from orders.actions.refund_order import refund_order
@@ -32,6 +31,7 @@ from orders.api.inputs import (
     ShipInput,
     validated,
 )
+from orders.core import access
 from orders.errors import Invalid
 from orders.models import Order
 from orders.payments import keys

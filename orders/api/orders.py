@@ -9,14 +9,14 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from orders import access
 from orders.api import order_schemas as schemas
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
-from orders.documents import order_document
+from orders.core import access
+from orders.core.documents import order_document
+from orders.core.paging import page
 from orders.errors import Invalid
 from orders.models import Order
 from orders.queries.order_lists import NEWEST_FIRST, filtered_orders
-from orders.queries.paging import page
 from orders.queries.purchases import merchant_order_document
 
 

@@ -6,9 +6,9 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from orders import access
 from orders.api import order_schemas as schemas
 from orders.api.endpoints import MERCHANT, OPERATOR, Endpoint
+from orders.core import access
 from orders.queries.purchases import purchase_document
 
 

@@ -16,7 +16,7 @@ from orders.api.inputs import (
     NothingInput,
 )
 from orders.api.responses import EVERYWHERE, WITH_A_BODY, WITH_A_KEY, answers, ok, page
-from orders.documents import (
+from orders.core.documents import (
     CheckoutSessionDocument,
     MutationDocument,
     OperationDocument,

@@ -8,7 +8,7 @@ import orjson
 
 from orders.api.examples import AT, INDETERMINATE, ORDER
 from orders.base.json_documents import time_text
-from orders.events import ORDER_CREATED
+from orders.core.events import ORDER_CREATED
 from orders.models import MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhook_documents import (
     DeletedWebhookEndpointDocument,

@@ -8,11 +8,11 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from orders import events
 from orders.api import examples
 from orders.api.document_schemas import reference, schema_of
 from orders.api.webhook_examples import FAILED_OPERATION
 from orders.base.json_documents import Document
+from orders.core import events
 from orders.webhook_documents import (
     ExternalMovementEventDataDocument,
     OperationEventDataDocument,

@@ -20,9 +20,9 @@ from orders.api.endpoints import MERCHANT, Endpoint
 from orders.api.inputs import NothingInput, RedeliverInput, WebhookEndpointInput, validated
 from orders.api.orders import moment_of, one_of
 from orders.base.json_documents import time_text
+from orders.core.paging import page
 from orders.errors import Invalid
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
-from orders.queries.paging import page
 from orders.webhook_documents import (
     DeletedWebhookEndpointDocument,
     NewWebhookEndpointDocument,

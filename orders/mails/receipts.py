@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from zoneinfo import ZoneInfo
 
+from orders.core.money import money_position
+from orders.core.operation_messages import (
+    payment_method_name,
+)
+from orders.core.purchase_words import FREE_ORDER
 from orders.currencies import format_amount
 from orders.mails.notices import name_of
 from orders.mails.write import Letter
 from orders.models import Mail, Operation, Order
-from orders.purchase_words import FREE_ORDER
-from orders.queries.money import money_position
-from orders.queries.operation_messages import (
-    payment_method_name,
-)
 
 
 def receipt(order: Order) -> Letter:

@@ -6,8 +6,8 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
-from orders import access
 from orders.actions.give_evidence import give_evidence
+from orders.core import access
 from orders.models import Member
 from orders.pages.members import for_members, principal_of
 

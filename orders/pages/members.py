@@ -11,7 +11,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.shortcuts import render
 from django.urls import reverse
 
-from orders.access import Principal
+from orders.core.access import Principal
 from orders.errors import NotFound
 from orders.models import ApiKey, Member
 from orders.pages import errors

@@ -13,6 +13,7 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
 from orders.base.inline import Inline
+from orders.core.paging import page_of
 from orders.errors import Invalid, NotFound
 from orders.models import Member, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.pages.members import for_members
@@ -25,7 +26,6 @@ from orders.people.webhook_states import (
     response_of,
     time_taken,
 )
-from orders.queries.paging import page_of
 
 AT_ONCE = 25
 UNDELIVERED = "undelivered"

@@ -13,8 +13,8 @@ from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
 from orders.actions.webhook_endpoints import create_endpoint
+from orders.core.events import FOR_MERCHANTS
 from orders.errors import Invalid, NotFound
-from orders.events import FOR_MERCHANTS
 from orders.models import Member, WebhookEndpoint
 from orders.models.webhooks import new_endpoint_id
 from orders.pages.members import actor_of, for_managers, for_members

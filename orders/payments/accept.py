@@ -15,10 +15,11 @@ from idempotency import arrivals
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, State, claim_key, take_again
 from idempotency.rows import write
-from orders import audit_lines, events
-from orders.answers import under_way
 from orders.base.constraints import violated_rule
 from orders.clock import Stopwatch
+from orders.core import audit_lines, events
+from orders.core.answers import under_way
+from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.base import Handler
 from orders.handlers.registry import handler_for
@@ -32,7 +33,6 @@ from orders.payments.orphans import taken_up
 from orders.payments.plans import AskFirst, Intent, MoneyRequest, Plan, Turn
 from orders.payments.provider_time import begin_sending
 from orders.payments.submit import submit
-from orders.restore_rules import refuse_after_restore
 
 Seen = TypeVar("Seen")
 

@@ -13,13 +13,13 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from idempotency.rows import Rows, write
-from orders import audit_lines
-from orders.audit_lines import Origin
-from orders.events import order_updated
+from orders.core import audit_lines
+from orders.core.audit_lines import Origin
+from orders.core.events import order_updated
+from orders.core.transitions import ends_refunded, preconditions, step
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order, OrphanCharge
 from orders.models.orders import all_money_is_back, is_in_stock
 from orders.models.search import shipping_search
-from orders.transitions import ends_refunded, preconditions, step
 
 
 def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Rows:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from django.db import transaction
 
 from idempotency.rows import write
-from orders import events, locks
-from orders.audit_lines import Origin
+from orders.core import events, locks
+from orders.core.audit_lines import Origin
 from orders.models import Operation, Order, OrphanCharge
 
 

@@ -12,8 +12,8 @@ from idempotency import arrivals
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, State
 from idempotency.waiting import wait_for_owner
-from orders.answers import answer_of, under_way
 from orders.clock import database_now
+from orders.core.answers import answer_of, under_way
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import Operation
 from orders.payments import keys, reconcile

@@ -8,12 +8,12 @@ from datetime import datetime
 import structlog
 
 from idempotency.rows import Rows
-from orders import audit_lines, events
-from orders.audit_lines import Origin
 from orders.base.id_formats import OPERATION_ID
+from orders.core import audit_lines, events
+from orders.core.audit_lines import Origin
+from orders.core.order_rules import UNDER_WAY
 from orders.handlers.base import Reversal
 from orders.models import ExternalMovement, Operation, Order, ProviderEvent
-from orders.order_rules import UNDER_WAY
 from orders.payments import balance
 
 log = structlog.get_logger(__name__)

@@ -12,8 +12,8 @@ from django.db import transaction
 from django.db.models import QuerySet
 
 from idempotency.rows import Rows, write
-from orders import audit_lines, events, locks
-from orders.audit_lines import Origin
+from orders.core import audit_lines, events, locks
+from orders.core.audit_lines import Origin
 from orders.models import Order, ProviderEvent
 
 REVIEW, EARLY_WARNING = Order.FraudWarning.REVIEW, Order.FraudWarning.EARLY_FRAUD_WARNING

@@ -10,7 +10,7 @@ from audit.models import MutationAttempt
 from audit.record import line_at_once, record
 from idempotency.answers import Claim
 from idempotency.rows import write
-from orders import locks
+from orders.core import locks
 from orders.handlers.base import ProviderPayment
 from orders.models import CheckoutSession, Merchant, Operation, OrphanCharge
 from orders.payments.merchant_orders import follow_money

@@ -13,8 +13,8 @@ from datetime import datetime, timedelta
 from idempotency import arrivals
 from idempotency.answers import Answer, Claim
 from idempotency.models import IdempotencyRecord
-from orders.answers import answer_of
 from orders.clock import database_now
+from orders.core.answers import answer_of
 from orders.models import Operation, OrphanCharge
 from orders.models.orders import request_digits
 from orders.payments import keys, reconcile

@@ -16,9 +16,9 @@ from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, answered, claim_key, key_to_answer
 from idempotency.models import IdempotencyRecord
 from idempotency.rows import Rows, write
-from orders import audit_lines
-from orders.audit_lines import Origin
-from orders.checkout_rules import BROKEN_BY
+from orders.core import audit_lines
+from orders.core.audit_lines import Origin
+from orders.core.checkout_rules import BROKEN_BY
 from orders.errors import Refusal
 from orders.payments.repeats import repeated_answer
 

@@ -9,8 +9,8 @@ import structlog
 
 from idempotency.answers import Answer
 from idempotency.rows import Rows, remembered, write
-from orders import audit_lines, events
-from orders.answers import answer_of
+from orders.core import audit_lines, events
+from orders.core.answers import answer_of
 from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
 from orders.models import CheckoutSession, Operation
 from orders.payments.double_charges import update_charged_twice

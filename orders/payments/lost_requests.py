@@ -15,9 +15,9 @@ from django.db import connection, transaction
 from django.db.models import QuerySet
 
 from idempotency.rows import write
-from orders import locks
 from orders.base.id_formats import ORDER_ID
 from orders.clock import database_now
+from orders.core import locks
 from orders.handlers.base import (
     KEY_TAKEN,
     KEY_TAKEN_ELSEWHERE,

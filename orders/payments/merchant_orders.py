@@ -11,8 +11,8 @@ from itertools import chain
 from django.db import IntegrityError, transaction
 
 from idempotency.rows import Rows, write
-from orders import locks
 from orders.base.constraints import violated_rule
+from orders.core import locks
 from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, Order
 
 ONE_PAYMENT = "one_paid_checkout_per_merchant_order"

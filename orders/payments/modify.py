@@ -9,12 +9,13 @@ from typing import Any
 
 from idempotency.answers import Claim
 from idempotency.rows import Rows
-from orders import audit_lines, events, locks
-from orders.answers import why_nothing_was_sent
+from orders.core import audit_lines, events, locks
+from orders.core.answers import why_nothing_was_sent
+from orders.core.order_rules import OrderRefusal, destination, refuse_if_perhaps_made
+from orders.core.transitions import checks
 from orders.errors import NotFound, Refusal
 from orders.handlers.registry import handler_for
 from orders.models import Operation, Order
-from orders.order_rules import OrderRefusal, destination, refuse_if_perhaps_made
 from orders.payments import keys
 from orders.payments.lost_refunds import (
     lost_refund,
@@ -22,7 +23,6 @@ from orders.payments.lost_refunds import (
 )
 from orders.payments.plans import AskFirst, Plan, Turn
 from orders.payments.provider_changes import ProviderSilent, sync_payment
-from orders.transitions import checks
 
 # Checks the locked order and changes what the operation is to hold. Returns its amount, and what
 # else is to be written with it.

@@ -6,13 +6,13 @@ from dataclasses import replace
 from typing import Any
 
 from idempotency.rows import Rows
-from orders import events
-from orders.audit_lines import Origin
+from orders.core import events
+from orders.core.audit_lines import Origin
+from orders.core.transitions import step
 from orders.models import CheckoutSession, Operation, Order
 from orders.models.orders import is_captured
 from orders.models.search import order_search
 from orders.queries.similar_names import note_names
-from orders.transitions import step
 
 
 def create_order(

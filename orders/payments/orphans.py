@@ -11,10 +11,10 @@ from functools import partial
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
-from orders.answers import done
 from orders.base.id_formats import ORDER_ID
-from orders.checkout_rules import CheckoutInProgress, paid_and_lost
-from orders.documents import OrphanChargeDocument
+from orders.core.answers import done
+from orders.core.checkout_rules import CheckoutInProgress, paid_and_lost
+from orders.core.documents import OrphanChargeDocument
 from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge

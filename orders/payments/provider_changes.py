@@ -14,9 +14,10 @@ from django.db import connection, transaction
 
 from audit.models import MutationAttempt
 from idempotency.rows import Rows, write
-from orders import audit_lines, locks
-from orders.audit_lines import Origin
 from orders.clock import database_now
+from orders.core import audit_lines, locks
+from orders.core.audit_lines import Origin
+from orders.core.order_rules import settling
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import (
     PROVIDER,
@@ -28,7 +29,6 @@ from orders.handlers.base import (
 )
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
-from orders.order_rules import settling
 from orders.payments import balance, fraud_warnings, reconcile
 from orders.payments.discrepancies import discrepancy
 from orders.payments.double_charges import update_charged_twice

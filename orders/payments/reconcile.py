@@ -17,9 +17,9 @@ from django.db.models import Q, QuerySet
 
 from idempotency.answers import Answer
 from idempotency.rows import write
-from orders import locks
-from orders.answers import answer_of
 from orders.clock import database_now
+from orders.core import locks
+from orders.core.answers import answer_of
 from orders.handlers.base import KEYS_TAKEN, Outcome, Result
 from orders.handlers.calls import provider_call
 from orders.handlers.look_up_request import LookUpRequest

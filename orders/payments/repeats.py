@@ -10,10 +10,10 @@ import orjson
 
 from idempotency.answers import Answer
 from idempotency.claims import ClaimedKey
-from orders.documents import operation_and_order_document, operation_document, order_document
+from orders.core.checkouts import checkout_as_it_stands
+from orders.core.documents import operation_and_order_document, operation_document, order_document
 from orders.errors import problem
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries.checkouts import checkout_as_it_stands
 
 FIRST_REFUSAL = 400  # the lowest status that says that something was not done
 

@@ -18,10 +18,10 @@ from prometheus_client import Counter
 from idempotency.answers import Answer
 from idempotency.claims import answered, released
 from idempotency.rows import Rows, later, write
-from orders import audit_lines, events, locks
-from orders.answers import declined, done, nothing_was_sent
 from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
+from orders.core import audit_lines, events, locks
+from orders.core.answers import declined, done, nothing_was_sent
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, Outcome, Result
 from orders.models import Operation, Order

@@ -12,9 +12,10 @@ from django.utils import timezone
 
 from idempotency.answers import Answer
 from idempotency.rows import later, write
-from orders import locks
-from orders.answers import under_way
 from orders.clock import Stopwatch
+from orders.core import locks
+from orders.core.answers import under_way
+from orders.core.restore_rules import refuse_after_restore
 from orders.handlers.base import (
     KEY_SPENT,
     KEY_TAKEN,
@@ -32,7 +33,6 @@ from orders.payments.movements import MOVEMENTS
 from orders.payments.plans import AskFirst, Intent
 from orders.payments.provider_time import begin_sending
 from orders.payments.settle import settle
-from orders.restore_rules import refuse_after_restore
 
 log = structlog.get_logger(__name__)
 

@@ -8,8 +8,8 @@ from datetime import datetime
 from idempotency.answers import Answer
 from idempotency.claims import unresolved
 from idempotency.rows import Rows, write
-from orders import audit_lines, events
-from orders.answers import under_way
+from orders.core import audit_lines, events
+from orders.core.answers import under_way
 from orders.handlers.base import BUYER, NO_SUCH_ID, OTHER_PAYMENT, PROVIDER, REFUND_PENDING, Outcome
 from orders.models import Operation
 from orders.payments import hand_offs

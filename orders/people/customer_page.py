@@ -12,13 +12,13 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
+from orders.core.money import money_position
+from orders.core.purchase_signs import IN_DOUBT, NOTHING_TAKEN
+from orders.core.purchase_words import DECLINED
 from orders.currencies import format_amount
 from orders.people.purchase_named import purchase_named
 from orders.people.viewer import Viewer
-from orders.purchase_signs import IN_DOUBT, NOTHING_TAKEN
-from orders.purchase_words import DECLINED
 from orders.queries.lookups import MOST, checkouts_of_buyer
-from orders.queries.money import money_position
 from orders.queries.purchases import Purchase, purchases_of
 
 SUMS = {

@@ -9,15 +9,7 @@ from typing import Any, NamedTuple
 
 from django.urls import reverse
 
-from orders.currencies import format_amount
-from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS
-from orders.handlers.registry import handler_for, known_handlers
-from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, OrphanCharge
-from orders.people.viewer import Viewer
-from orders.purchase_warnings import top_up
-from orders.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN
-from orders.queries.history_words import provider_name, reason_of, why_refused
-from orders.queries.operation_messages import (
+from orders.core.operation_messages import (
     MAY_COMPLETE_LATE,
     RELEASED_UNCONFIRMED,
     failure_cause,
@@ -27,6 +19,14 @@ from orders.queries.operation_messages import (
     private_error,
     public_error,
 )
+from orders.core.purchase_warnings import top_up
+from orders.core.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN
+from orders.currencies import format_amount
+from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS
+from orders.handlers.registry import handler_for, known_handlers
+from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, OrphanCharge
+from orders.people.viewer import Viewer
+from orders.queries.history_words import provider_name, reason_of, why_refused
 
 Status, Type = Operation.Status, Operation.Type
 Kind, Elsewhere = ExternalMovement.Kind, ExternalMovement.Status

@@ -12,16 +12,16 @@ from orders.actions.capture_order import capture_order
 from orders.actions.confirm_order import confirm_order
 from orders.actions.ship_order import ship_order
 from orders.actions.void_order import void_order
+from orders.core.money import is_settling, money_position
+from orders.core.purchase_warnings import fraud_warning
+from orders.core.transitions import obstacles
+from orders.core.wording import BEING_REFUNDED, difference, refund_that_waits
 from orders.currencies import decimal_text, format_amount
 from orders.models import Order
 from orders.people.fields import SeenAmount, amount_on_button
 from orders.people.step_forms import AmountForm, StepForm
 from orders.people.steps import Button, Step
-from orders.purchase_warnings import fraud_warning
 from orders.queries.history_words import provider_name
-from orders.queries.money import is_settling, money_position
-from orders.queries.wording import BEING_REFUNDED, difference, refund_that_waits
-from orders.transitions import obstacles
 
 # Who of the back office may do what others may not.
 WHO_OF_STAFF = {

@@ -14,11 +14,11 @@ from django import forms
 from django.db.models import Q
 
 from orders.base.id_formats import LONGEST
+from orders.core.purchase_signs import PurchaseFacts, Sign
+from orders.core.purchase_states import state_of
 from orders.currencies import AmountUnreadable, read_amount
 from orders.models import Merchant, Order
 from orders.people.viewer import Viewer
-from orders.purchase_signs import PurchaseFacts, Sign
-from orders.purchase_states import state_of
 from orders.queries.order_lists import (
     BEING_REFUNDED,
     DISPUTED,

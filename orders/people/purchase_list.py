@@ -10,6 +10,7 @@ from django.views.decorators.http import require_safe
 
 from audit.snapshot import one_moment
 from orders.base.inline import planned_for_a_page
+from orders.core.paging import decoded, encoded, own_cursors_only
 from orders.errors import Invalid
 from orders.models import SavedView
 from orders.people.purchase_filters import PurchaseFilterForm
@@ -17,7 +18,6 @@ from orders.people.purchase_rows import purchase_rows
 from orders.people.purchase_tabs import tabs_of
 from orders.people.viewer import Viewer
 from orders.queries.order_lists import NEWEST_FIRST
-from orders.queries.paging import decoded, encoded, own_cursors_only
 from orders.queries.purchase_lists import (
     OLDEST_FIRST,
     ListedPurchase,

@@ -10,6 +10,10 @@ from django.urls import reverse
 from django.views.decorators.http import require_safe
 
 from audit.snapshot import one_moment
+from orders.core.money import MoneyPosition, money_position
+from orders.core.purchase_signs import NOTHING_TAKEN, Sign
+from orders.core.purchase_states import PurchaseState
+from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Order, OrphanCharge, RefundRequest
@@ -22,13 +26,9 @@ from orders.people.purchase_history import history_of
 from orders.people.purchase_named import purchase_named, title_of
 from orders.people.repeats import repeat_of
 from orders.people.viewer import Viewer
-from orders.purchase_signs import NOTHING_TAKEN, Sign
-from orders.purchase_states import PurchaseState
 from orders.queries.charged_twice import Answer, was_charged_twice
 from orders.queries.likely_duplicates import intended_repeats_of
-from orders.queries.money import MoneyPosition, money_position
 from orders.queries.purchases import Purchase
-from orders.queries.wording import address_lines
 
 # The states in which the next step brings the order to its buyer.
 LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.INQUIRY}

@@ -8,11 +8,11 @@ from datetime import datetime
 
 from django.utils.safestring import SafeString
 
+from orders.core.purchase_signs import PurchaseFacts, Sign
+from orders.core.purchase_states import PurchaseState, state_of
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
 from orders.people.viewer import Viewer
-from orders.purchase_signs import PurchaseFacts, Sign
-from orders.purchase_states import PurchaseState, state_of
 from orders.queries.purchase_facts import facts_of_checkouts, facts_of_orders
 from orders.queries.purchase_lists import ListedPurchase
 

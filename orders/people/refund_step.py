@@ -11,6 +11,9 @@ from django.utils import timezone
 from idempotency.answers import Answer, Claim
 from orders.actions.refund_by_person import AboveLimit, left_within_limit, refund_by_person
 from orders.actions.request_refund import request_refund
+from orders.core.pending import amounts_unfunded
+from orders.core.purchase_warnings import top_up
+from orders.core.refunds_owed import amounts_owed
 from orders.currencies import (
     AmountUnreadable,
     decimal_text,
@@ -21,10 +24,7 @@ from orders.people.fields import SeenAmount, amount_on_button
 from orders.people.order_steps import OrderStep
 from orders.people.step_forms import AmountForm, StepForm
 from orders.people.steps import Button
-from orders.purchase_warnings import top_up
 from orders.queries.history_words import provider_name
-from orders.queries.pending import amounts_unfunded
-from orders.queries.refunds_owed import amounts_owed
 from orders.refund_request_rules import Seen
 
 WITHOUT_LIMIT = "orders.refund_order_without_limit"

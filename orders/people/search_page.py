@@ -14,11 +14,11 @@ from django.views.decorators.http import require_safe
 
 from audit.snapshot import one_moment
 from orders.base.id_formats import LONGEST
+from orders.core.purchase_signs import Sign
+from orders.core.purchase_states import PurchaseState
 from orders.currencies import format_amount
 from orders.models import CheckoutSession
 from orders.people.viewer import Viewer
-from orders.purchase_signs import Sign
-from orders.purchase_states import PurchaseState
 from orders.queries.purchases import Purchase, purchases_of
 from orders.queries.search import SearchResult, search
 

@@ -17,6 +17,8 @@ from django.views.decorators.http import require_http_methods
 
 from idempotency.answers import Claim
 from orders.actions.ship_batch import ship_batch
+from orders.core.purchase_signs import Sign
+from orders.core.purchase_states import PurchaseState
 from orders.errors import NotFound
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.people.claims import claim_of
@@ -29,8 +31,6 @@ from orders.people.shipment_lines import (
     written_lines,
 )
 from orders.people.viewer import Viewer
-from orders.purchase_signs import Sign
-from orders.purchase_states import PurchaseState
 from orders.queries.named_orders import orders_by_name
 from orders.queries.purchase_facts import states_of_orders
 

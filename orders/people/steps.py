@@ -17,6 +17,7 @@ from django.http import HttpRequest, HttpResponse, HttpResponseNotAllowed, HttpR
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from orders.core.pending import IS_WAITING
 from orders.errors import Invalid, Refusal
 from orders.models import Operation
 from orders.payments.keys import RequestInProgress
@@ -24,7 +25,6 @@ from orders.people.claims import claim_of, earlier_request, is_intent, new_inten
 from orders.people.step_forms import StepForm
 from orders.people.step_results import NOT_SENT, UNDER_WAY, Result, result_of, why_not_sent
 from orders.people.viewer import Viewer
-from orders.queries.pending import IS_WAITING
 
 SEE_OTHER, UNPROCESSABLE, UNAVAILABLE = 303, 422, 503
 

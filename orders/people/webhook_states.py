@@ -5,7 +5,7 @@ from __future__ import annotations
 from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
-from orders.events import (
+from orders.core.events import (
     OPERATION_INDETERMINATE,
     OPERATION_UPDATED,
     ORDER_CREATED,

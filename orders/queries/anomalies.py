@@ -11,9 +11,10 @@ from datetime import datetime
 from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
 
 from orders.base.inline import Inline
+from orders.core.pending import amounts_unfunded, unfunded_refunds
+from orders.core.purchase_warnings import top_up
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order, OrphanCharge
-from orders.purchase_warnings import top_up
 from orders.queries.anomaly_kinds import (
     CAPTURED_MORE,
     CHARGE_WITHOUT_ORDER,
@@ -46,7 +47,6 @@ from orders.queries.operation_anomalies import (
     two_charges,
     waiting_too_long,
 )
-from orders.queries.pending import amounts_unfunded, unfunded_refunds
 
 
 def anomalies(

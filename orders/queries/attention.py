@@ -12,10 +12,10 @@ from django.db.models.functions import Now
 
 from idempotency.models import OutboxEvent
 from orders.base.inline import Inline
+from orders.core.pending import IS_UNKNOWN
 from orders.models import Operation, ProviderComparison
 from orders.queries.anomalies import anomalies
 from orders.queries.anomaly_kinds import KINDS
-from orders.queries.pending import IS_UNKNOWN
 
 # A worker takes what is due within seconds; what waits longer waits for a worker.
 LATE = timedelta(minutes=1)

@@ -7,18 +7,18 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from orders.base.verbs import VERBS
-from orders.currencies import format_amount
-from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
-from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
-from orders.purchase_words import BANKS_TAKE
-from orders.queries.money import is_settling
-from orders.queries.operation_messages import (
+from orders.core.money import is_settling
+from orders.core.operation_messages import (
     RELEASED_UNCONFIRMED,
     failure_cause,
     is_released_unconfirmed,
     pending_message,
     public_error,
 )
+from orders.core.purchase_words import BANKS_TAKE
+from orders.currencies import format_amount
+from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
+from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
 
 ONCE, MORE_THAN_ONCE, NOT_AT_ALL = "once", "more_than_once", "not_at_all"
 NOT_KNOWN, UNDER_WAY = "not_known", "under_way"

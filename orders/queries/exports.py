@@ -23,11 +23,11 @@ from django.db import connection, transaction
 from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
+from orders.core.paging import place_of, rows_after
+from orders.core.purchase_states import UTC
 from orders.currencies import decimal_text
 from orders.models import BalanceTransaction, Operation, Order
-from orders.purchase_states import UTC
 from orders.queries.order_lists import NEWEST_FIRST
-from orders.queries.paging import place_of, rows_after
 from orders.queries.purchase_facts import states_of_orders
 
 

@@ -7,16 +7,16 @@ from typing import Any, NamedTuple
 from audit.models import MutationAttempt
 from orders.base.actor_names import PEOPLE
 from orders.base.verbs import VERBS
-from orders.currencies import format_amount
-from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
-from orders.models import CheckoutSession, Operation, Order
-from orders.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
-from orders.queries.operation_messages import (
+from orders.core.operation_messages import (
     RELEASED_UNCONFIRMED,
     failure_cause,
     pending_message,
     public_error,
 )
+from orders.core.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
+from orders.currencies import format_amount
+from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
+from orders.models import CheckoutSession, Operation, Order
 
 Type = Operation.Type
 BEING_CHECKED = "It is being looked up, and is not sent a second time meanwhile."

@@ -6,13 +6,13 @@ from datetime import datetime
 from typing import Any, Literal
 
 from idempotency.models import Arrival, IdempotencyRecord
-from orders.access import Principal
 from orders.base.json_documents import GIVEN, Document, source
-from orders.documents import OperationDocument, operation_document
+from orders.core.access import Principal
+from orders.core.documents import OperationDocument, operation_document
+from orders.core.request_log import first_request
 from orders.errors import NotFound
 from orders.models import ExternalMovement, Operation, OrphanCharge
 from orders.models.orders import request_digits
-from orders.queries.evidence import first_request
 
 MOST_ARRIVALS = 500
 

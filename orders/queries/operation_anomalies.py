@@ -9,6 +9,8 @@ from django.conf import settings
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from orders.base.inline import Inline
+from orders.core.operation_messages import MAY_COMPLETE_LATE, pending_message
+from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, KEY_TAKEN_ELSEWHERE
 from orders.models import Operation, Order
@@ -22,8 +24,6 @@ from orders.queries.anomaly_kinds import (
     Anomaly,
     Page,
 )
-from orders.queries.operation_messages import MAY_COMPLETE_LATE, pending_message
-from orders.queries.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 
 SUCCEEDED = Operation.Status.SUCCEEDED
 LONG = timedelta(hours=1)

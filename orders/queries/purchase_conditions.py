@@ -7,6 +7,9 @@ from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan
 
 from orders.base.inline import Inline
+from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
+from orders.core.purchase_signs import Sign
+from orders.core.refunds_owed import AMOUNT_OWED, UncoveredRefunds
 from orders.handlers.base import BY_HAND
 from orders.models import (
     CheckoutSession,
@@ -16,9 +19,6 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.purchase_signs import Sign
-from orders.queries.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
-from orders.queries.refunds_owed import AMOUNT_OWED, UncoveredRefunds
 
 Status, Type = Operation.Status, Operation.Type
 IS_RESTORING = Q(merchant__restored_since__isnull=False)

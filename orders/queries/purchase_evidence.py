@@ -14,15 +14,15 @@ from audit.masking import MASKED, masked
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, OutboxEvent
 from orders.base.json_documents import time_text
-from orders.documents import (
+from orders.core.documents import (
     ExternalMovementDocument,
     checkout_document,
     operation_document,
     order_document,
 )
+from orders.core.request_log import Requests, requests_about
 from orders.models import Operation, Order, ProviderEvent, WebhookDelivery
 from orders.models.merchant_events import KEPT
-from orders.queries.evidence import Requests, requests_about
 from orders.queries.order_records import MOST, events_out, provider_events, trail_lines, webhooks_of
 from orders.queries.timeline import purchase_timeline
 from orders.webhook_documents import WebhookDeliveryDocument

@@ -18,6 +18,16 @@ from zoneinfo import ZoneInfo
 from django.db import connection
 from django.db.models import BooleanField, Case, ExpressionWrapper, Q, Sum, When
 
+from orders.core.operation_messages import (
+    failure_cause,
+    is_released_unconfirmed,
+    private_error,
+    public_error,
+)
+from orders.core.pending import amounts_unfunded
+from orders.core.purchase_signs import PurchaseFacts, Sign
+from orders.core.purchase_states import UTC, PurchaseState, state_of
+from orders.core.refunds_owed import amounts_owed
 from orders.handlers.base import AMOUNT_MISMATCH
 from orders.models import (
     CheckoutSession,
@@ -27,18 +37,8 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.purchase_signs import PurchaseFacts, Sign
-from orders.purchase_states import UTC, PurchaseState, state_of
 from orders.queries.history_words import provider_name
-from orders.queries.operation_messages import (
-    failure_cause,
-    is_released_unconfirmed,
-    private_error,
-    public_error,
-)
-from orders.queries.pending import amounts_unfunded
 from orders.queries.purchase_conditions import CHECKOUT_SIGNS, ORDER_SIGNS
-from orders.queries.refunds_owed import amounts_owed
 
 Row = TypeVar("Row", Order, CheckoutSession)
 Operations = Mapping[str, list[Operation]]

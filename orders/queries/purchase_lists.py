@@ -15,10 +15,10 @@ from django.db.models import Exists, OuterRef, Q, QuerySet, Subquery, Value
 from django.db.models.lookups import Exact
 
 from orders.base.inline import Inline
+from orders.core.paging import page_of, place_of
+from orders.core.purchase_signs import Sign
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
-from orders.purchase_signs import Sign
 from orders.queries.order_lists import NEWEST_FIRST, Count
-from orders.queries.paging import page_of, place_of
 from orders.queries.purchase_facts import checkout_has_state
 from orders.queries.text_matches import matching
 from orders.queries.work_queues import FEW, WorkQueue, orders_in, restoring_merchants

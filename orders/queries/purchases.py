@@ -8,9 +8,9 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from audit.queries import lines_of_order
-from orders.documents import PurchaseDocument, order_document
+from orders.core.documents import PurchaseDocument, order_document
+from orders.core.purchase_states import UTC, PurchaseState
 from orders.models import CheckoutSession, Operation, Order
-from orders.purchase_states import UTC, PurchaseState
 from orders.queries.purchase_facts import states_of_checkouts, states_of_orders
 
 

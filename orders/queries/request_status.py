@@ -6,9 +6,9 @@ from dataclasses import dataclass, field, replace
 
 from idempotency.models import IdempotencyRecord
 from orders.base.id_formats import EMAIL, KEY, unquoted
+from orders.core import wording
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
-from orders.queries import wording
 from orders.queries.double_charge_rules import (
     GRAVITY,
     NO_MONEY,

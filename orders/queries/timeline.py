@@ -9,9 +9,10 @@ from typing import Any
 
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
-from orders.events import FOR_MERCHANTS
+from orders.core import wording
+from orders.core.events import FOR_MERCHANTS
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries import history_words, mails, wording
+from orders.queries import history_words, mails
 from orders.queries.order_records import MOST, events_out, provider_events, trail_lines, webhooks_of
 
 # Equal requests that come within so long of one another are shown as one entry.

@@ -10,6 +10,11 @@ from dataclasses import dataclass, field
 
 from django.db.models import Q, QuerySet
 
+from orders.core.operation_messages import (
+    pending_message,
+)
+from orders.core.pending import IS_WAITING
+from orders.core.request_log import Requests, requests_about
 from orders.currencies import format_amount
 from orders.handlers.base import BY_HAND
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
@@ -25,7 +30,6 @@ from orders.queries.double_charge_rules import (
     with_possible_charge,
     with_released_charge,
 )
-from orders.queries.evidence import Requests, requests_about
 from orders.queries.likely_duplicates import (
     doubt_about,
     intended_repeats_of,
@@ -34,10 +38,6 @@ from orders.queries.likely_duplicates import (
     paying_for,
     unsettled_like,
 )
-from orders.queries.operation_messages import (
-    pending_message,
-)
-from orders.queries.pending import IS_WAITING
 
 ALONE, LIKELY_DUPLICATES, CANNOT_TELL = "alone", "likely_duplicates", "cannot_tell"
 MOST = 500

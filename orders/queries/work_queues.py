@@ -15,6 +15,8 @@ from django.db.models import F, Q, QuerySet
 from django.utils import timezone
 
 from orders.base.inline import Inline
+from orders.core.pending import unfunded_refunds
+from orders.core.purchase_signs import Sign
 from orders.models import (
     ExternalMovement,
     Merchant,
@@ -23,11 +25,9 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.purchase_signs import Sign
 from orders.queries.anomalies import anomalies
 from orders.queries.anomaly_kinds import LIKELY_DUPLICATE, TWO_PAYMENTS
 from orders.queries.comments import due_follow_ups
-from orders.queries.pending import unfunded_refunds
 from orders.queries.purchase_conditions import (
     MAY_HAVE_CHANGED,
     ORDER_SIGNS,

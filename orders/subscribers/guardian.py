@@ -7,8 +7,8 @@ from django.utils import timezone
 
 from idempotency.models import OutboxEvent
 from orders.actions.complete_checkout import take_up_charge
-from orders.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
 from orders.clock import database_now
+from orders.core.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
 from orders.models import Operation, Order
 from orders.payments import reconcile, submit
 from orders.payments.double_charges import update_charged_twice

@@ -12,8 +12,8 @@ from django.db.models import QuerySet
 from django.db.models.functions import Now
 
 from idempotency.rows import write
-from orders.audit_lines import noted
 from orders.clock import database_now
+from orders.core.audit_lines import noted
 from orders.mails.notices import webhook_disabled
 from orders.models import WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.claims import leased

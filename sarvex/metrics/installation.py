@@ -21,6 +21,7 @@ from audit.verify import is_whole, unsealed_since, whole_at
 from idempotency.models import OutboxEvent
 from orders.base.inline import Inline
 from orders.clock import database_now
+from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.models import (
     Finding,
     Operation,
@@ -31,7 +32,6 @@ from orders.models import (
 )
 from orders.queries.anomaly_kinds import KINDS
 from orders.queries.attention import misconfigured_operations, queue_of
-from orders.queries.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.webhooks.publish import FOR_MERCHANTS
 from sarvex.health import database_state
 

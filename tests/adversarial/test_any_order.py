@@ -24,9 +24,9 @@ from hypothesis.stateful import (
 from idempotency import delivery
 from idempotency.models import OutboxEvent
 from idempotency.redis_client import redis_client
-from orders import locks
 from orders.actions.receive_event import take_up_due_events
 from orders.clock import database_now
+from orders.core import locks
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent
 from orders.payments import accept, keys, provider_changes, reconcile, settle, submit
 from orders.sandbox.client import SandboxControl, SandboxRefused

@@ -10,8 +10,8 @@ from django.conf import settings
 from django.db.models import Q
 
 from idempotency.rows import Rows
-from orders import events, locks
-from orders.audit_lines import Origin
+from orders.core import events, locks
+from orders.core.audit_lines import Origin
 from orders.handlers.base import ALREADY_CAPTURED, Handler, ModificationRequest, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation, Order, ProviderEvent

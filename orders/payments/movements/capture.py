@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from idempotency.rows import Rows
-from orders import events
-from orders.documents import operation_and_order_document
+from orders.core import events
+from orders.core.documents import operation_and_order_document
 from orders.handlers.base import AUTHORIZATION_GONE, Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation

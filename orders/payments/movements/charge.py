@@ -7,8 +7,8 @@ from datetime import datetime, timedelta
 from django.conf import settings
 
 from idempotency.rows import Rows, write
-from orders import events
-from orders.documents import order_document
+from orders.core import events
+from orders.core.documents import order_document
 from orders.handlers.base import ChargeRequest, Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import CheckoutSession, Operation, Order

@@ -6,9 +6,9 @@ from datetime import datetime, timedelta
 
 from idempotency.models import OutboxEvent
 from idempotency.rows import Rows
-from orders import audit_lines, events
-from orders.audit_lines import Origin
-from orders.documents import operation_and_order_document
+from orders.core import audit_lines, events
+from orders.core.audit_lines import Origin
+from orders.core.documents import operation_and_order_document
 from orders.handlers.base import BY_HAND, Handler, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import ExternalMovement, Operation, Order

@@ -6,7 +6,7 @@ from typing import Any
 
 from idempotency.models import OutboxEvent
 from orders.clock import database_now
-from orders.events import ORDER_INTENT
+from orders.core.events import ORDER_INTENT
 from orders.models import Operation
 from orders.payments import reconcile
 from orders.sandbox.client import SandboxControl

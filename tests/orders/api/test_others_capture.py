@@ -8,7 +8,7 @@ import pytest
 import stripe as sdk
 
 from idempotency.models import OutboxEvent
-from orders.events import ORDER_INTENT
+from orders.core.events import ORDER_INTENT
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.guardian import guard_intention

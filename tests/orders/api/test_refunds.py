@@ -8,7 +8,7 @@ import pytest
 from django.conf import settings
 from django.db import transaction
 
-from orders import locks
+from orders.core import locks
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.verbs import sent, state

@@ -9,7 +9,7 @@ from django.conf import settings
 from standardwebhooks import Webhook
 
 from orders.api.webhook_payloads import payload
-from orders.events import FOR_MERCHANTS
+from orders.core.events import FOR_MERCHANTS
 from orders.sandbox.client import SandboxControl
 from orders.webhooks.publish import publish_events
 from tests.described import validate

@@ -10,8 +10,8 @@ import pytest
 from django.db import transaction
 from django_fsm import ConcurrentTransition, TransitionNotAllowed
 
+from orders.core.transitions import REACHED_FROM, can_transition, preconditions
 from orders.models import CheckoutSession, Operation, Order
-from orders.transitions import REACHED_FROM, can_transition, preconditions
 from tests.audit.rules import refused_by, undone
 from tests.orders.models.lifecycles import (
     BEGINNINGS,

@@ -9,9 +9,9 @@ import pytest
 from django.utils import timezone
 
 from orders.actions.watch_anomalies import watch_anomalies
+from orders.core.purchase_signs import Sign
 from orders.models import Comment, Merchant
 from orders.people.purchase_list import AT_ONCE
-from orders.purchase_signs import Sign
 from orders.queries.work_queues import QUEUES
 from orders.sandbox.client import SandboxControl
 from tests.orders.models.orphan_charges import an_orphan_charge

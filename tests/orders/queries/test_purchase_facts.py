@@ -6,9 +6,9 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from orders.core.purchase_signs import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
-from orders.purchase_signs import Sign
 from orders.queries.purchase_facts import (
     checkout_has_state,
     has_state,

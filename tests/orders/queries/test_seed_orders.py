@@ -20,12 +20,12 @@ from audit.models import MutationAttempt
 from audit.queries import attempts
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
 from orders.base.inline import planned_for_a_page
+from orders.core.money import money_position
+from orders.core.purchase_signs import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
-from orders.purchase_signs import Sign
 from orders.queries.anomalies import anomalies
 from orders.queries.attention import needs_attention
-from orders.queries.money import money_position
 from orders.queries.order_lists import NEWEST_FIRST, counted, filtered_orders
 from orders.queries.purchase_lists import (
     OLDEST_FIRST,

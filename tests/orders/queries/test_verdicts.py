@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 
 from idempotency import arrivals
+from orders.core import request_log
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries import evidence, verdicts
+from orders.queries import verdicts
 from orders.queries.request_status import what_happened
 from orders.queries.verdicts import checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
@@ -199,7 +200,7 @@ class TestAKey:
     def test_that_was_tried_very_often_is_judged_by_all_that_moved_money(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(evidence, "MOST", 2)
+        monkeypatch.setattr(request_log, "MOST", 2)
         monkeypatch.setattr(verdicts, "MOST", 2)
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, key)

@@ -14,14 +14,14 @@ from django.db.models import Max
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, deferred, later
-from orders.audit_lines import Origin
-from orders.documents import (
+from orders.core.audit_lines import Origin
+from orders.core.documents import (
     ExternalMovementWithOrderDocument,
     operation_document,
     order_document,
 )
+from orders.core.purchase_signs import Sign
 from orders.models import ExternalMovement, Operation, Order
-from orders.purchase_signs import Sign
 
 # A provider tells its time in whole seconds: looked at earlier, what is over may not seem so.
 WHOLE_SECONDS = timedelta(seconds=2)

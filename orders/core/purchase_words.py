@@ -11,8 +11,8 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from orders.base.verbs import VERBS
+from orders.core.purchase_signs import PurchaseFacts
 from orders.currencies import format_amount
-from orders.purchase_signs import PurchaseFacts
 
 BANKS_TAKE = "Banks usually take 5 to 10 days."
 NO_MONEY_TAKEN = "No money was taken."

@@ -6,13 +6,13 @@ from datetime import datetime
 from typing import Any
 
 from idempotency.models import Arrival, IdempotencyRecord
-from orders import access
-from orders.access import Principal
-from orders.checkout_rules import CheckoutSeen
-from orders.documents import CompleteAttemptDocument, checkout_document
+from orders.core import access
+from orders.core.access import Principal
+from orders.core.checkout_rules import CheckoutSeen
+from orders.core.documents import CompleteAttemptDocument, checkout_document
+from orders.core.request_log import first_request
+from orders.core.restore_rules import refuse_after_restore
 from orders.models import CheckoutSession, Operation
-from orders.queries.evidence import first_request
-from orders.restore_rules import refuse_after_restore
 
 MOST_ATTEMPTS = 200
 COMPLETING = "complete_checkout"

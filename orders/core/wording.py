@@ -7,8 +7,8 @@ from typing import Any
 
 from idempotency.models import OutboxEvent
 from orders.base.verbs import VERBS
+from orders.core.events import FOR_MERCHANTS
 from orders.currencies import format_amount
-from orders.events import FOR_MERCHANTS
 from orders.models import Order, RefundRequest, WebhookDelivery
 
 OUTCOMES = {

@@ -19,13 +19,13 @@ from orders.base.json_documents import (
     source,
     time_text,
 )
+from orders.core.purchase_signs import Sign
 from orders.models import (
     CheckoutSession,
     ExternalMovement,
     Operation,
     Order,
 )
-from orders.purchase_signs import Sign
 
 Amount = Annotated[int, "In minor units of the currency."]
 Currency = Annotated[str, "A lower-case ISO 4217 code."]

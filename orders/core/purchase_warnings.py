@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from orders.core.purchase_signs import PurchaseFacts, Sign
 from orders.currencies import format_amount
-from orders.purchase_signs import PurchaseFacts, Sign
 
 
 def fraud_warning(kind: str, provider: str) -> str:

@@ -6,12 +6,12 @@ from typing import Any
 
 from idempotency.rows import Rows
 from orders.base.verbs import VERBS
+from orders.core.documents import operation_document
+from orders.core.transitions import LEADS_TO, checks, obstacles
 from orders.currencies import format_amount, refusal_for
-from orders.documents import operation_document
 from orders.errors import Invalid, Refusal
 from orders.handlers.registry import handler_for
 from orders.models import ExternalMovement, Operation, Order
-from orders.transitions import LEADS_TO, checks, obstacles
 
 UNDER_WAY = [
     Operation.Status.ACCEPTED,

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from orders.core.documents import OperationSummaryDocument, operation_document
 from orders.currencies import format_amount, refusal_for
-from orders.documents import OperationSummaryDocument, operation_document
 from orders.errors import Invalid, Refusal
 from orders.models import CheckoutSession, Operation
 

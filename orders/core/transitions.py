@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import Any
 
 from audit.models import MutationAttempt
-from orders import audit_lines
-from orders.audit_lines import Origin
+from orders.core import audit_lines
+from orders.core.audit_lines import Origin
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Order
 from orders.models.orders import PRECONDITIONS, all_money_is_back

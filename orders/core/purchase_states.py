@@ -4,9 +4,9 @@ A purchase has signs: what is true of it (`orders.queries.purchase_facts` reads 
 be true at once. The first member of `Sign` that is true is the state that matters most, everywhere:
 on pages, in lists and their filters, in files, and as `status_detail` in the API.
 
-To add a state: a member of `Sign` at its place, its words in `orders.purchase_words`, its row in
+To add a state: a member of `Sign` at its place, its words in `orders.core.purchase_words`, its row in
 `STATES`, its condition in `orders.queries.purchase_facts`, and its row in the table of
-`tests/orders/test_purchase_states.py`.
+`tests/orders/core/test_purchase_states.py`.
 """
 
 from __future__ import annotations
@@ -16,10 +16,10 @@ from dataclasses import dataclass
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from orders import purchase_words as words
-from orders.purchase_signs import PurchaseFacts, Sign
-from orders.purchase_warnings import warnings_of
-from orders.purchase_words import Words
+from orders.core import purchase_words as words
+from orders.core.purchase_signs import PurchaseFacts, Sign
+from orders.core.purchase_warnings import warnings_of
+from orders.core.purchase_words import Words
 
 UTC = ZoneInfo("UTC")
 

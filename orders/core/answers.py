@@ -10,7 +10,7 @@ from idempotency.answers import Answer
 from idempotency.models import IdempotencyRecord
 from orders.base.decline_codes import visible_code
 from orders.base.verbs import VERBS
-from orders.documents import operation_and_order_document, operation_document
+from orders.core.documents import operation_and_order_document, operation_document
 from orders.errors import PROBLEM_TYPE, REFUSALS, problem
 from orders.handlers.base import (
     ALREADY_CAPTURED,

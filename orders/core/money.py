@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 from django.db.models import Sum
 
+from orders.core.order_rules import settling
+from orders.core.pending import IS_UNKNOWN, amounts_unfunded
 from orders.models import ExternalMovement, Operation, Order
-from orders.order_rules import settling
-from orders.queries.pending import IS_UNKNOWN, amounts_unfunded
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,0 +1,1 @@
+"""Rules, locks, events and API objects that every capability shares."""
