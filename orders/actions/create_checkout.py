@@ -20,7 +20,7 @@ from orders.models.checkouts import new_checkout_id
 from orders.models.search import checkout_search
 from orders.payments import keys
 from orders.payments.keys import Change
-from orders.queries.similar_names import note_names
+from orders.search.similar_names import note_names
 
 
 class AmountNotChargeable(Invalid):

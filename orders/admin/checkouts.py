@@ -9,7 +9,7 @@ from django.utils import timezone
 from orders.admin.lists import Column, Filters, PurchaseList, merchant_field, one_of
 from orders.admin.showing import moment, money, state
 from orders.models import CheckoutSession
-from orders.queries.lookups import named_by, scope
+from orders.search.lookups import named_by, scope
 
 
 class CheckoutFilters(Filters):

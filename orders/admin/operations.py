@@ -27,7 +27,7 @@ from orders.admin.showing import (
 from orders.admin.steps import offers, step_paths
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.models import Operation
-from orders.queries.lookups import named_by, scope
+from orders.search.lookups import named_by, scope
 
 CONDITIONS = {"unknown": IS_UNKNOWN, "waiting": IS_WAITING, "misconfigured": Q(misconfigured=True)}
 

@@ -12,7 +12,7 @@ from orders.core.transitions import step
 from orders.models import CheckoutSession, Operation, Order
 from orders.models.orders import is_captured
 from orders.models.search import order_search
-from orders.queries.similar_names import note_names
+from orders.search.similar_names import note_names
 
 
 def create_order(

@@ -11,8 +11,8 @@ from orders.people.exports import send_file
 from orders.people.purchase_filters import PurchaseFilterForm
 from orders.people.viewer import Viewer
 from orders.queries.exports import Spelling, order_rows
-from orders.queries.order_lists import NEWEST_FIRST
 from orders.queries.purchase_lists import orders_that_meet
+from orders.search.order_lists import NEWEST_FIRST
 
 
 @require_POST

@@ -19,15 +19,15 @@ from orders.core.purchase_states import state_of
 from orders.currencies import AmountUnreadable, read_amount
 from orders.models import Merchant, Order
 from orders.people.viewer import Viewer
-from orders.queries.order_lists import (
+from orders.queries.purchase_lists import PurchaseFilters
+from orders.queries.totals import start_of_day
+from orders.queries.work_queues import QUEUES
+from orders.search.order_lists import (
     BEING_REFUNDED,
     DISPUTED,
     shown_with_payment,
     shown_with_status,
 )
-from orders.queries.purchase_lists import PurchaseFilters
-from orders.queries.totals import start_of_day
-from orders.queries.work_queues import QUEUES
 
 FIRST_DAY, LAST_DAY = date(1, 1, 3), date(9998, 12, 31)  # there are days before and after them
 # Baskets that nobody has tried to pay for are not in the list.

@@ -17,7 +17,6 @@ from orders.people.purchase_filters import PurchaseFilterForm
 from orders.people.purchase_rows import purchase_rows
 from orders.people.purchase_tabs import tabs_of
 from orders.people.viewer import Viewer
-from orders.queries.order_lists import NEWEST_FIRST
 from orders.queries.purchase_lists import (
     OLDEST_FIRST,
     ListedPurchase,
@@ -25,6 +24,7 @@ from orders.queries.purchase_lists import (
     count_purchases,
     purchases_page,
 )
+from orders.search.order_lists import NEWEST_FIRST
 
 AT_ONCE = 50
 # Nobody reads further: counting stops here, so that it costs the same with a million purchases.

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from urllib.parse import urlencode
 
-from orders.queries.order_lists import Count
 from orders.queries.purchase_lists import PurchaseFilters, count_purchases
 from orders.queries.work_queues import QUEUES
+from orders.search.order_lists import Count
 
 # Counting stops here, so that it costs the same with a million purchases.
 COUNTED = 500

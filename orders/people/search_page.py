@@ -20,7 +20,7 @@ from orders.currencies import format_amount
 from orders.models import CheckoutSession
 from orders.people.viewer import Viewer
 from orders.queries.purchases import Purchase, purchases_of
-from orders.queries.search import SearchResult, search
+from orders.search.search import SearchResult, search
 
 AT_ONCE, MORE, MOST = 50, 200, 1_000
 # Of these nobody knows yet where the money is, so they come first.

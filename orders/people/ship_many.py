@@ -31,8 +31,8 @@ from orders.people.shipment_lines import (
     written_lines,
 )
 from orders.people.viewer import Viewer
-from orders.queries.named_orders import orders_by_name
 from orders.queries.purchase_facts import states_of_orders
+from orders.search.named_orders import orders_by_name
 
 PERMISSION = "orders.ship_order"
 # Nobody looks at a page that loads for longer; then the person sees how far it has come.

@@ -27,8 +27,8 @@ from orders.core.paging import place_of, rows_after
 from orders.core.purchase_states import UTC
 from orders.currencies import decimal_text
 from orders.models import BalanceTransaction, Operation, Order
-from orders.queries.order_lists import NEWEST_FIRST
 from orders.queries.purchase_facts import states_of_orders
+from orders.search.order_lists import NEWEST_FIRST
 
 
 class Figure(str):

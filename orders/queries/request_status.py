@@ -16,9 +16,9 @@ from orders.queries.double_charge_rules import (
     STILL_COMPARED,
     with_lost_charge,
 )
-from orders.queries.lookups import checkouts_of_buyer, named_by
 from orders.queries.purchase_facts import states_of_orders
 from orders.queries.verdicts import checkout_verdict, key_verdict
+from orders.search.lookups import checkouts_of_buyer, named_by
 
 NOT_FOUND = "Nothing here has this key, id or address."
 IF_IT_IS_A_KEY = (

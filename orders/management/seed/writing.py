@@ -10,7 +10,7 @@ from django.db import connection, transaction
 from orders.management.seed import tables
 from orders.management.seed.purchases import Purchase
 from orders.management.seed.tables import Row
-from orders.queries.similar_names import note_names
+from orders.search.similar_names import note_names
 
 TABLES = [
     "orders_checkoutsession",

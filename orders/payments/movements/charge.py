@@ -17,7 +17,7 @@ from orders.payments import balance
 from orders.payments.merchant_orders import follow_money
 from orders.payments.movements.base import Effect, origin_of
 from orders.payments.new_orders import create_order
-from orders.queries.similar_names import note_names
+from orders.search.similar_names import note_names
 
 # Every attempt adds terms to its checkout, and PostgreSQL limits a vector to 1 MB.
 MAX_SEARCH_LENGTH = 100_000

@@ -26,7 +26,6 @@ from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
 from orders.queries.anomalies import anomalies
 from orders.queries.attention import needs_attention
-from orders.queries.order_lists import NEWEST_FIRST, counted, filtered_orders
 from orders.queries.purchase_lists import (
     OLDEST_FIRST,
     PurchaseFilters,
@@ -34,11 +33,12 @@ from orders.queries.purchase_lists import (
     purchases_page,
 )
 from orders.queries.request_status import what_happened
-from orders.queries.search import search
 from orders.queries.timeline import purchase_timeline
 from orders.queries.totals import daily_totals
 from orders.queries.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.queries.work_queues import QUEUES
+from orders.search.order_lists import NEWEST_FIRST, counted, filtered_orders
+from orders.search.search import search
 from tests.shop import Shop, open_shop
 
 LARGE = [

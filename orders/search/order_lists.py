@@ -9,8 +9,8 @@ from django.db.models import F, Q, QuerySet
 
 from orders.base.inline import Inline
 from orders.models import Order
-from orders.queries.lookups import has_email, scope
-from orders.queries.text_matches import matching
+from orders.search.lookups import has_email, scope
+from orders.search.text_matches import matching
 
 NEWEST_FIRST = ("-created_at", "-id")
 # What is asked for to find the orders that are shown as disputed, whatever their status.

@@ -8,8 +8,8 @@ import pytest
 
 from idempotency.models import OutboxEvent
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order
-from orders.queries.search import matching, search
 from orders.sandbox.client import SandboxControl
+from orders.search.search import matching, search
 from tests.orders.models.rows import a_provider_event
 from tests.shop import Shop, new_key
 

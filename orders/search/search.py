@@ -14,9 +14,9 @@ from django.utils import timezone
 
 from orders.base.id_formats import LONGEST, PART_OF_ORDER_ID, looks_like_an_id, unquoted
 from orders.models import CheckoutSession, Merchant, Order
-from orders.queries.lookups import Named, named_by
-from orders.queries.order_lists import NEWEST_FIRST, Count
-from orders.queries.text_matches import (
+from orders.search.lookups import Named, named_by
+from orders.search.order_lists import NEWEST_FIRST, Count
+from orders.search.text_matches import (
     VERY_MANY,
     Matches,
     Scope,

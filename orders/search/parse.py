@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import date
 
 from orders.currencies import amounts_in
-from orders.queries.days import Span, spans
+from orders.search.days import Span, spans
 
 MOST_WORDS = 12  # a longer text is a sentence, and has no amount beside a day
 LONGEST_DAY = 4  # words, as in `on 10 December 2026`

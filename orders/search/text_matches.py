@@ -22,9 +22,9 @@ from orders.base.id_formats import ADDRESS, LONGEST, looks_like_an_id, unquoted
 from orders.base.inline import Inline
 from orders.models import CheckoutSession, Order
 from orders.models.search import total_mark
-from orders.queries.lookups import checkouts_of_buyer, has_email, named_by, scope
-from orders.queries.readings import Reading, readings
-from orders.queries.similar_names import similar_names
+from orders.search.lookups import checkouts_of_buyer, has_email, named_by, scope
+from orders.search.parse import Reading, readings
+from orders.search.similar_names import similar_names
 from orders.search_words import query
 
 Row = TypeVar("Row", Order, CheckoutSession)

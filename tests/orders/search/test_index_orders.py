@@ -6,10 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from orders.actions.index_orders import index_orders
 from orders.models import Order
-from orders.queries.search import search
 from orders.sandbox.client import SandboxControl
+from orders.search.index_orders import index_orders
+from orders.search.search import search
 from tests.shop import Shop
 
 PATIENCE = timedelta(minutes=5)

@@ -1,0 +1,1 @@
+"""Find purchases by id, text, amount or date."""
