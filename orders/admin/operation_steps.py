@@ -9,7 +9,6 @@ from django.utils import timezone
 from django.utils.functional import cached_property
 
 from idempotency.answers import Answer, Claim
-from orders.actions.cancel_operation import cancel_operation
 from orders.actions.possible_verdicts import (
     FAILED,
     SUCCEEDED,
@@ -29,6 +28,7 @@ from orders.currencies import format_amount
 from orders.handlers.base import Outcome, Result
 from orders.models import Operation
 from orders.payments import reconcile
+from orders.payments.cancel_operation import cancel_operation
 from orders.people.fields import reason_field
 from orders.people.step_forms import StepForm
 

@@ -10,7 +10,6 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from orders.actions.cancel_operation import cancel_operation
 from orders.api import schemas
 from orders.api.capacity import slow_request
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
@@ -23,6 +22,7 @@ from orders.core.documents import operation_document
 from orders.core.paging import page
 from orders.models import Operation
 from orders.payments import reconcile
+from orders.payments.cancel_operation import cancel_operation
 
 
 class ListOperations(Endpoint):

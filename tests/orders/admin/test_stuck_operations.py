@@ -7,7 +7,7 @@ from orders.clock import database_now
 from orders.models import Operation
 from orders.payments import reconcile
 from tests.orders.admin.test_settling_by_hand import settle_page
-from tests.orders.api.test_money_in_doubt import held
+from tests.orders.payments.test_money_in_doubt import held
 from tests.orders.people.states import (
     concern_titles,
     findings,

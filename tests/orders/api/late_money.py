@@ -11,7 +11,7 @@ from orders.models import Operation
 from orders.payments import reconcile
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.guardian import guard_intention
-from tests.orders.api.test_money_in_doubt import held
+from tests.orders.payments.test_money_in_doubt import held
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.threads import Threads

@@ -12,7 +12,7 @@ from orders.payments import reconcile
 from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
 from tests.orders.api.intents import make_intent
-from tests.orders.api.test_absences import NOTHING, lost
+from tests.orders.payments.test_absences import NOTHING, lost
 from tests.restores import lose_purchase
 from tests.shop import Shop, new_key
 

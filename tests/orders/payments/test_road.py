@@ -12,10 +12,10 @@ from typing import Any
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.test_rows_written import partial_refund, purchase
+from tests.orders.payments.test_rows_written import partial_refund, purchase
 from tests.shop import Shop
 
-HOUSE = Path(__file__).parents[2]
+HOUSE = Path(__file__).parents[3]
 FOLDERS = ("actions", "checkouts", "fulfilment", "refunds", "payments", "handlers")
 ROAD = tuple(f"orders/{folder}/" for folder in FOLDERS)
 MOST = 15

@@ -14,7 +14,7 @@ from orders.queries.verdicts import checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.databases import database_url_of, wait_for_waiting
 from tests.orders.api.problems import problem
-from tests.orders.api.test_merchant_orders import SHOP_ORDER, anomalies, paid, pay
+from tests.orders.payments.test_merchant_orders import SHOP_ORDER, anomalies, paid, pay
 from tests.patience import PATIENCE
 from tests.shop import Reply, new_key, open_shop
 from tests.threads import Threads
