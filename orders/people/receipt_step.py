@@ -8,10 +8,10 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
-from orders.actions.send_receipt import send_receipt, why_no_receipt
+from orders.mails.history import receipts_of, title
+from orders.mails.send_receipt import send_receipt, why_no_receipt
 from orders.people.order_steps import OrderStep
 from orders.people.step_forms import StepForm
-from orders.queries.mails import receipts_of, title
 
 
 class ReceiptForm(StepForm):

@@ -11,8 +11,9 @@ from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.core import wording
 from orders.core.events import FOR_MERCHANTS
+from orders.mails import history
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries import history_words, mails
+from orders.queries import history_words
 from orders.queries.order_records import MOST, events_out, provider_events, trail_lines, webhooks_of
 
 # Equal requests that come within so long of one another are shown as one entry.
@@ -285,12 +286,12 @@ def _events_out(orders: Sequence[Order], operations: Sequence[Operation]) -> Ite
 
 
 def _receipts(checkout: CheckoutSession) -> Iterator[HistoryEntry]:
-    for mail in mails.receipts_of(checkout.id):
+    for mail in history.receipts_of(checkout.id):
         yield HistoryEntry(
             at=mail.ended_at or mail.created_at,
             kind=MAIL,
-            title=mails.title(mail),
-            detail=mails.detail(mail),
+            title=history.title(mail),
+            detail=history.detail(mail),
             actor=mail.requested_by,
             reference=mail.id,
             data={"status": mail.status},

@@ -15,7 +15,7 @@ from django.utils import timezone
 from idempotency.answers import Claim
 from idempotency.delivery import deliver_due
 from idempotency.models import OutboxEvent
-from orders.actions.send_receipt import NothingPaid, send_receipt
+from orders.mails.send_receipt import NothingPaid, send_receipt
 from orders.models import Mail
 from orders.queries.timeline import MAIL, purchase_timeline
 from orders.sandbox.client import SandboxControl
