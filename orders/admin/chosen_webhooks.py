@@ -11,10 +11,10 @@ from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_POST
 
-from orders.actions.send_webhook import redeliver
 from orders.admin.lists import PER_PAGE, Looking
 from orders.admin.staff import viewer_of
 from orders.people.webhook_steps import RedeliverWebhook
+from orders.webhooks.send_webhook import redeliver
 
 
 def redeliver_chosen(admin: Looking) -> Any:

@@ -8,10 +8,10 @@ from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
 from idempotency.models import OutboxEvent
-from orders.actions.redeliver_event import redeliver_event
 from orders.admin.showing import moment
 from orders.admin.steps import RowStep
 from orders.core import wording
+from orders.webhooks.redeliver_event import redeliver_event
 
 
 class Redeliver(RowStep[OutboxEvent]):

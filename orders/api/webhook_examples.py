@@ -10,7 +10,7 @@ from orders.api.examples import AT, INDETERMINATE, ORDER
 from orders.base.json_documents import time_text
 from orders.core.events import ORDER_CREATED
 from orders.models import MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
-from orders.webhook_documents import (
+from orders.webhooks.webhook_documents import (
     DeletedWebhookEndpointDocument,
     NewWebhookEndpointDocument,
     RedeliveredDocument,

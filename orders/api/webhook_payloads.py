@@ -13,7 +13,7 @@ from orders.api.document_schemas import reference, schema_of
 from orders.api.webhook_examples import FAILED_OPERATION
 from orders.base.json_documents import Document
 from orders.core import events
-from orders.webhook_documents import (
+from orders.webhooks.webhook_documents import (
     ExternalMovementEventDataDocument,
     OperationEventDataDocument,
     OrderEventDataDocument,

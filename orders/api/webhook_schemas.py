@@ -10,7 +10,7 @@ from orders.api.inputs import NothingInput, RedeliverInput, WebhookEndpointInput
 from orders.api.responses import WITH_A_BODY, Success, answers, ok, page
 from orders.api.schemas import PAGE, query, sent
 from orders.models import WebhookDelivery
-from orders.webhook_documents import (
+from orders.webhooks.webhook_documents import (
     DeletedWebhookEndpointDocument,
     EventDocument,
     NewWebhookEndpointDocument,

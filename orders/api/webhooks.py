@@ -7,14 +7,6 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from orders.actions.send_webhook import redeliver, redeliver_since, send_test_event
-from orders.actions.webhook_endpoints import (
-    create_endpoint,
-    delete_endpoint,
-    disable_endpoint,
-    enable_endpoint,
-    rotate_secret,
-)
 from orders.api import webhook_schemas as schemas
 from orders.api.endpoints import MERCHANT, Endpoint
 from orders.api.inputs import NothingInput, RedeliverInput, WebhookEndpointInput, validated
@@ -23,13 +15,21 @@ from orders.base.json_documents import time_text
 from orders.core.paging import page
 from orders.errors import Invalid
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
-from orders.webhook_documents import (
+from orders.webhooks.send_webhook import redeliver, redeliver_since, send_test_event
+from orders.webhooks.webhook_documents import (
     DeletedWebhookEndpointDocument,
     NewWebhookEndpointDocument,
     RedeliveredDocument,
     WebhookDeliveryDocument,
     WebhookEndpointDocument,
     event_document,
+)
+from orders.webhooks.webhook_endpoints import (
+    create_endpoint,
+    delete_endpoint,
+    disable_endpoint,
+    enable_endpoint,
+    rotate_secret,
 )
 
 ONLY_MERCHANTS = frozenset({MERCHANT})

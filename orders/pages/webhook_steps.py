@@ -8,23 +8,23 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST
 
-from orders.actions.send_webhook import (
-    redeliver,
-    send_test_event,
-)
-from orders.actions.webhook_endpoints import (
-    BOTH_SIGN,
-    digest_of_secret,
-    disable_endpoint,
-    enable_endpoint,
-    rotate_secret,
-)
 from orders.models import Member, WebhookDelivery, WebhookEndpoint
 from orders.pages.members import actor_of, for_managers
 from orders.pages.rendering import page
 from orders.pages.webhooks import SHOWN_AGAIN_FOR, endpoint_of, secret_page
 from orders.people.times import Clock
 from orders.webhooks.send_now import send_now
+from orders.webhooks.send_webhook import (
+    redeliver,
+    send_test_event,
+)
+from orders.webhooks.webhook_endpoints import (
+    BOTH_SIGN,
+    digest_of_secret,
+    disable_endpoint,
+    enable_endpoint,
+    rotate_secret,
+)
 
 ASKS = require_http_methods(["GET", "HEAD", "POST"])
 

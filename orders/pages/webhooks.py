@@ -12,7 +12,6 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
-from orders.actions.webhook_endpoints import create_endpoint
 from orders.core.events import FOR_MERCHANTS
 from orders.errors import Invalid, NotFound
 from orders.models import Member, WebhookEndpoint
@@ -28,6 +27,7 @@ from orders.people.webhook_states import (
     Reason,
     of_endpoint,
 )
+from orders.webhooks.webhook_endpoints import create_endpoint
 
 # A form that is sent twice shows its secret twice, within this time: a double click, no more.
 SHOWN_AGAIN_FOR = timedelta(minutes=1)

@@ -10,13 +10,13 @@ from django.urls import reverse
 from django.utils import timezone
 
 from idempotency.answers import Claim
-from orders.actions.send_webhook import events_since, redeliver, redeliver_since
-from orders.actions.webhook_endpoints import delete_endpoint, disable_endpoint, enable_endpoint
 from orders.errors import NotFound
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.people.step_forms import StepForm
 from orders.people.steps import Button, Step
 from orders.people.webhook_states import of_delivery
+from orders.webhooks.send_webhook import events_since, redeliver, redeliver_since
+from orders.webhooks.webhook_endpoints import delete_endpoint, disable_endpoint, enable_endpoint
 
 DELETED = "Its merchant has deleted this endpoint."
 

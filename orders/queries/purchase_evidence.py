@@ -25,7 +25,7 @@ from orders.models import Operation, Order, ProviderEvent, WebhookDelivery
 from orders.models.merchant_events import KEPT
 from orders.queries.order_records import MOST, events_out, provider_events, trail_lines, webhooks_of
 from orders.queries.timeline import purchase_timeline
-from orders.webhook_documents import WebhookDeliveryDocument
+from orders.webhooks.webhook_documents import WebhookDeliveryDocument
 
 FORMAT = "sarvex-evidence-1"
 SECRET_FIELDS = {"token", "return_url", "hand_off_url"}

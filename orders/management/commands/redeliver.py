@@ -12,10 +12,10 @@ from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
-from orders.actions.redeliver_event import parked_events, redeliver_events, redeliver_parked
-from orders.actions.send_webhook import redeliver_since
 from orders.errors import NotFound
 from orders.models import WebhookEndpoint
+from orders.webhooks.redeliver_event import parked_events, redeliver_events, redeliver_parked
+from orders.webhooks.send_webhook import redeliver_since
 
 ACTOR = "system:command"
 

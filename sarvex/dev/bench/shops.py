@@ -15,8 +15,8 @@ django.setup()
 
 from django.utils import timezone  # noqa: E402 (the apps must be there first)
 
-from orders.actions.webhook_endpoints import create_endpoint  # noqa: E402
 from orders.models import Merchant  # noqa: E402
+from orders.webhooks.webhook_endpoints import create_endpoint  # noqa: E402
 
 
 def main(url: str, merchant_ids: list[str]) -> None:

@@ -12,12 +12,12 @@ from django.db.models.expressions import RawSQL
 from django.db.models.functions import Now
 from django.utils import timezone
 
-from orders.actions.webhook_endpoints import delete_endpoint, enable_endpoint
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.webhooks.claims import claim_due
 from orders.webhooks.pauses import AFTER_TRIES
 from orders.webhooks.publish import publish_events
 from orders.webhooks.send import AT_ONCE, send
+from orders.webhooks.webhook_endpoints import delete_endpoint, enable_endpoint
 from tests.audit.rules import rows_read, sql
 from tests.orders.models.rows import a_merchant
 from tests.orders.models.webhooks import an_endpoint

@@ -12,11 +12,11 @@ from standardwebhooks import Webhook
 
 from audit.models import MutationAttempt
 from idempotency.models import OutboxEvent
-from orders.actions.webhook_endpoints import enable_endpoint, rotate_secret
 from orders.models import Merchant, MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.claims import claim_due
 from orders.webhooks.pauses import AFTER_TRIES
 from orders.webhooks.publish import publish_events
+from orders.webhooks.webhook_endpoints import enable_endpoint, rotate_secret
 from tests.audit.rules import sql
 from tests.orders.models.rows import a_merchant, a_name
 from tests.orders.models.webhooks import an_endpoint

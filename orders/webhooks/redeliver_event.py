@@ -14,12 +14,12 @@ from idempotency.claims import ClaimedKey
 from idempotency.delivery import redeliver
 from idempotency.models import OutboxEvent
 from idempotency.nudges import nudge_later
-from orders.actions.send_webhook import redeliver_event as redeliver_webhooks
 from orders.core import audit_lines
 from orders.core.answers import done
 from orders.errors import NotFound
 from orders.payments import keys
 from orders.payments.keys import Change
+from orders.webhooks.send_webhook import redeliver_event as redeliver_webhooks
 
 AT_ONCE = 500  # events in one transaction
 

@@ -8,9 +8,9 @@ from functools import partial
 import pytest
 from django.utils import timezone
 
-from orders.actions import send_webhook
 from orders.base.json_documents import time_text
 from orders.models import Merchant, WebhookDelivery
+from orders.webhooks import send_webhook
 from orders.webhooks.publish import publish_events
 from tests.orders.api.problems import problem
 from tests.orders.api.test_webhooks import ask, created, listed

@@ -12,13 +12,13 @@ from django.db.models.functions import Now
 
 from audit.record import record
 from idempotency.models import new_event_id
-from orders.actions.webhook_endpoints import lock_endpoint
 from orders.base.json_documents import time_text
 from orders.core.audit_lines import noted
 from orders.errors import NotFound
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.models.merchant_events import KEPT
 from orders.webhooks.claims import make_due
+from orders.webhooks.webhook_endpoints import lock_endpoint
 
 TEST = "webhook.test"
 BATCH = 1000  # events that are made due in one transaction
