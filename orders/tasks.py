@@ -13,7 +13,7 @@ from orders.actions.compare_providers import compare_what_is_due
 from orders.actions.prune import Pruned, prune
 from orders.actions.read_balances import read_what_is_due
 from orders.actions.receive_event import take_up_due_events
-from orders.actions.watch_anomalies import watch_anomalies
+from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.payments import reconcile
 from orders.search.index_orders import index_orders
 

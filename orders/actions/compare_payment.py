@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 
 from orders.actions.differences import Difference
+from orders.anomalies.anomaly_kinds import ORDER_DIFFERED
 from orders.clock import database_now
 from orders.core.audit_lines import Origin
 from orders.currencies import format_amount
@@ -22,7 +23,6 @@ from orders.payments.provider_changes import (
     sync_payment,
 )
 from orders.payments.settle import settle
-from orders.queries.anomaly_kinds import ORDER_DIFFERED
 
 MONEY = ("authorized", "captured")
 MAX_REVIEWS = 50

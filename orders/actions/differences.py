@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from orders.queries.anomaly_kinds import NOT_COMPARED
+from orders.anomalies.anomaly_kinds import NOT_COMPARED
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,12 +10,12 @@ from django.db import transaction
 
 from orders.actions.compare_payment import compare_payment
 from orders.actions.differences import Comparison, Difference
-from orders.actions.findings import see
 from orders.actions.reconcile_provider import noted, reconcile_provider
+from orders.anomalies.anomaly_kinds import COMPARED
+from orders.anomalies.record import see
 from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.models import Finding, Merchant
-from orders.queries.anomaly_kinds import COMPARED
 
 # Each costs a question to the provider. Where more are left, every comparison takes some of them.
 MOST_AGAIN = 200

@@ -16,8 +16,7 @@ from orders.admin.documents import Paragraph
 from orders.admin.lists import PER_PAGE
 from orders.admin.showing import by_id, merchant_link, moment
 from orders.admin.site import BackOffice
-from orders.errors import Invalid
-from orders.queries.anomaly_kinds import (
+from orders.anomalies.anomaly_kinds import (
     CAPTURED_MORE,
     CHARGE_WITHOUT_ORDER,
     COMPARED,
@@ -38,7 +37,8 @@ from orders.queries.anomaly_kinds import (
     WAITING_TOO_LONG,
     Anomaly,
 )
-from orders.queries.anomaly_page import anomalies_after
+from orders.anomalies.anomaly_page import anomalies_after
+from orders.errors import Invalid
 
 WORDS = {
     TWO_ORDERS: "Two orders under one key within 24 hours",

@@ -11,15 +11,15 @@ from django.urls import URLPattern
 from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
-from orders.actions.close_finding import close_finding
 from orders.admin.anomalies import kind_in_words
 from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
 from orders.admin.showing import by_id, lines, moment, state
 from orders.admin.steps import RowStep, offers, step_paths
+from orders.anomalies.anomaly_kinds import KINDS, LIKELY_DUPLICATE
+from orders.anomalies.close_finding import close_finding
 from orders.models import Finding
 from orders.people.fields import reason_field
 from orders.people.step_forms import StepForm
-from orders.queries.anomaly_kinds import KINDS, LIKELY_DUPLICATE
 
 OPEN, CLOSED, ENDED = "open", "closed", "ended"
 

@@ -24,11 +24,11 @@ from orders.admin.showing import (
 )
 from orders.admin.site import BackOffice
 from orders.admin.staff import viewer_of
+from orders.anomalies.attention import MOST_ANOMALIES, Queue, needs_attention, queue_of
 from orders.base.inline import planned_for_a_page
 from orders.models import RefundRequest, WebhookEndpoint
 from orders.people.merchant_choice import MerchantField, suggested_merchants
 from orders.people.purchase_tabs import tabs_of
-from orders.queries.attention import MOST_ANOMALIES, Queue, needs_attention, queue_of
 from orders.queries.purchase_lists import PurchaseFilters
 
 LATE_WORKER = "No worker takes them: see whether one runs."

@@ -7,11 +7,11 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from orders.anomalies.anomaly_kinds import KINDS
+from orders.anomalies.anomaly_page import anomaly_page
 from orders.api import schemas
 from orders.api.endpoints import MERCHANT, OPERATOR, Endpoint
 from orders.api.orders import one_of
-from orders.queries.anomaly_kinds import KINDS
-from orders.queries.anomaly_page import anomaly_page
 
 
 class ListAnomalies(Endpoint):

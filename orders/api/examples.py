@@ -12,6 +12,8 @@ import orjson
 
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, Anomaly
+from orders.anomalies.anomaly_page import AnomalyDocument
 from orders.core.documents import (
     CompleteAttemptDocument,
     PurchaseDocument,
@@ -24,8 +26,6 @@ from orders.core.documents import (
 from orders.core.purchase_signs import Sign
 from orders.errors import problem
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries.anomaly_kinds import LIKELY_DUPLICATE, Anomaly
-from orders.queries.anomaly_page import AnomalyDocument
 from orders.queries.keys import ArrivalDocument, IdempotencyKeyDocument
 
 Example = dict[str, Any]

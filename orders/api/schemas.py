@@ -7,6 +7,8 @@ from typing import Any
 from drf_spectacular.types import OpenApiTypes
 from drf_spectacular.utils import OpenApiExample, OpenApiParameter
 
+from orders.anomalies.anomaly_kinds import KINDS
+from orders.anomalies.anomaly_page import AnomalyDocument
 from orders.api import examples
 from orders.api.document_schemas import schema_of
 from orders.api.idempotent import KEY_DESCRIPTION, KEY_SCHEMA
@@ -25,8 +27,6 @@ from orders.core.documents import (
     ProviderEventReceivedDocument,
 )
 from orders.models import Operation
-from orders.queries.anomaly_kinds import KINDS
-from orders.queries.anomaly_page import AnomalyDocument
 from orders.queries.keys import IdempotencyKeyDocument
 
 

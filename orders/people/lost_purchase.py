@@ -6,10 +6,10 @@ from django.db.models import Q
 from django.http import HttpRequest, HttpResponse
 from django.urls import reverse
 
+from orders.anomalies.double_charge_rules import NO_MONEY, with_lost_charge
 from orders.models import OrphanCharge
 from orders.people.movements import lost_payment, movement_rows
 from orders.people.viewer import Viewer
-from orders.queries.double_charge_rules import NO_MONEY, with_lost_charge
 
 
 def lost_payments(viewer: Viewer, purchase_id: str) -> list[OrphanCharge]:

@@ -10,6 +10,7 @@ from django.urls import reverse
 from django.views.decorators.http import require_safe
 
 from audit.snapshot import one_moment
+from orders.anomalies.likely_duplicates import intended_repeats_of
 from orders.core.money import MoneyPosition, money_position
 from orders.core.purchase_signs import NOTHING_TAKEN, Sign
 from orders.core.purchase_states import PurchaseState
@@ -27,7 +28,6 @@ from orders.people.purchase_named import purchase_named, title_of
 from orders.people.repeats import repeat_of
 from orders.people.viewer import Viewer
 from orders.queries.charged_twice import Answer, was_charged_twice
-from orders.queries.likely_duplicates import intended_repeats_of
 from orders.queries.purchases import Purchase
 
 # The states in which the next step brings the order to its buyer.

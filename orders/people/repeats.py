@@ -12,7 +12,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
-from orders.actions.confirm_repeat import confirm_repeat
+from orders.anomalies.confirm_repeat import confirm_repeat
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.mails.notices import name_of

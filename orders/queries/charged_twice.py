@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from orders.anomalies import double_charge_rules as rules
 from orders.core.purchase_words import FREE_ORDER, NO_MONEY_TAKEN
 from orders.core.request_log import Requests
 from orders.currencies import format_amount
 from orders.models import Order
-from orders.queries import double_charge_rules as rules
 from orders.queries.purchases import Purchase
 from orders.queries.verdicts import (
     LIKELY_DUPLICATES,

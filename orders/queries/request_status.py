@@ -5,17 +5,17 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 
 from idempotency.models import IdempotencyRecord
-from orders.base.id_formats import EMAIL, KEY, unquoted
-from orders.core import wording
-from orders.currencies import format_amount
-from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
-from orders.queries.double_charge_rules import (
+from orders.anomalies.double_charge_rules import (
     GRAVITY,
     NO_MONEY,
     NOT_AT_ALL,
     STILL_COMPARED,
     with_lost_charge,
 )
+from orders.base.id_formats import EMAIL, KEY, unquoted
+from orders.core import wording
+from orders.currencies import format_amount
+from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
 from orders.queries.purchase_facts import states_of_orders
 from orders.queries.verdicts import checkout_verdict, key_verdict
 from orders.search.lookups import checkouts_of_buyer, named_by

@@ -10,15 +10,7 @@ from dataclasses import dataclass, field
 
 from django.db.models import Q, QuerySet
 
-from orders.core.operation_messages import (
-    pending_message,
-)
-from orders.core.pending import IS_WAITING
-from orders.core.request_log import Requests, requests_about
-from orders.currencies import format_amount
-from orders.handlers.base import BY_HAND
-from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
-from orders.queries.double_charge_rules import (
+from orders.anomalies.double_charge_rules import (
     MORE_THAN_ONCE,
     NOT_KNOWN,
     ONCE,
@@ -30,7 +22,7 @@ from orders.queries.double_charge_rules import (
     with_possible_charge,
     with_released_charge,
 )
-from orders.queries.likely_duplicates import (
+from orders.anomalies.likely_duplicates import (
     doubt_about,
     intended_repeats_of,
     is_money_back,
@@ -38,6 +30,14 @@ from orders.queries.likely_duplicates import (
     paying_for,
     unsettled_like,
 )
+from orders.core.operation_messages import (
+    pending_message,
+)
+from orders.core.pending import IS_WAITING
+from orders.core.request_log import Requests, requests_about
+from orders.currencies import format_amount
+from orders.handlers.base import BY_HAND
+from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
 
 ALONE, LIKELY_DUPLICATES, CANNOT_TELL = "alone", "likely_duplicates", "cannot_tell"
 MOST = 500

@@ -14,6 +14,8 @@ from typing import Any
 from django.db.models import F, Q, QuerySet
 from django.utils import timezone
 
+from orders.anomalies.anomalies import anomalies
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, TWO_PAYMENTS
 from orders.base.inline import Inline
 from orders.core.pending import unfunded_refunds
 from orders.core.purchase_signs import Sign
@@ -25,8 +27,6 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.queries.anomalies import anomalies
-from orders.queries.anomaly_kinds import LIKELY_DUPLICATE, TWO_PAYMENTS
 from orders.queries.comments import due_follow_ups
 from orders.queries.purchase_conditions import (
     MAY_HAVE_CHANGED,

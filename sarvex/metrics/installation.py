@@ -19,6 +19,8 @@ from prometheus_client.core import GaugeMetricFamily
 
 from audit.verify import is_whole, unsealed_since, whole_at
 from idempotency.models import OutboxEvent
+from orders.anomalies.anomaly_kinds import KINDS
+from orders.anomalies.attention import misconfigured_operations, queue_of
 from orders.base.inline import Inline
 from orders.clock import database_now
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
@@ -30,8 +32,6 @@ from orders.models import (
     WebhookDelivery,
     WebhookEndpoint,
 )
-from orders.queries.anomaly_kinds import KINDS
-from orders.queries.attention import misconfigured_operations, queue_of
 from orders.webhooks.publish import FOR_MERCHANTS
 from sarvex.health import database_state
 

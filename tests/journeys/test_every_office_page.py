@@ -8,7 +8,7 @@ from __future__ import annotations
 import pytest
 from playwright.sync_api import ViewportSize
 
-from orders.actions.watch_anomalies import watch_anomalies
+from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding, Merchant, Operation, RefundRequest
 from orders.sandbox.client import SandboxControl
 from tests import proof

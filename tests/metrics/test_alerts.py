@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from orders.queries.anomaly_kinds import INDETERMINATE, KINDS, LIKELY_DUPLICATE
+from orders.anomalies.anomaly_kinds import INDETERMINATE, KINDS, LIKELY_DUPLICATE
 from sarvex.dev.servers import CHECKOUT
 from sarvex.metrics.installation import QUEUES
 from tests.test_docs import anchors

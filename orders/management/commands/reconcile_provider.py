@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from orders.actions.compare_day import compare_day, run_of
 from orders.actions.differences import Difference
-from orders.actions.watch_anomalies import watch_anomalies
+from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import known_handlers
 from orders.models import Merchant

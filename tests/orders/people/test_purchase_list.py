@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from orders.actions.watch_anomalies import watch_anomalies
+from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.core.purchase_signs import Sign
 from orders.models import Comment, Merchant
 from orders.people.purchase_list import AT_ONCE

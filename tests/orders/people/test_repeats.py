@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 from django.utils import timezone
 
-from orders.actions.watch_anomalies import watch_anomalies
+from orders.anomalies.anomalies import anomalies
+from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding, Order
-from orders.queries.anomalies import anomalies
 from orders.queries.verdicts import buyer_verdict
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop

@@ -6,8 +6,8 @@ from datetime import timedelta
 
 from django.utils import timezone
 
+from orders.anomalies.anomalies import anomalies
 from orders.models import Operation, Order
-from orders.queries.anomalies import anomalies
 from orders.queries.verdicts import buyer_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.queries.orders import order_of

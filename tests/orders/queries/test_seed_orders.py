@@ -19,13 +19,13 @@ from django.utils import timezone
 from audit.models import MutationAttempt
 from audit.queries import attempts
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
+from orders.anomalies.anomalies import anomalies
+from orders.anomalies.attention import needs_attention
 from orders.base.inline import planned_for_a_page
 from orders.core.money import money_position
 from orders.core.purchase_signs import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries.anomalies import anomalies
-from orders.queries.attention import needs_attention
 from orders.queries.purchase_lists import (
     OLDEST_FIRST,
     PurchaseFilters,

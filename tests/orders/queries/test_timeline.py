@@ -10,9 +10,9 @@ from django.utils import timezone
 
 from idempotency import arrivals
 from idempotency.models import OutboxEvent
+from orders.anomalies.attention import needs_attention
 from orders.core.money import money_position
 from orders.models import CheckoutSession, Order
-from orders.queries.attention import needs_attention
 from orders.queries.timeline import HistoryEntry, purchase_timeline
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import a_written_event

@@ -7,10 +7,10 @@ from typing import Any
 
 from django.db.models import QuerySet
 
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, LOOKED_BACK, Anomaly, Page
+from orders.anomalies.likely_duplicates import known_repeats, repeated_lately, repeated_purchases
 from orders.currencies import format_amount
 from orders.models import AnomalyRun, Order
-from orders.queries.anomaly_kinds import LIKELY_DUPLICATE, LOOKED_BACK, Anomaly, Page
-from orders.queries.likely_duplicates import known_repeats, repeated_lately, repeated_purchases
 
 # An order's time is that at which its transaction began: a run may have looked before it ended.
 LONGEST_COMMIT = timedelta(minutes=1)

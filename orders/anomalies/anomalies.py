@@ -10,12 +10,7 @@ from datetime import datetime
 
 from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
 
-from orders.base.inline import Inline
-from orders.core.pending import amounts_unfunded, unfunded_refunds
-from orders.core.purchase_warnings import top_up
-from orders.currencies import format_amount
-from orders.models import ExternalMovement, Operation, Order, OrphanCharge
-from orders.queries.anomaly_kinds import (
+from orders.anomalies.anomaly_kinds import (
     CAPTURED_MORE,
     CHARGE_WITHOUT_ORDER,
     COMPARED,
@@ -36,17 +31,22 @@ from orders.queries.anomaly_kinds import (
     Anomaly,
     Page,
 )
-from orders.queries.duplicate_anomalies import likely_duplicates
-from orders.queries.findings import compared, without_closed, without_intended
-from orders.queries.history_words import provider_name
-from orders.queries.likely_duplicates import DAY, MONEY_IS_THERE, paying_for
-from orders.queries.operation_anomalies import (
+from orders.anomalies.duplicate_anomalies import likely_duplicates
+from orders.anomalies.findings import compared, without_closed, without_intended
+from orders.anomalies.likely_duplicates import DAY, MONEY_IS_THERE, paying_for
+from orders.anomalies.operation_anomalies import (
     charges_without_orders,
     indeterminate_for_long,
     stuck_submitting,
     two_charges,
     waiting_too_long,
 )
+from orders.base.inline import Inline
+from orders.core.pending import amounts_unfunded, unfunded_refunds
+from orders.core.purchase_warnings import top_up
+from orders.currencies import format_amount
+from orders.models import ExternalMovement, Operation, Order, OrphanCharge
+from orders.queries.history_words import provider_name
 
 
 def anomalies(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, Anomaly, Page
 from orders.models import Finding, IntendedRepeat
-from orders.queries.anomaly_kinds import LIKELY_DUPLICATE, Anomaly, Page
 
 
 def compared(kind: str) -> Callable[[Page], list[Anomaly]]:

@@ -8,8 +8,8 @@ import pytest
 from celery.exceptions import Ignore
 from django.db import connection, transaction
 
-from orders.actions import watch_anomalies as watching
-from orders.queries.anomaly_kinds import LIKELY_DUPLICATE
+from orders.anomalies import watch_anomalies as watching
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.tasks import write_down_anomalies
 from tests.patience import PATIENCE
 from tests.threads import Threads

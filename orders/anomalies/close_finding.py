@@ -6,14 +6,14 @@ from datetime import datetime
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
-from orders.actions.confirm_repeat import remember_repeat
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
+from orders.anomalies.confirm_repeat import remember_repeat
 from orders.core import audit_lines
 from orders.core.answers import done
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import Finding
 from orders.payments import keys
 from orders.payments.keys import Change
-from orders.queries.anomaly_kinds import LIKELY_DUPLICATE
 
 
 class FindingNotOpen(Refusal):

@@ -8,13 +8,7 @@ from datetime import timedelta
 from django.conf import settings
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
-from orders.base.inline import Inline
-from orders.core.operation_messages import MAY_COMPLETE_LATE, pending_message
-from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
-from orders.currencies import format_amount
-from orders.handlers.base import AMOUNT_MISMATCH, KEY_TAKEN_ELSEWHERE
-from orders.models import Operation, Order
-from orders.queries.anomaly_kinds import (
+from orders.anomalies.anomaly_kinds import (
     CHARGE_WITHOUT_ORDER,
     INDETERMINATE,
     MOST_OTHERS,
@@ -24,6 +18,12 @@ from orders.queries.anomaly_kinds import (
     Anomaly,
     Page,
 )
+from orders.base.inline import Inline
+from orders.core.operation_messages import MAY_COMPLETE_LATE, pending_message
+from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
+from orders.currencies import format_amount
+from orders.handlers.base import AMOUNT_MISMATCH, KEY_TAKEN_ELSEWHERE
+from orders.models import Operation, Order
 
 SUCCEEDED = Operation.Status.SUCCEEDED
 LONG = timedelta(hours=1)

@@ -12,10 +12,10 @@ from django.core.management import call_command
 from django.db import connection, transaction
 
 from orders.actions import record_comparison as recording
-from orders.actions import watch_anomalies as watching
 from orders.actions.compare_day import compare_day, run_of
-from orders.actions.findings import see
-from orders.actions.watch_anomalies import watch_anomalies
+from orders.anomalies import watch_anomalies as watching
+from orders.anomalies.record import see
+from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.clock import database_now
 from orders.models import ComparisonRun, Finding, Merchant, Operation, Order
 from orders.sandbox.client import SandboxControl

@@ -10,6 +10,8 @@ from django.db.models.fields.json import KT
 from django.db.models.functions import Coalesce, Lag, Lower
 from django.db.models.lookups import Exact
 
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
+from orders.anomalies.double_charge_rules import STILL_COMPARED
 from orders.base.inline import Inline
 from orders.models import (
     CheckoutSession,
@@ -21,8 +23,6 @@ from orders.models import (
     OrphanCharge,
 )
 from orders.models.buyers import BuyerEmail
-from orders.queries.anomaly_kinds import LIKELY_DUPLICATE
-from orders.queries.double_charge_rules import STILL_COMPARED
 
 MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)
 # Whose dispute is open may have the money back, and was charged all the same.

@@ -7,9 +7,9 @@ from datetime import datetime
 from django.db import transaction
 
 from audit.record import line_at_once, record
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.errors import Invalid
 from orders.models import CheckoutSession, Finding, IntendedRepeat
-from orders.queries.anomaly_kinds import LIKELY_DUPLICATE
 
 
 @transaction.atomic(durable=True)

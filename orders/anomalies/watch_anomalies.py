@@ -7,11 +7,8 @@ from datetime import datetime
 import structlog
 from django.db import OperationalError, connection, transaction
 
-from orders.actions.findings import see
-from orders.clock import database_now
-from orders.models import AnomalyRun, Finding
-from orders.queries.anomalies import anomalies
-from orders.queries.anomaly_kinds import (
+from orders.anomalies.anomalies import anomalies
+from orders.anomalies.anomaly_kinds import (
     COMPARED,
     KINDS,
     LIKELY_DUPLICATE,
@@ -19,6 +16,9 @@ from orders.queries.anomaly_kinds import (
     TWO_PAYMENTS,
     Anomaly,
 )
+from orders.anomalies.record import see
+from orders.clock import database_now
+from orders.models import AnomalyRun, Finding
 
 log = structlog.get_logger(__name__)
 

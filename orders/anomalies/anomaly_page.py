@@ -6,10 +6,8 @@ import re
 from datetime import datetime
 from typing import Annotated, Any, Literal
 
-from orders.base.json_documents import Document, source
-from orders.core.paging import in_utc, limit_of, own_cursors_only, read_cursor, spell_cursor
-from orders.queries.anomalies import anomalies
-from orders.queries.anomaly_kinds import (
+from orders.anomalies.anomalies import anomalies
+from orders.anomalies.anomaly_kinds import (
     CAPTURED_MORE,
     CHARGE_WITHOUT_ORDER,
     COMPARED,
@@ -27,6 +25,8 @@ from orders.queries.anomaly_kinds import (
     WAITING_TOO_LONG,
     Anomaly,
 )
+from orders.base.json_documents import Document, source
+from orders.core.paging import in_utc, limit_of, own_cursors_only, read_cursor, spell_cursor
 
 OF_ORDERS = (
     TWO_ORDERS,

@@ -11,11 +11,11 @@ from django.db.models import Count, Exists, Min, OuterRef, QuerySet
 from django.db.models.functions import Now
 
 from idempotency.models import OutboxEvent
+from orders.anomalies.anomalies import anomalies
+from orders.anomalies.anomaly_kinds import KINDS
 from orders.base.inline import Inline
 from orders.core.pending import IS_UNKNOWN
 from orders.models import Operation, ProviderComparison
-from orders.queries.anomalies import anomalies
-from orders.queries.anomaly_kinds import KINDS
 
 # A worker takes what is due within seconds; what waits longer waits for a worker.
 LATE = timedelta(minutes=1)

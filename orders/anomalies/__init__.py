@@ -1,0 +1,1 @@
+"""Detect anomalies and likely duplicates, and record them as findings."""
