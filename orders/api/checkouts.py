@@ -13,14 +13,14 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from idempotency import arrivals
-from orders.actions.cancel_checkout import cancel_checkout
-from orders.actions.complete_checkout import Payment, complete_checkout
-from orders.actions.create_checkout import Basket, create_checkout
 from orders.api import schemas
 from orders.api.capacity import slow_request
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
 from orders.api.inputs import CheckoutInput, CompleteInput, NothingInput, validated
+from orders.checkouts.cancel_checkout import cancel_checkout
+from orders.checkouts.complete_checkout import Payment, complete_checkout
+from orders.checkouts.create_checkout import Basket, create_checkout
 from orders.core.checkouts import checkout_as_seen_by
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers

@@ -82,7 +82,7 @@ class TestAnOrderIdThatIsTaken:
     def test_is_found_before_the_provider_is_asked(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        from orders.actions import complete_checkout
+        from orders.checkouts import complete_checkout
         from orders.models.orders import derive_order_id
 
         taken = acme.complete(acme.checkout(), new_key()).json()["order_id"]

@@ -13,7 +13,7 @@ from django.conf import settings
 from idempotency.answers import Answer, Claim
 from idempotency.claims import State
 from idempotency.fingerprints import fingerprint
-from orders.actions.complete_free_checkout import complete_free_checkout
+from orders.checkouts.complete_free_checkout import complete_free_checkout
 from orders.core import locks
 from orders.core.charge_details import Payment as Payment
 from orders.core.charge_details import describe

@@ -1,0 +1,1 @@
+"""Create, complete and cancel checkouts."""
