@@ -13,11 +13,7 @@ from drf_spectacular.utils import extend_schema, extend_schema_view
 from rest_framework.request import Request
 
 from idempotency.answers import Answer, Claim
-from orders.actions.capture_order import capture_order
-from orders.actions.confirm_order import confirm_order
 from orders.actions.refund_order import refund_order
-from orders.actions.ship_order import ship_order
-from orders.actions.void_order import void_order
 from orders.api import order_schemas as schemas
 from orders.api.capacity import slow_request
 from orders.api.endpoints import MERCHANT, Endpoint
@@ -33,6 +29,10 @@ from orders.api.inputs import (
 )
 from orders.core import access
 from orders.errors import Invalid
+from orders.fulfilment.capture_order import capture_order
+from orders.fulfilment.confirm_order import confirm_order
+from orders.fulfilment.ship_order import ship_order
+from orders.fulfilment.void_order import void_order
 from orders.models import Order
 from orders.payments import keys
 

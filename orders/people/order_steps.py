@@ -8,15 +8,15 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
-from orders.actions.capture_order import capture_order
-from orders.actions.confirm_order import confirm_order
-from orders.actions.ship_order import ship_order
-from orders.actions.void_order import void_order
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_warnings import fraud_warning
 from orders.core.transitions import obstacles
 from orders.core.wording import BEING_REFUNDED, difference, refund_that_waits
 from orders.currencies import decimal_text, format_amount
+from orders.fulfilment.capture_order import capture_order
+from orders.fulfilment.confirm_order import confirm_order
+from orders.fulfilment.ship_order import ship_order
+from orders.fulfilment.void_order import void_order
 from orders.models import Order
 from orders.people.fields import SeenAmount, amount_on_button
 from orders.people.step_forms import AmountForm, StepForm

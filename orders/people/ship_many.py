@@ -16,10 +16,10 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from idempotency.answers import Claim
-from orders.actions.ship_batch import ship_batch
 from orders.core.purchase_signs import Sign
 from orders.core.purchase_states import PurchaseState
 from orders.errors import NotFound
+from orders.fulfilment.ship_batch import ship_batch
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.people.claims import claim_of
 from orders.people.purchase_rows import name_of

@@ -6,9 +6,9 @@ from collections.abc import Callable
 from datetime import datetime, timedelta
 
 from idempotency.answers import Claim
-from orders.actions.ship_order import ship_order
 from orders.clock import Stopwatch
 from orders.errors import Refusal
+from orders.fulfilment.ship_order import ship_order
 from orders.models import ShipmentBatch, ShipmentLine
 
 Status = ShipmentLine.Status

@@ -1,0 +1,1 @@
+"""Confirm, capture, void and ship orders."""
