@@ -12,7 +12,6 @@ from django.db import transaction
 
 from audit.record import record
 from orders.actions.merchants import NoSuchMerchant, check_settings
-from orders.actions.set_refund_limit import change_limit, check_limit
 from orders.core import locks
 from orders.core.audit_lines import noted
 from orders.handlers.base import CredentialsRefused, KeyCheck
@@ -20,6 +19,7 @@ from orders.handlers.registry import handler_for
 from orders.models import Merchant
 from orders.models.secrets import encrypt
 from orders.payments.accounts import account_of, ask_account, check_key
+from orders.refunds.set_refund_limit import change_limit, check_limit
 
 SECRET_KEY, WEBHOOK_SECRET = "stripe_secret_key", "stripe_webhook_secret"
 BEGINNINGS = {SECRET_KEY: ("sk_", "rk_"), WEBHOOK_SECRET: ("whsec_",)}

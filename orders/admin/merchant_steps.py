@@ -10,12 +10,12 @@ from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
 from orders.actions.end_access import end_access
-from orders.actions.set_refund_limit import set_refund_limit
 from orders.admin.steps import RowStep
 from orders.currencies import decimal_text, format_amount, is_currency
 from orders.models import Member, Merchant
 from orders.people.fields import AmountField
 from orders.people.step_forms import StepForm
+from orders.refunds.set_refund_limit import set_refund_limit
 
 
 class LimitForm(StepForm):

@@ -13,7 +13,6 @@ from drf_spectacular.utils import extend_schema, extend_schema_view
 from rest_framework.request import Request
 
 from idempotency.answers import Answer, Claim
-from orders.actions.refund_order import refund_order
 from orders.api import order_schemas as schemas
 from orders.api.capacity import slow_request
 from orders.api.endpoints import MERCHANT, Endpoint
@@ -35,6 +34,7 @@ from orders.fulfilment.ship_order import ship_order
 from orders.fulfilment.void_order import void_order
 from orders.models import Order
 from orders.payments import keys
+from orders.refunds.refund_order import refund_order
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

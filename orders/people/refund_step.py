@@ -9,8 +9,6 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
-from orders.actions.refund_by_person import AboveLimit, left_within_limit, refund_by_person
-from orders.actions.request_refund import request_refund
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_warnings import top_up
 from orders.core.refunds_owed import amounts_owed
@@ -25,7 +23,9 @@ from orders.people.order_steps import OrderStep
 from orders.people.step_forms import AmountForm, StepForm
 from orders.people.steps import Button
 from orders.queries.history_words import provider_name
-from orders.refund_request_rules import Seen
+from orders.refunds.refund_by_person import AboveLimit, left_within_limit, refund_by_person
+from orders.refunds.refund_request_rules import Seen
+from orders.refunds.request_refund import request_refund
 
 WITHOUT_LIMIT = "orders.refund_order_without_limit"
 

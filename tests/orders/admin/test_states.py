@@ -7,9 +7,9 @@ import io
 
 import stripe as sdk
 
-from orders.actions.refund_by_person import left_within_limit
 from orders.models import Merchant, Operation, Order
 from orders.queries.exports import csv_lines, order_rows
+from orders.refunds.refund_by_person import left_within_limit
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page
 from tests.orders.api.late_money import give_up, strayed

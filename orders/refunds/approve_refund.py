@@ -9,7 +9,6 @@ from functools import partial
 from idempotency.answers import Answer, Claim
 from idempotency.fingerprints import fingerprint
 from idempotency.rows import Rows
-from orders.actions.refund_order import hold_refund
 from orders.core import audit_lines, locks
 from orders.core.order_rules import OrderRefusal
 from orders.errors import NotFound
@@ -17,7 +16,8 @@ from orders.mails.notices import refund_decided
 from orders.models import Operation, Order, RefundRequest
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
-from orders.refund_request_rules import refuse_decided
+from orders.refunds.refund_order import hold_refund
+from orders.refunds.refund_request_rules import refuse_decided
 
 
 class OwnRequest(OrderRefusal):

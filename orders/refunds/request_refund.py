@@ -16,7 +16,7 @@ from orders.models import Order, RefundRequest
 from orders.models.refund_requests import new_refund_request_id
 from orders.payments.keys import KeyReused
 from orders.payments.modify import note_refusal, order_of
-from orders.refund_request_rules import Seen, refuse_decided
+from orders.refunds.refund_request_rules import Seen, refuse_decided
 
 
 class AlreadyRequested(OrderRefusal):

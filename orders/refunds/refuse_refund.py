@@ -13,7 +13,7 @@ from orders.core import audit_lines, locks
 from orders.errors import NotFound
 from orders.mails.notices import refund_decided
 from orders.models import RefundRequest
-from orders.refund_request_rules import refuse_decided
+from orders.refunds.refund_request_rules import refuse_decided
 
 
 @transaction.atomic(durable=True)

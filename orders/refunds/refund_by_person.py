@@ -9,13 +9,13 @@ from django.db.models import Q, QuerySet
 
 from idempotency.answers import Answer, Claim
 from idempotency.rows import Rows
-from orders.actions.refund_order import hold_refund
 from orders.core.order_rules import OrderRefusal
 from orders.currencies import format_amount
 from orders.models import Operation, Order, RefundRequest
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
-from orders.refund_request_rules import Seen, refuse_decided
+from orders.refunds.refund_order import hold_refund
+from orders.refunds.refund_request_rules import Seen, refuse_decided
 
 # Kept with a refund that counts against the limit.
 MARK = "within_support_limit"

@@ -1,0 +1,1 @@
+"""Refunds, refund limits and approval by a second person."""
