@@ -13,7 +13,7 @@ from django.contrib.auth.models import User
 from django.test import Client
 from django.utils.functional import cached_property
 
-from orders.actions.people import create_member, create_staff
+from orders.merchants.users import create_member, create_staff
 from tests.journeys.browser import Visitor
 from tests.shop import Shop
 

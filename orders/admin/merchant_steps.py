@@ -9,9 +9,9 @@ from django.core.exceptions import ValidationError
 from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
-from orders.actions.end_access import end_access
 from orders.admin.steps import RowStep
 from orders.currencies import decimal_text, format_amount, is_currency
+from orders.merchants.end_access import end_access
 from orders.models import Member, Merchant
 from orders.people.fields import AmountField
 from orders.people.step_forms import StepForm

@@ -15,7 +15,6 @@ from django.shortcuts import redirect
 from django.urls import URLPattern, URLResolver, include, path, re_path, reverse
 from django.utils import timezone
 
-from orders.actions.people import hold_account, password_changed
 from orders.admin.lists import Looking
 from orders.admin.sign_in import (
     StaffEnrolment,
@@ -26,6 +25,7 @@ from orders.admin.sign_in import (
 )
 from orders.admin.staff import viewer_of
 from orders.errors import NotFound
+from orders.merchants.users import hold_account, password_changed
 from orders.people.email import own_email
 from orders.people.menu import Menu, MenuItem
 from orders.people.sign_in.password import SIGNED_OUT

@@ -11,7 +11,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
-from orders.actions.merchants import (
+from orders.merchants.merchants import (
     NameReserved,
     create_api_key,
 )

@@ -8,7 +8,7 @@ from django.urls import reverse
 from django.utils import timezone
 
 from idempotency.answers import Claim
-from orders.actions.merchants import NoSuchKey, revoke_api_key
+from orders.merchants.merchants import NoSuchKey, revoke_api_key
 from orders.models import ApiKey
 from orders.people.steps import Step
 

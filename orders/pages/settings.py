@@ -15,8 +15,8 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST, require_safe
 
-from orders.actions.people import hold_account, password_changed
-from orders.actions.set_merchant import set_merchant
+from orders.merchants.set_merchant import set_merchant
+from orders.merchants.users import hold_account, password_changed
 from orders.models import Member
 from orders.pages.members import actor_of, for_managers, for_members
 from orders.pages.rendering import page

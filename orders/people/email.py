@@ -12,7 +12,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
-from orders.actions.people import set_email
+from orders.merchants.users import set_email
 from orders.people.viewer import Viewer
 
 

@@ -7,7 +7,7 @@ from io import StringIO
 import pytest
 from django.core.management import CommandError, call_command
 
-from orders.actions.merchants import NameReserved
+from orders.merchants.merchants import NameReserved
 from orders.models import ApiKey, Merchant
 from tests.shop import Shop, new_key
 

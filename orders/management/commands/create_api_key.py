@@ -8,7 +8,7 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.utils import timezone
 
-from orders.actions.merchants import NameReserved, NoSuchMerchant, create_api_key
+from orders.merchants.merchants import NameReserved, NoSuchMerchant, create_api_key
 
 
 class Command(BaseCommand):

@@ -7,8 +7,8 @@ from typing import Any
 from django.core.exceptions import ValidationError
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from orders.actions.merchants import NoSuchMerchant
-from orders.actions.people import UsernameTaken, UsernameUnusable, create_member
+from orders.merchants.merchants import NoSuchMerchant
+from orders.merchants.users import UsernameTaken, UsernameUnusable, create_member
 
 
 class Command(BaseCommand):

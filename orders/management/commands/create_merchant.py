@@ -8,8 +8,8 @@ from typing import Any
 from django.core.exceptions import ValidationError
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from orders.actions.merchants import AlreadyThere, create_merchant
-from orders.actions.set_merchant import key_problems
+from orders.merchants.merchants import AlreadyThere, create_merchant
+from orders.merchants.set_merchant import key_problems
 
 
 class Command(BaseCommand):

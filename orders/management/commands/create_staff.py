@@ -7,7 +7,7 @@ from typing import Any
 from django.core.exceptions import ValidationError
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from orders.actions.people import STAFF_GROUPS, UsernameTaken, UsernameUnusable, create_staff
+from orders.merchants.users import STAFF_GROUPS, UsernameTaken, UsernameUnusable, create_staff
 
 
 class Command(BaseCommand):

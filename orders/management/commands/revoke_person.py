@@ -7,7 +7,7 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.utils import timezone
 
-from orders.actions.end_access import NoSuchPerson, end_access
+from orders.merchants.end_access import NoSuchPerson, end_access
 
 
 class Command(BaseCommand):

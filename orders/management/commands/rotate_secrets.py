@@ -7,7 +7,7 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError
 from django.utils import timezone
 
-from orders.actions.rotate_secrets import rotate_secrets
+from orders.merchants.rotate_secrets import rotate_secrets
 
 ACTOR = "system:rotate-secrets"
 

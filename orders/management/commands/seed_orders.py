@@ -13,9 +13,9 @@ from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.utils import timezone
 
-from orders.actions.merchants import create_merchant
 from orders.management.seed import writing
 from orders.management.seed.purchases import Inventor
+from orders.merchants.merchants import create_merchant
 from orders.models import Merchant
 
 SEEDED = "seeded"

@@ -11,8 +11,12 @@ from django.core.exceptions import ValidationError
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.utils import timezone
 
-from orders.actions.merchants import NoSuchMerchant
-from orders.actions.set_merchant import (
+from orders.currencies import AmountUnreadable, read_amount
+from orders.errors import Invalid
+from orders.handlers.base import CredentialsRefused
+from orders.management.commands.create_merchant import in_one_line
+from orders.merchants.merchants import NoSuchMerchant
+from orders.merchants.set_merchant import (
     SECRET_KEY,
     SETTINGS,
     WEBHOOK_SECRET,
@@ -22,10 +26,6 @@ from orders.actions.set_merchant import (
     MayBeAnotherAccount,
     set_merchant,
 )
-from orders.currencies import AmountUnreadable, read_amount
-from orders.errors import Invalid
-from orders.handlers.base import CredentialsRefused
-from orders.management.commands.create_merchant import in_one_line
 
 PROMPTS = {SECRET_KEY: "Stripe secret key: ", WEBHOOK_SECRET: "Stripe webhook signing secret: "}
 WARNING = """\

@@ -22,7 +22,7 @@ from django_otp import login as show_factor
 from django_otp.plugins.otp_static.models import StaticDevice, StaticToken
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
-from orders.actions.people import second_factor_changed
+from orders.merchants.users import second_factor_changed
 from orders.people.sign_in import second_factor
 from orders.people.sign_in.lockout import is_locked_out
 from orders.people.sign_in.second_factor import WRONG, CodeForm, fitting_device, seconds_to_wait

@@ -11,11 +11,11 @@ from django.core.exceptions import ValidationError
 from django.db import transaction
 
 from audit.record import record
-from orders.actions.merchants import NoSuchMerchant, check_settings
 from orders.core import locks
 from orders.core.audit_lines import noted
 from orders.handlers.base import CredentialsRefused, KeyCheck
 from orders.handlers.registry import handler_for
+from orders.merchants.merchants import NoSuchMerchant, check_settings
 from orders.models import Merchant
 from orders.models.secrets import encrypt
 from orders.payments.accounts import account_of, ask_account, check_key

@@ -13,9 +13,9 @@ from django.db import transaction
 from django.utils import timezone
 
 from audit.record import record
-from orders.actions.merchants import NoSuchMerchant
 from orders.base.actor_names import has_unseen
 from orders.core.audit_lines import noted
+from orders.merchants.merchants import NoSuchMerchant
 from orders.models import Member, Merchant
 
 WHAT_USERNAMES_HAVE = "a username has 1 to 150 characters: letters, digits and any of @ . + - _"

@@ -11,8 +11,8 @@ from django_otp.plugins.otp_static.models import StaticDevice
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from audit.record import record
-from orders.actions.merchants import revoke_locked
 from orders.core.audit_lines import noted
+from orders.merchants.merchants import revoke_locked
 from orders.models import ApiKey, Member
 
 

@@ -8,8 +8,8 @@ from io import StringIO
 import pytest
 from django.core.management import call_command
 
-from tests.orders.test_set_merchant import stored
-from tests.orders.test_set_merchant import told as run_set_merchant
+from tests.orders.merchants.test_set_merchant import stored
+from tests.orders.merchants.test_set_merchant import told as run_set_merchant
 from tests.shop import new_key
 
 pytestmark = pytest.mark.usefixtures("stripe")

@@ -1,0 +1,1 @@
+"""Merchants with their settings, API keys, users and secrets."""
