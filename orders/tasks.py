@@ -9,12 +9,12 @@ from celery import shared_task
 from celery.exceptions import Ignore
 from django.utils import timezone
 
-from orders.actions.compare_providers import compare_what_is_due
 from orders.actions.prune import Pruned, prune
-from orders.actions.read_balances import read_what_is_due
-from orders.actions.receive_event import take_up_due_events
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.payments import reconcile
+from orders.reconciliation.compare_providers import compare_what_is_due
+from orders.reconciliation.read_balances import read_what_is_due
+from orders.reconciliation.receive_event import take_up_due_events
 from orders.search.index_orders import index_orders
 
 log = structlog.get_logger(__name__)

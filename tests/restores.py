@@ -11,8 +11,8 @@ from django.db import connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
-from orders.actions.after_restore import close_merchants
 from orders.models import Merchant
+from orders.reconciliation.after_restore import close_merchants
 from tests.databases import take_over
 from tests.shop import Reply, Shop, new_key
 

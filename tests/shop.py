@@ -17,11 +17,11 @@ from django.test import Client
 from django.utils import timezone
 from requests.structures import CaseInsensitiveDict
 
-from orders.actions.receive_event import take_up_due_events
 from orders.clock import database_now
 from orders.merchants.merchants import create_api_key, create_merchant
 from orders.models import Merchant, ProviderEvent
 from orders.models.secrets import encrypt
+from orders.reconciliation.receive_event import take_up_due_events
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.webhooks import signature
 from tests.described import judge

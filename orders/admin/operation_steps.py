@@ -9,14 +9,6 @@ from django.utils import timezone
 from django.utils.functional import cached_property
 
 from idempotency.answers import Answer, Claim
-from orders.actions.possible_verdicts import (
-    FAILED,
-    SUCCEEDED,
-    can_be_settled,
-    impossible_verdicts,
-    may_still_complete,
-)
-from orders.actions.resolve_operation import resolve_operation
 from orders.admin.showing import age, end_of, money
 from orders.admin.steps import RowStep
 from orders.clock import database_now
@@ -31,6 +23,14 @@ from orders.payments import reconcile
 from orders.payments.cancel_operation import cancel_operation
 from orders.people.fields import reason_field
 from orders.people.step_forms import StepForm
+from orders.reconciliation.possible_verdicts import (
+    FAILED,
+    SUCCEEDED,
+    can_be_settled,
+    impossible_verdicts,
+    may_still_complete,
+)
+from orders.reconciliation.resolve_operation import resolve_operation
 
 VERDICTS = {SUCCEEDED: "The money moved", FAILED: "No money moved"}
 WORDS = {

@@ -10,7 +10,6 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.views import APIView
 
-from orders.actions.receive_event import receive_event
 from orders.api import schemas
 from orders.api.bodies import read_raw
 from orders.api.capacity import providers_event
@@ -21,6 +20,7 @@ from orders.handlers.base import ForgedEvent
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import Merchant
 from orders.people.sign_in.client_address import client_address
+from orders.reconciliation.receive_event import receive_event
 
 log = structlog.get_logger(__name__)
 

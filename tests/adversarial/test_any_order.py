@@ -24,11 +24,11 @@ from hypothesis.stateful import (
 from idempotency import delivery
 from idempotency.models import OutboxEvent
 from idempotency.redis_client import redis_client
-from orders.actions.receive_event import take_up_due_events
 from orders.clock import database_now
 from orders.core import locks
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent
 from orders.payments import accept, keys, provider_changes, reconcile, settle, submit
+from orders.reconciliation.receive_event import take_up_due_events
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests import proof
 from tests.books import hold_together

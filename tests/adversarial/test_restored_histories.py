@@ -19,10 +19,10 @@ from django.utils import timezone
 from psycopg import sql
 
 from idempotency import arrivals
-from orders.actions.after_restore import close_merchants
 from orders.clock import database_now
 from orders.models import Operation, Order, OrphanCharge
 from orders.payments import reconcile
+from orders.reconciliation.after_restore import close_merchants
 from orders.sandbox.client import SandboxControl
 from tests.databases import drop_database, take_over
 from tests.orders.api.late_money import let_days_pass, take_back

@@ -23,8 +23,8 @@ from django.utils.module_loading import import_string
 
 from idempotency import delivery
 from idempotency.models import IdempotencyRecord
-from orders.actions import receive_event, resolve_operation, stored_events
 from orders.payments import accept, keys, reconcile, settle, submit
+from orders.reconciliation import receive_event, resolve_operation, stored_events
 
 ARMED = Path(os.environ["SARVEX_CRASH_FILE"])
 

@@ -12,14 +12,14 @@ from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
 from idempotency import replay_cache
-from orders.actions.after_restore import (
+from orders.models import Merchant
+from orders.reconciliation.after_restore import (
     NotComparable,
     close_merchants,
     closed_merchants,
     compare_merchant,
     time_to_wait,
 )
-from orders.models import Merchant
 
 ACTOR = "system:after-restore"
 

@@ -7,10 +7,10 @@ from typing import Any
 
 from django.core.management.base import BaseCommand
 
-from orders.actions.receive_event import take_up_due_events
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.models import Operation
 from orders.payments import reconcile
+from orders.reconciliation.receive_event import take_up_due_events
 
 ACTOR = "system:reconcile"
 A_DAY = timedelta(days=1)

@@ -8,12 +8,12 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.utils import timezone
 
-from orders.actions.compare_day import compare_day, run_of
-from orders.actions.differences import Difference
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import known_handlers
 from orders.models import Merchant
+from orders.reconciliation.compare_day import compare_day, run_of
+from orders.reconciliation.differences import Difference
 
 ACTOR = "system:reconcile-provider"
 

@@ -10,7 +10,7 @@ from django.conf import settings
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import let_answers_age
 from tests.orders.admin.conftest import REFUNDS, order_of, page
-from tests.orders.api.test_provider_facts import capture_more
+from tests.orders.reconciliation.test_provider_facts import capture_more
 from tests.people import Person, staff_of
 from tests.shop import Shop, open_shop
 from tests.threads import at_once

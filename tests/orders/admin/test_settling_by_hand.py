@@ -10,7 +10,7 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
 from tests.orders.api.late_money import deliver
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import Person
 from tests.shop import Shop, new_key
 

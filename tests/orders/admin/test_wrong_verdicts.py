@@ -13,7 +13,7 @@ from orders.models import Operation, Order
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_settling_by_hand import FINDING, lost, mute, settle_page
 from tests.orders.api.late_money import deliver
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import Person
 from tests.shop import Shop, new_key
 

@@ -11,16 +11,16 @@ import pytest
 from django.core.management import call_command
 from django.db import connection, transaction
 
-from orders.actions import record_comparison as recording
-from orders.actions.compare_day import compare_day, run_of
 from orders.anomalies import watch_anomalies as watching
 from orders.anomalies.record import see
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.clock import database_now
 from orders.models import ComparisonRun, Finding, Merchant, Operation, Order
+from orders.reconciliation import record_comparison as recording
+from orders.reconciliation.compare_day import compare_day, run_of
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.test_anomalies import BUYER, a_failed_charge, bought, listed
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.people import Person, staff_of
 from tests.shop import Shop

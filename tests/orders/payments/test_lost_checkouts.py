@@ -9,7 +9,7 @@ from orders.models import CheckoutSession, OrphanCharge
 from orders.queries.request_status import what_happened
 from orders.queries.verdicts import checkout_verdict
 from orders.sandbox.client import SandboxControl
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of
 from tests.restores import after_restore, bought, close_all, lose_checkout, lose_purchase
 from tests.shop import Shop, new_key, open_shop

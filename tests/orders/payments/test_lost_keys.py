@@ -12,7 +12,7 @@ from orders.queries.verdicts import Verdict, checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.api.late_money import let_days_pass
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of
 from tests.restores import bought, lose_purchase, lose_refunds
 from tests.shop import Shop, new_key, open_shop

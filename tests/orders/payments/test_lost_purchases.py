@@ -14,7 +14,7 @@ from orders.queries.request_status import what_happened
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.api.late_money import let_days_pass
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.people import staff_of
 from tests.restores import bought, lose_purchase, purchase_of

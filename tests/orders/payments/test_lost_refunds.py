@@ -9,7 +9,7 @@ from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_settling_by_hand import mute, settle_page
 from tests.orders.api.late_money import deliver, let_days_pass
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.people import staff_of
 from tests.restores import bought, lose_purchase, lose_refunds

@@ -12,7 +12,7 @@ from orders.models import Operation
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import bought, lose_purchase, purchase_of
 from tests.shop import Shop, new_key, open_shop
 

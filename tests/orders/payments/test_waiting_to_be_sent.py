@@ -16,7 +16,7 @@ from orders.models import Merchant
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.restores import after_restore, close_all
 from tests.shop import Shop, new_key

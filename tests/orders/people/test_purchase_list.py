@@ -18,7 +18,7 @@ from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.rows import a_checkout, an_operation, an_order, brought_to
 from tests.orders.people.test_exports import lines
 from tests.orders.queries.test_purchase_facts import checkouts_without_orders, paid_orders
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import Person, member_of, staff_of
 from tests.restores import bought, lose_purchase
 from tests.shop import Shop, new_key

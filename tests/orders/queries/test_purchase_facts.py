@@ -18,7 +18,7 @@ from orders.queries.purchase_facts import (
 from orders.queries.work_queues import orders_in
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import strayed
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import bought, close_all, lose_purchase
 from tests.shop import Shop, new_key
 

@@ -19,7 +19,7 @@ from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import let_answers_age
 from tests.orders.admin.test_settling_by_hand import FINDING, lost, mute, settle_page
 from tests.orders.api.late_money import deliver
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of
 from tests.restores import lose_purchase
 from tests.shop import Shop, new_key, open_shop

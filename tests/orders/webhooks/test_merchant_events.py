@@ -9,7 +9,7 @@ from tests.orders.api.late_money import deliver, give_up, take_back
 from tests.orders.api.merchant_events import events_of, status_detail
 from tests.orders.api.payments import capture_elsewhere, payment_of
 from tests.orders.api.verbs import ready, state
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import lose_refunds
 
 pytestmark = pytest.mark.usefixtures("alone")

@@ -10,16 +10,16 @@ import pytest
 import requests
 from django.utils import timezone
 
-from orders.actions.after_restore import close_merchants, compare_merchant
 from orders.clock import database_now
 from orders.models import Merchant
 from orders.models.orders import request_digits
 from orders.payments import lost_requests, reconcile
+from orders.reconciliation.after_restore import close_merchants, compare_merchant
 from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
 from tests.orders.api.intents import charge_at, make_intent
 from tests.orders.api.late_money import deliver, let_days_pass, take_back
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.people import member_of
 from tests.restores import after_restore, bought, close_all, lose_purchase, lose_refunds

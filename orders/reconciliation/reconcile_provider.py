@@ -13,12 +13,12 @@ from functools import partial
 import structlog
 from django.db.models import F
 
-from orders.actions.compare_payment import compare_older_payment, compare_payment
-from orders.actions.differences import Comparison, Difference
 from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER, NOT_COMPARED, ORDER_DIFFERED
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
 from orders.payments.accounts import account_of
+from orders.reconciliation.compare_payment import compare_older_payment, compare_payment
+from orders.reconciliation.differences import Comparison, Difference
 
 log = structlog.get_logger(__name__)
 

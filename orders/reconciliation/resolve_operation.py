@@ -14,15 +14,6 @@ from audit.record import record
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from idempotency.rows import Rows
-from orders.actions.possible_verdicts import (
-    FAILED,
-    SUCCEEDED,
-    ProviderSaysOtherwise,
-    can_be_settled,
-    may_still_complete,
-    was_other_refund,
-    why_not,
-)
 from orders.base.constraints import violated_rule
 from orders.core import audit_lines, events, locks
 from orders.core.answers import done
@@ -38,6 +29,15 @@ from orders.payments.keys import Change
 from orders.payments.movements import MOVEMENTS
 from orders.payments.provider_changes import ProviderSilent, sync_payment
 from orders.payments.settle import ONE_MOVEMENT_ONE_OPERATION, settle_locked
+from orders.reconciliation.possible_verdicts import (
+    FAILED,
+    SUCCEEDED,
+    ProviderSaysOtherwise,
+    can_be_settled,
+    may_still_complete,
+    was_other_refund,
+    why_not,
+)
 
 
 class NotIndeterminate(Refusal):

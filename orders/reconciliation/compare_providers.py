@@ -14,13 +14,13 @@ import structlog
 from django.db import transaction
 from django.db.models import Q
 
-from orders.actions.compare_payment import recheck_reviews
-from orders.actions.differences import Comparison
-from orders.actions.record_comparison import look_again, record_comparison
 from orders.clock import database_now
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import Merchant, ProviderComparison
+from orders.reconciliation.compare_payment import recheck_reviews
+from orders.reconciliation.differences import Comparison
+from orders.reconciliation.record_comparison import look_again, record_comparison
 
 log = structlog.get_logger(__name__)
 

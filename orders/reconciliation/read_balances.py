@@ -14,12 +14,12 @@ from itertools import islice
 import structlog
 from django.db import connection, transaction
 
-from orders.actions.compare_providers import next_step
 from orders.clock import database_now
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import Handler, ProviderUnreadable
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Order
+from orders.reconciliation.compare_providers import next_step
 
 log = structlog.get_logger(__name__)
 

@@ -7,8 +7,8 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from orders.actions.after_restore import close_merchants, compare_merchant
 from orders.models import Merchant
+from orders.reconciliation.after_restore import close_merchants, compare_merchant
 from orders.sandbox.client import SandboxControl
 from tests.restores import after_restore, bought, close_all, lose_purchase
 from tests.shop import Shop, new_key

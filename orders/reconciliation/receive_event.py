@@ -12,13 +12,13 @@ from datetime import datetime, timedelta
 import structlog
 
 from idempotency.turns import Turns
-from orders.actions import stored_events
-from orders.actions.apply_event import EventNotSettledYet, apply_event
 from orders.handlers.base import ProviderEventData
 from orders.models import Merchant, ProviderEvent
 from orders.payments.provider_changes import (
     ProviderSilent,
 )
+from orders.reconciliation import stored_events
+from orders.reconciliation.apply_event import EventNotSettledYet, apply_event
 
 log = structlog.get_logger(__name__)
 

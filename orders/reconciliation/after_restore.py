@@ -18,9 +18,6 @@ from django.db.models.functions import Least, Now
 from audit.record import record
 from idempotency.models import OutboxEvent
 from idempotency.rows import write
-from orders.actions.differences import Comparison, Difference
-from orders.actions.reconcile_provider import compare_older
-from orders.actions.record_comparison import record_comparison
 from orders.anomalies.anomaly_kinds import NOT_COMPARED
 from orders.clock import database_now
 from orders.core import audit_lines, locks
@@ -30,6 +27,9 @@ from orders.handlers.registry import handler_for, known_handlers
 from orders.models import ExternalMovement, Merchant, MerchantEventStream, Operation, Order
 from orders.models.orphan_charges import CLOCK_SLACK
 from orders.payments.settle import settle_locked
+from orders.reconciliation.differences import Comparison, Difference
+from orders.reconciliation.reconcile_provider import compare_older
+from orders.reconciliation.record_comparison import record_comparison
 
 # How much of the provider's list is compared before that is written down.
 SLICE = timedelta(hours=6)

@@ -7,7 +7,7 @@ import pytest
 from orders.payments.provider_changes import sync_payment
 from tests.orders.api.merchant_events import events_of
 from tests.orders.api.payments import lines, payment_of, stripe_client
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 
 pytestmark = pytest.mark.usefixtures("alone")
 

@@ -8,8 +8,8 @@ import pytest
 import time_machine
 
 from orders import tasks
-from orders.actions.compare_providers import PAUSE, next_step
 from orders.models import ProviderComparison
+from orders.reconciliation.compare_providers import PAUSE, next_step
 from orders.sandbox.client import SandboxControl
 from orders.tasks import reconcile_providers
 from tests.shop import Shop

@@ -8,14 +8,14 @@ from functools import partial
 
 from django.db import transaction
 
-from orders.actions.compare_payment import compare_payment
-from orders.actions.differences import Comparison, Difference
-from orders.actions.reconcile_provider import noted, reconcile_provider
 from orders.anomalies.anomaly_kinds import COMPARED
 from orders.anomalies.record import see
 from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.models import Finding, Merchant
+from orders.reconciliation.compare_payment import compare_payment
+from orders.reconciliation.differences import Comparison, Difference
+from orders.reconciliation.reconcile_provider import noted, reconcile_provider
 
 # Each costs a question to the provider. Where more are left, every comparison takes some of them.
 MOST_AGAIN = 200

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from orders.actions.differences import Difference
 from orders.anomalies.anomaly_kinds import ORDER_DIFFERED
 from orders.clock import database_now
 from orders.core.audit_lines import Origin
@@ -23,6 +22,7 @@ from orders.payments.provider_changes import (
     sync_payment,
 )
 from orders.payments.settle import settle
+from orders.reconciliation.differences import Difference
 
 MONEY = ("authorized", "captured")
 MAX_REVIEWS = 50

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from orders.models import ExternalMovement
-from tests.orders.api.test_event_timing import hand_off
-from tests.orders.test_reconcile_provider import reconciled
+from tests.orders.reconciliation.test_event_timing import hand_off
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import after_restore, close_all, lose_purchase
 from tests.shop import new_key
 

@@ -6,13 +6,13 @@ import time
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from orders.actions.compare_payment import recheck_reviews
-from orders.actions.compare_providers import next_step
-from orders.actions.differences import Comparison, Difference
-from orders.actions.reconcile_provider import SLACK
-from orders.actions.record_comparison import look_again, record_comparison
 from orders.clock import database_now
 from orders.models import ComparisonRun, Merchant
+from orders.reconciliation.compare_payment import recheck_reviews
+from orders.reconciliation.compare_providers import next_step
+from orders.reconciliation.differences import Comparison, Difference
+from orders.reconciliation.reconcile_provider import SLACK
+from orders.reconciliation.record_comparison import look_again, record_comparison
 
 DAY = timedelta(days=1)
 FIRST_STEP = timedelta(hours=3)

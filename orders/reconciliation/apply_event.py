@@ -6,7 +6,6 @@ while an older response about its operation may still be in flight.
 
 from __future__ import annotations
 
-from orders.actions.compare_payment import MONEY, compare_payment
 from orders.clock import database_now
 from orders.core.audit_lines import Origin
 from orders.errors import ServiceUnavailable
@@ -22,6 +21,7 @@ from orders.payments.provider_changes import (
     sync_payment,
 )
 from orders.payments.settle import settle
+from orders.reconciliation.compare_payment import MONEY, compare_payment
 
 ALL_BACK = "the provider took it besides, and all of it is back"
 

@@ -1,0 +1,1 @@
+"""Keep Sarvex's records in line with the payment provider's."""
