@@ -9,11 +9,11 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_POST
 
-from orders.actions.export_list import note_export
-from orders.actions.give_evidence import give_evidence
 from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
 from orders.people.claims import claim_of
+from orders.reports.export_list import note_export
+from orders.reports.give_evidence import give_evidence
 
 
 def evidence_of(admin: Looking) -> Callable[..., HttpResponse]:

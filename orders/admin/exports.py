@@ -15,7 +15,7 @@ from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
 from orders.models import Merchant
 from orders.people.exports import send_file
-from orders.queries.exports import PLAIN
+from orders.reports.exports import PLAIN
 
 Rows = Callable[..., Iterator[list[str]]]
 

@@ -40,7 +40,7 @@ from orders.models import (
     WebhookDelivery,
     WebhookEndpoint,
 )
-from orders.queries.exports import mutation_rows, operation_rows
+from orders.reports.exports import mutation_rows, operation_rows
 
 LISTS = [
     (Order, OrderAdmin),

@@ -7,10 +7,10 @@ from django.utils import timezone
 from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 
-from orders.actions.give_evidence import give_evidence
 from orders.api import order_schemas as schemas
 from orders.api.endpoints import MERCHANT, OPERATOR, Endpoint
 from orders.core import access
+from orders.reports.give_evidence import give_evidence
 
 
 class ReadEvidence(Endpoint):

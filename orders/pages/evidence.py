@@ -6,10 +6,10 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
-from orders.actions.give_evidence import give_evidence
 from orders.core import access
 from orders.models import Member
 from orders.pages.members import for_members, principal_of
+from orders.reports.give_evidence import give_evidence
 
 
 @require_safe

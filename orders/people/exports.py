@@ -21,20 +21,20 @@ from django.views.decorators.http import require_http_methods
 from audit.queries import attempts_between
 from idempotency.answers import Claim
 from idempotency.fingerprints import fingerprint
-from orders.actions.export_list import note_export
 from orders.models import Merchant, Operation, Order
 from orders.people.merchant_choice import MerchantField, suggested_merchants
 from orders.people.viewer import NO_COPY, Viewer
-from orders.queries.exports import (
+from orders.reconciliation.read_balances import read_balance
+from orders.reports.export_list import note_export
+from orders.reports.exports import (
     Spelling,
     csv_lines,
     mutation_rows,
     operation_rows,
     order_rows,
 )
-from orders.queries.money_movements import known_until, movement_rows, movements, reading_errors
-from orders.queries.totals import start_of_day
-from orders.reconciliation.read_balances import read_balance
+from orders.reports.money_movements import known_until, movement_rows, movements, reading_errors
+from orders.reports.totals import start_of_day
 
 MONTHS = 24  # that are offered by name
 # Days that a file may begin and end with.

@@ -14,7 +14,7 @@ from orders.currencies import format_amount
 from orders.models import Merchant
 from orders.people.merchant_choice import MerchantField, suggested_merchants
 from orders.people.viewer import Viewer
-from orders.queries.totals import DayTotal, daily_totals
+from orders.reports.totals import DayTotal, daily_totals
 
 DAYS = 30
 # What is told of each currency, and has a chart where there is any of it.

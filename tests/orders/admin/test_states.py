@@ -8,8 +8,8 @@ import io
 import stripe as sdk
 
 from orders.models import Merchant, Operation, Order
-from orders.queries.exports import csv_lines, order_rows
 from orders.refunds.refund_by_person import left_within_limit
+from orders.reports.exports import csv_lines, order_rows
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import order_of, page
 from tests.orders.api.late_money import give_up, strayed

@@ -4,7 +4,7 @@ import pytest
 from django.utils import timezone
 
 from orders.currencies import MAX_AMOUNT
-from orders.queries.totals import daily_totals
+from orders.reports.totals import daily_totals
 from tests.orders.api.payments import payment_of
 from tests.orders.people.states import (
     is_listed,

@@ -34,9 +34,9 @@ from orders.queries.purchase_lists import (
 )
 from orders.queries.request_status import what_happened
 from orders.queries.timeline import purchase_timeline
-from orders.queries.totals import daily_totals
 from orders.queries.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.queries.work_queues import QUEUES
+from orders.reports.totals import daily_totals
 from orders.search.order_lists import NEWEST_FIRST, counted, filtered_orders
 from orders.search.search import search
 from tests.shop import Shop, open_shop

@@ -13,8 +13,8 @@ import requests
 from django.utils import timezone
 
 from orders.models import BalanceReading, BalanceTransaction, Merchant
-from orders.queries.exports import PLAIN, csv_lines
-from orders.queries.money_movements import known_until, movement_rows, movements
+from orders.reports.exports import PLAIN, csv_lines
+from orders.reports.money_movements import known_until, movement_rows, movements
 from orders.sandbox.client import SandboxControl
 from orders.tasks import read_balances
 from tests.orders.api.payments import payment_of

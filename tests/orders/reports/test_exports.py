@@ -14,8 +14,8 @@ from django.test.utils import CaptureQueriesContext
 
 from audit.queries import attempts
 from orders.models import Operation, Order
-from orders.queries import exports
-from orders.queries.exports import (
+from orders.reports import exports
+from orders.reports.exports import (
     PLAIN,
     Spelling,
     csv_lines,

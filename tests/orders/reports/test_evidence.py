@@ -20,7 +20,7 @@ from django.utils import timezone
 from audit.sealed_files import open_sealed, own_keys, seal
 from audit.verify import unsealed_lines
 from orders.models import Order
-from orders.queries.purchase_evidence import purchase_evidence
+from orders.reports.purchase_evidence import purchase_evidence
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.webhooks.receivers import receiver

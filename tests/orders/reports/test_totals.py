@@ -6,7 +6,7 @@ from datetime import UTC, date, datetime
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from orders.queries.totals import DayTotal, daily_totals, start_of_day
+from orders.reports.totals import DayTotal, daily_totals, start_of_day
 from tests.orders.models.rows import a_checkout, an_order, brought_to
 from tests.shop import Shop
 

@@ -12,7 +12,7 @@ from datetime import datetime
 from django.db.models import Min, QuerySet
 
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Order
-from orders.queries.exports import Spelling, portions
+from orders.reports.exports import Spelling, portions
 
 OLDEST_FIRST = ("made_at", "id")
 COLUMNS = (

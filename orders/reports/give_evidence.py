@@ -14,7 +14,7 @@ from idempotency.arrivals import flush_and_wait
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.models import Order
-from orders.queries.purchase_evidence import purchase_evidence
+from orders.reports.purchase_evidence import purchase_evidence
 
 JSON, PAGE = "evidence.json", "evidence.html"
 

@@ -1,0 +1,1 @@
+"""CSV exports, totals and dispute evidence."""
