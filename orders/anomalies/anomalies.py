@@ -46,7 +46,7 @@ from orders.core.pending import amounts_unfunded, unfunded_refunds
 from orders.core.purchase_warnings import top_up
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order, OrphanCharge
-from orders.queries.history_words import provider_name
+from orders.purchases.history_words import provider_name
 
 
 def anomalies(

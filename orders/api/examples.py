@@ -26,7 +26,7 @@ from orders.core.documents import (
 from orders.core.purchase_signs import Sign
 from orders.errors import problem
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries.keys import ArrivalDocument, IdempotencyKeyDocument
+from orders.purchases.keys import ArrivalDocument, IdempotencyKeyDocument
 
 Example = dict[str, Any]
 

@@ -10,7 +10,7 @@ from idempotency import arrivals
 from orders.api import schemas
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
 from orders.errors import NotFound
-from orders.queries.keys import key_as_seen_by
+from orders.purchases.keys import key_as_seen_by
 
 
 class ReadIdempotencyKey(Endpoint):

@@ -16,7 +16,7 @@ from orders.core.documents import order_document
 from orders.core.paging import page
 from orders.errors import Invalid
 from orders.models import Order
-from orders.queries.purchases import merchant_order_document
+from orders.purchases.purchases import merchant_order_document
 from orders.search.order_lists import NEWEST_FIRST, filtered_orders
 
 

@@ -9,7 +9,7 @@ from rest_framework.response import Response
 from orders.api import order_schemas as schemas
 from orders.api.endpoints import MERCHANT, OPERATOR, Endpoint
 from orders.core import access
-from orders.queries.purchases import purchase_document
+from orders.purchases.purchases import purchase_document
 
 
 class ReadPurchase(Endpoint):

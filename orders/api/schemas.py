@@ -27,7 +27,7 @@ from orders.core.documents import (
     ProviderEventReceivedDocument,
 )
 from orders.models import Operation
-from orders.queries.keys import IdempotencyKeyDocument
+from orders.purchases.keys import IdempotencyKeyDocument
 
 
 def key_parameter(*, required: bool) -> OpenApiParameter:

@@ -11,8 +11,8 @@ from orders.models import Member
 from orders.pages.members import for_members, viewer_of
 from orders.pages.rendering import page
 from orders.people.customer_page import rows_of
-from orders.queries.purchases import purchases_of
-from orders.queries.request_status import what_happened
+from orders.purchases.purchases import purchases_of
+from orders.purchases.request_status import what_happened
 
 
 @require_safe

@@ -14,12 +14,12 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST
 
-from orders.actions.comment import comment, follow_up
 from orders.base.actor_names import PEOPLE
 from orders.errors import NotFound
 from orders.models import CheckoutSession
 from orders.people.viewer import Viewer
-from orders.queries.comments import comments_on
+from orders.purchases.comment import comment, follow_up
+from orders.purchases.comments import comments_on
 
 COMMENT = "orders.add_comment"
 IS_COMMENT_ID = RegexValidator(r"\Acom_[0-9a-f]{32}\Z", "This form is not one of ours.")

@@ -18,7 +18,7 @@ from orders.core.purchase_words import DECLINED
 from orders.currencies import format_amount
 from orders.people.purchase_named import purchase_named
 from orders.people.viewer import Viewer
-from orders.queries.purchases import Purchase, purchases_of
+from orders.purchases.purchases import Purchase, purchases_of
 from orders.search.lookups import MOST, checkouts_of_buyer
 
 SUMS = {

@@ -26,7 +26,7 @@ from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, OrphanCharge
 from orders.people.viewer import Viewer
-from orders.queries.history_words import provider_name, reason_of, why_refused
+from orders.purchases.history_words import provider_name, reason_of, why_refused
 
 Status, Type = Operation.Status, Operation.Type
 Kind, Elsewhere = ExternalMovement.Kind, ExternalMovement.Status

@@ -21,7 +21,7 @@ from orders.models import Order
 from orders.people.fields import SeenAmount, amount_on_button
 from orders.people.step_forms import AmountForm, StepForm
 from orders.people.steps import Button, Step
-from orders.queries.history_words import provider_name
+from orders.purchases.history_words import provider_name
 
 # Who of the back office may do what others may not.
 WHO_OF_STAFF = {

@@ -10,7 +10,7 @@ from django.views.decorators.http import require_POST
 from orders.people.exports import send_file
 from orders.people.purchase_filters import PurchaseFilterForm
 from orders.people.viewer import Viewer
-from orders.queries.purchase_lists import orders_that_meet
+from orders.purchases.purchase_lists import orders_that_meet
 from orders.reports.exports import Spelling, order_rows
 from orders.search.order_lists import NEWEST_FIRST
 

@@ -19,8 +19,8 @@ from orders.core.purchase_states import state_of
 from orders.currencies import AmountUnreadable, read_amount
 from orders.models import Merchant, Order
 from orders.people.viewer import Viewer
-from orders.queries.purchase_lists import PurchaseFilters
-from orders.queries.work_queues import QUEUES
+from orders.purchases.purchase_lists import PurchaseFilters
+from orders.purchases.work_queues import QUEUES
 from orders.reports.totals import start_of_day
 from orders.search.order_lists import (
     BEING_REFUNDED,

@@ -10,8 +10,8 @@ from django.utils.safestring import SafeString
 
 from orders.models import CheckoutSession
 from orders.people.viewer import Viewer
-from orders.queries.history_words import actor_name
-from orders.queries.timeline import HistoryEntry, purchase_timeline
+from orders.purchases.history_words import actor_name
+from orders.purchases.timeline import HistoryEntry, purchase_timeline
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -17,7 +17,7 @@ from orders.people.purchase_filters import PurchaseFilterForm
 from orders.people.purchase_rows import purchase_rows
 from orders.people.purchase_tabs import tabs_of
 from orders.people.viewer import Viewer
-from orders.queries.purchase_lists import (
+from orders.purchases.purchase_lists import (
     OLDEST_FIRST,
     ListedPurchase,
     PurchaseFilters,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.errors import NotFound
 from orders.people.viewer import Viewer
-from orders.queries.purchases import Purchase, checkout_id_of, purchases_of
+from orders.purchases.purchases import Purchase, checkout_id_of, purchases_of
 
 
 def purchase_named(viewer: Viewer, purchase_id: str) -> Purchase:

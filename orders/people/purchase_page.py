@@ -27,8 +27,8 @@ from orders.people.purchase_history import history_of
 from orders.people.purchase_named import purchase_named, title_of
 from orders.people.repeats import repeat_of
 from orders.people.viewer import Viewer
-from orders.queries.charged_twice import Answer, was_charged_twice
-from orders.queries.purchases import Purchase
+from orders.purchases.charged_twice import Answer, was_charged_twice
+from orders.purchases.purchases import Purchase
 
 # The states in which the next step brings the order to its buyer.
 LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.INQUIRY}

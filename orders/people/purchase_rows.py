@@ -13,8 +13,8 @@ from orders.core.purchase_states import PurchaseState, state_of
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
 from orders.people.viewer import Viewer
-from orders.queries.purchase_facts import facts_of_checkouts, facts_of_orders
-from orders.queries.purchase_lists import ListedPurchase
+from orders.purchases.purchase_facts import facts_of_checkouts, facts_of_orders
+from orders.purchases.purchase_lists import ListedPurchase
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

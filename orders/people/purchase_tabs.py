@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from urllib.parse import urlencode
 
-from orders.queries.purchase_lists import PurchaseFilters, count_purchases
-from orders.queries.work_queues import QUEUES
+from orders.purchases.purchase_lists import PurchaseFilters, count_purchases
+from orders.purchases.work_queues import QUEUES
 from orders.search.order_lists import Count
 
 # Counting stops here, so that it costs the same with a million purchases.

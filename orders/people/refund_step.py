@@ -22,7 +22,7 @@ from orders.people.fields import SeenAmount, amount_on_button
 from orders.people.order_steps import OrderStep
 from orders.people.step_forms import AmountForm, StepForm
 from orders.people.steps import Button
-from orders.queries.history_words import provider_name
+from orders.purchases.history_words import provider_name
 from orders.refunds.refund_by_person import AboveLimit, left_within_limit, refund_by_person
 from orders.refunds.refund_request_rules import Seen
 from orders.refunds.request_refund import request_refund

@@ -19,7 +19,7 @@ from orders.core.purchase_states import PurchaseState
 from orders.currencies import format_amount
 from orders.models import CheckoutSession
 from orders.people.viewer import Viewer
-from orders.queries.purchases import Purchase, purchases_of
+from orders.purchases.purchases import Purchase, purchases_of
 from orders.search.search import SearchResult, search
 
 AT_ONCE, MORE, MOST = 50, 200, 1_000

@@ -31,7 +31,7 @@ from orders.people.shipment_lines import (
     written_lines,
 )
 from orders.people.viewer import Viewer
-from orders.queries.purchase_facts import states_of_orders
+from orders.purchases.purchase_facts import states_of_orders
 from orders.search.named_orders import orders_by_name
 
 PERMISSION = "orders.ship_order"

@@ -27,7 +27,7 @@ from orders.core.paging import place_of, rows_after
 from orders.core.purchase_states import UTC
 from orders.currencies import decimal_text
 from orders.models import BalanceTransaction, Operation, Order
-from orders.queries.purchase_facts import states_of_orders
+from orders.purchases.purchase_facts import states_of_orders
 from orders.search.order_lists import NEWEST_FIRST
 
 

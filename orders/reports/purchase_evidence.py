@@ -23,8 +23,14 @@ from orders.core.documents import (
 from orders.core.request_log import Requests, requests_about
 from orders.models import Operation, Order, ProviderEvent, WebhookDelivery
 from orders.models.merchant_events import KEPT
-from orders.queries.order_records import MOST, events_out, provider_events, trail_lines, webhooks_of
-from orders.queries.timeline import purchase_timeline
+from orders.purchases.order_records import (
+    MOST,
+    events_out,
+    provider_events,
+    trail_lines,
+    webhooks_of,
+)
+from orders.purchases.timeline import purchase_timeline
 from orders.webhooks.webhook_documents import WebhookDeliveryDocument
 
 FORMAT = "sarvex-evidence-1"

@@ -17,7 +17,7 @@ from idempotency.delivery import deliver_due
 from idempotency.models import OutboxEvent
 from orders.mails.send_receipt import NothingPaid, send_receipt
 from orders.models import Mail
-from orders.queries.timeline import MAIL, purchase_timeline
+from orders.purchases.timeline import MAIL, purchase_timeline
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of

@@ -6,8 +6,8 @@ import pytest
 from django.test import Client
 
 from orders.models import Operation
-from orders.queries.request_status import what_happened
-from orders.queries.verdicts import key_verdict
+from orders.purchases.request_status import what_happened
+from orders.purchases.verdicts import key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
 from tests.orders.api.payments import capture_elsewhere

@@ -6,8 +6,8 @@ import pytest
 
 from orders.clock import database_now
 from orders.models import CheckoutSession, OrphanCharge
-from orders.queries.request_status import what_happened
-from orders.queries.verdicts import checkout_verdict
+from orders.purchases.request_status import what_happened
+from orders.purchases.verdicts import checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from orders.models import CheckoutSession, OrphanCharge
-from orders.queries.request_status import what_happened
-from orders.queries.verdicts import Verdict, checkout_verdict
+from orders.purchases.request_status import what_happened
+from orders.purchases.verdicts import Verdict, checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.api.late_money import let_days_pass

@@ -10,7 +10,7 @@ import requests
 from orders.clock import database_now
 from orders.models import OrphanCharge
 from orders.payments import reconcile, submit
-from orders.queries.request_status import what_happened
+from orders.purchases.request_status import what_happened
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.orders.api.late_money import let_days_pass

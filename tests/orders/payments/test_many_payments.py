@@ -10,7 +10,7 @@ from django.core.management import call_command
 from django.db import connection
 
 from orders.models import CheckoutSession, Merchant
-from orders.queries.verdicts import checkout_verdict, key_verdict
+from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.databases import database_url_of, wait_for_waiting
 from tests.orders.api.problems import problem

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 from django.utils import timezone
 
-from orders.queries.comments import due_follow_ups
+from orders.purchases.comments import due_follow_ups
 from tests.orders.people.faces import FACES, Face
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop

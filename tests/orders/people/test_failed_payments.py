@@ -1,6 +1,6 @@
 """Pages give the real cause of a failed payment, and keep confidential ones from the buyer."""
 
-from orders.queries.request_status import what_happened
+from orders.purchases.request_status import what_happened
 from tests.orders.people.states import (
     concern_titles,
     metric_queues,

@@ -3,7 +3,7 @@
 from io import BytesIO
 from zipfile import ZipFile
 
-from orders.queries.request_status import what_happened
+from orders.purchases.request_status import what_happened
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_send import deliver
 from tests.orders.people.states import (

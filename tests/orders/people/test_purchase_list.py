@@ -12,12 +12,12 @@ from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.core.purchase_signs import Sign
 from orders.models import Comment, Merchant
 from orders.people.purchase_list import AT_ONCE
-from orders.queries.work_queues import QUEUES
+from orders.purchases.work_queues import QUEUES
 from orders.sandbox.client import SandboxControl
 from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.rows import a_checkout, an_operation, an_order, brought_to
 from tests.orders.people.test_exports import lines
-from tests.orders.queries.test_purchase_facts import checkouts_without_orders, paid_orders
+from tests.orders.purchases.test_purchase_facts import checkouts_without_orders, paid_orders
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import Person, member_of, staff_of
 from tests.restores import bought, lose_purchase
@@ -133,7 +133,7 @@ class TestTheList:
     def test_has_a_lost_charge_however_many_another_merchant_has(
         self, acme: Shop, rival: Shop, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr("orders.queries.purchase_lists.FEW", 1)
+        monkeypatch.setattr("orders.purchases.purchase_lists.FEW", 1)
         lost = [(shop, shop.checkout()) for shop in (rival, acme)]
         for shop, checkout in lost:
             an_orphan_charge(

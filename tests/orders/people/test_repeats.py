@@ -10,7 +10,7 @@ from django.utils import timezone
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding, Order
-from orders.queries.verdicts import buyer_verdict
+from orders.purchases.verdicts import buyer_verdict
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 

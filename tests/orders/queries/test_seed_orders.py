@@ -26,16 +26,16 @@ from orders.core.money import money_position
 from orders.core.purchase_signs import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries.purchase_lists import (
+from orders.purchases.purchase_lists import (
     OLDEST_FIRST,
     PurchaseFilters,
     count_purchases,
     purchases_page,
 )
-from orders.queries.request_status import what_happened
-from orders.queries.timeline import purchase_timeline
-from orders.queries.verdicts import buyer_verdict, checkout_verdict, key_verdict
-from orders.queries.work_queues import QUEUES
+from orders.purchases.request_status import what_happened
+from orders.purchases.timeline import purchase_timeline
+from orders.purchases.verdicts import buyer_verdict, checkout_verdict, key_verdict
+from orders.purchases.work_queues import QUEUES
 from orders.reports.totals import daily_totals
 from orders.search.order_lists import NEWEST_FIRST, counted, filtered_orders
 from orders.search.search import search

@@ -11,7 +11,7 @@ from django.core.management import CommandError, call_command
 from django.db import transaction
 
 from orders.models import Operation, Order
-from orders.queries.verdicts import Verdict, checkout_verdict
+from orders.purchases.verdicts import Verdict, checkout_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
 from tests.patience import PATIENCE

@@ -11,10 +11,10 @@ import stripe as sdk
 from idempotency import arrivals
 from orders.clock import database_now
 from orders.models import CheckoutSession, Merchant, Operation, Order
-from orders.queries import request_status
-from orders.queries.purchase_facts import states_of_orders
-from orders.queries.request_status import what_happened
-from orders.queries.verdicts import buyer_verdict, checkout_verdict, key_verdict
+from orders.purchases import request_status
+from orders.purchases.purchase_facts import states_of_orders
+from orders.purchases.request_status import what_happened
+from orders.purchases.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import let_answers_age
 from tests.orders.admin.test_settling_by_hand import FINDING, lost, mute, settle_page

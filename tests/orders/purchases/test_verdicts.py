@@ -10,12 +10,12 @@ import pytest
 from idempotency import arrivals
 from orders.core import request_log
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries import verdicts
-from orders.queries.request_status import what_happened
-from orders.queries.verdicts import checkout_verdict, key_verdict
+from orders.purchases import verdicts
+from orders.purchases.request_status import what_happened
+from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import let_answers_age
-from tests.orders.queries.orders import order_of
+from tests.orders.purchases.orders import order_of
 from tests.shop import Shop, new_key
 
 

@@ -18,8 +18,8 @@ from orders.base.inline import Inline
 from orders.core.paging import page_of, place_of
 from orders.core.purchase_signs import Sign
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
-from orders.queries.purchase_facts import checkout_has_state
-from orders.queries.work_queues import FEW, WorkQueue, orders_in, restoring_merchants
+from orders.purchases.purchase_facts import checkout_has_state
+from orders.purchases.work_queues import FEW, WorkQueue, orders_in, restoring_merchants
 from orders.search.order_lists import NEWEST_FIRST, Count
 from orders.search.text_matches import matching
 

@@ -9,8 +9,8 @@ from orders.core.purchase_words import FREE_ORDER, NO_MONEY_TAKEN
 from orders.core.request_log import Requests
 from orders.currencies import format_amount
 from orders.models import Order
-from orders.queries.purchases import Purchase
-from orders.queries.verdicts import (
+from orders.purchases.purchases import Purchase
+from orders.purchases.verdicts import (
     LIKELY_DUPLICATES,
     BuyerVerdict,
     Verdict,

@@ -27,13 +27,13 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.queries.comments import due_follow_ups
-from orders.queries.purchase_conditions import (
+from orders.purchases.comments import due_follow_ups
+from orders.purchases.purchase_conditions import (
     MAY_HAVE_CHANGED,
     ORDER_SIGNS,
     failed_refunds,
 )
-from orders.queries.purchase_facts import has_state
+from orders.purchases.purchase_facts import has_state
 
 # More than so many are no few, and are found by a walk through the newest.
 FEW = 5_000

@@ -11,7 +11,7 @@ from audit.queries import lines_of_order
 from orders.core.documents import PurchaseDocument, order_document
 from orders.core.purchase_states import UTC, PurchaseState
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries.purchase_facts import states_of_checkouts, states_of_orders
+from orders.purchases.purchase_facts import states_of_checkouts, states_of_orders
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -16,8 +16,8 @@ from orders.base.id_formats import EMAIL, KEY, unquoted
 from orders.core import wording
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
-from orders.queries.purchase_facts import states_of_orders
-from orders.queries.verdicts import checkout_verdict, key_verdict
+from orders.purchases.purchase_facts import states_of_orders
+from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.search.lookups import checkouts_of_buyer, named_by
 
 NOT_FOUND = "Nothing here has this key, id or address."

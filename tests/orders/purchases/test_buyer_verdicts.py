@@ -8,9 +8,9 @@ from django.utils import timezone
 
 from orders.anomalies.anomalies import anomalies
 from orders.models import Operation, Order
-from orders.queries.verdicts import buyer_verdict
+from orders.purchases.verdicts import buyer_verdict
 from orders.sandbox.client import SandboxControl
-from tests.orders.queries.orders import order_of
+from tests.orders.purchases.orders import order_of
 from tests.shop import Shop, new_key
 
 BUYER = {"email": "zoe@example.com"}

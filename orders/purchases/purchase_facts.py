@@ -37,8 +37,8 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.queries.history_words import provider_name
-from orders.queries.purchase_conditions import CHECKOUT_SIGNS, ORDER_SIGNS
+from orders.purchases.history_words import provider_name
+from orders.purchases.purchase_conditions import CHECKOUT_SIGNS, ORDER_SIGNS
 
 Row = TypeVar("Row", Order, CheckoutSession)
 Operations = Mapping[str, list[Operation]]

@@ -13,8 +13,14 @@ from orders.core import wording
 from orders.core.events import FOR_MERCHANTS
 from orders.mails import history
 from orders.models import CheckoutSession, Operation, Order
-from orders.queries import history_words
-from orders.queries.order_records import MOST, events_out, provider_events, trail_lines, webhooks_of
+from orders.purchases import history_words
+from orders.purchases.order_records import (
+    MOST,
+    events_out,
+    provider_events,
+    trail_lines,
+    webhooks_of,
+)
 
 # Equal requests that come within so long of one another are shown as one entry.
 CLOSE = timedelta(seconds=10)

@@ -13,7 +13,7 @@ from idempotency.models import OutboxEvent
 from orders.anomalies.attention import needs_attention
 from orders.core.money import money_position
 from orders.models import CheckoutSession, Order
-from orders.queries.timeline import HistoryEntry, purchase_timeline
+from orders.purchases.timeline import HistoryEntry, purchase_timeline
 from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import a_written_event
 from tests.orders.models.rows import a_checkout, an_operation, brought_to

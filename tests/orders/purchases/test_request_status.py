@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from orders.models import Operation
-from orders.queries.request_status import what_happened
+from orders.purchases.request_status import what_happened
 from orders.sandbox.client import SandboxControl
-from tests.orders.queries.orders import order_of
+from tests.orders.purchases.orders import order_of
 from tests.shop import Shop, new_key
 
 
