@@ -28,7 +28,7 @@ from orders.anomalies.attention import MOST_ANOMALIES, Queue, needs_attention, q
 from orders.base.inline import planned_for_a_page
 from orders.models import RefundRequest, WebhookEndpoint
 from orders.people.merchant_choice import MerchantField, suggested_merchants
-from orders.people.purchase_tabs import tabs_of
+from orders.people.purchases.purchase_tabs import tabs_of
 from orders.purchases.purchase_lists import PurchaseFilters
 
 LATE_WORKER = "No worker takes them: see whether one runs."

@@ -10,7 +10,7 @@ from orders.base.id_formats import LONGEST
 from orders.models import Member
 from orders.pages.members import for_members, viewer_of
 from orders.pages.rendering import page
-from orders.people.customer_page import rows_of
+from orders.people.purchases.customer_page import rows_of
 from orders.purchases.purchases import purchases_of
 from orders.purchases.request_status import what_happened
 

@@ -7,7 +7,7 @@ from orders.admin.front import concerns
 from orders.mails.receipts import receipt
 from orders.models import Operation, Order
 from sarvex.metrics.installation import QUEUES
-from tests.orders.people.test_purchase_list import names
+from tests.orders.people.purchases.test_purchase_list import names
 from tests.people import member_of
 from tests.shop import new_key
 

@@ -11,14 +11,14 @@ import pytest
 from django.utils import timezone
 
 from idempotency import arrivals
-from orders.people.search_page import AT_ONCE
+from orders.people.purchases.search_page import AT_ONCE
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import limit
 from tests.orders.admin.test_settling_by_hand import FINDING, lost, settle_page
 from tests.orders.api.payments import payment_of
+from tests.orders.people.purchases.test_purchase_list import names
+from tests.orders.people.purchases.test_purchase_page import headline
 from tests.orders.people.test_exports import lines, taken
-from tests.orders.people.test_purchase_list import names
-from tests.orders.people.test_purchase_page import headline
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, new_key
 

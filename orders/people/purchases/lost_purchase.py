@@ -8,7 +8,7 @@ from django.urls import reverse
 
 from orders.anomalies.double_charge_rules import NO_MONEY, with_lost_charge
 from orders.models import OrphanCharge
-from orders.people.movements import lost_payment, movement_rows
+from orders.people.purchases.movements import lost_payment, movement_rows
 from orders.people.viewer import Viewer
 
 

@@ -13,9 +13,9 @@ from orders.base.inline import planned_for_a_page
 from orders.core.paging import decoded, encoded, own_cursors_only
 from orders.errors import Invalid
 from orders.models import SavedView
-from orders.people.purchase_filters import PurchaseFilterForm
-from orders.people.purchase_rows import purchase_rows
-from orders.people.purchase_tabs import tabs_of
+from orders.people.purchases.purchase_filters import PurchaseFilterForm
+from orders.people.purchases.purchase_rows import purchase_rows
+from orders.people.purchases.purchase_tabs import tabs_of
 from orders.people.viewer import Viewer
 from orders.purchases.purchase_lists import (
     OLDEST_FIRST,

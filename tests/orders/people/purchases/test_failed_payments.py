@@ -1,12 +1,12 @@
 """Pages give the real cause of a failed payment, and keep confidential ones from the buyer."""
 
 from orders.purchases.request_status import what_happened
+from tests.orders.people.purchases.test_purchase_page import headline
 from tests.orders.people.states import (
     concern_titles,
     metric_queues,
     purchase,
 )
-from tests.orders.people.test_purchase_page import headline
 from tests.shop import new_key
 
 

@@ -10,6 +10,7 @@ from orders.handlers.base import PROVIDER, Outcome, Result
 from orders.models import Operation
 from orders.payments import reconcile
 from orders.payments.settle import settle
+from tests.orders.people.purchases.test_purchase_page import answer, headline
 from tests.orders.people.states import (
     concern_titles,
     findings,
@@ -19,7 +20,6 @@ from tests.orders.people.states import (
     purchase,
     receipt_text,
 )
-from tests.orders.people.test_purchase_page import answer, headline
 from tests.people import member_of, staff_of
 from tests.shop import new_key
 

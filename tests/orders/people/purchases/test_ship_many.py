@@ -7,7 +7,7 @@ import re
 import pytest
 
 from orders.models import Order, ShipmentLine
-from orders.people.shipment_lines import written_lines
+from orders.people.purchases.shipment_lines import written_lines
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import asked_by, order_of
 from tests.people import Person, member_of, staff_of

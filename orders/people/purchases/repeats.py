@@ -17,7 +17,7 @@ from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.mails.notices import name_of
 from orders.models import IntendedRepeat, Order
-from orders.people.comments import person_of
+from orders.people.purchases.comments import person_of
 from orders.people.viewer import Viewer
 
 CONFIRM = "orders.add_intendedrepeat"

@@ -3,11 +3,11 @@
 import pytest
 
 from tests.orders.api.payments import payment_of
+from tests.orders.people.purchases.test_purchase_page import headline
 from tests.orders.people.states import (
     is_listed,
     purchase,
 )
-from tests.orders.people.test_purchase_page import headline
 from tests.people import member_of
 
 

@@ -11,7 +11,7 @@ from django.utils import timezone
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.core.purchase_signs import Sign
 from orders.models import Comment, Merchant
-from orders.people.purchase_list import AT_ONCE
+from orders.people.purchases.purchase_list import AT_ONCE
 from orders.purchases.work_queues import QUEUES
 from orders.sandbox.client import SandboxControl
 from tests.orders.models.orphan_charges import an_orphan_charge

@@ -6,6 +6,7 @@ from django.utils import timezone
 from orders.currencies import MAX_AMOUNT
 from orders.reports.totals import daily_totals
 from tests.orders.api.payments import payment_of
+from tests.orders.people.purchases.test_purchase_page import answer, headline
 from tests.orders.people.states import (
     is_listed,
     priced,
@@ -13,7 +14,6 @@ from tests.orders.people.states import (
     receipt_text,
 )
 from tests.orders.people.test_exports import lines, taken
-from tests.orders.people.test_purchase_page import answer, headline
 from tests.people import member_of, staff_of
 from tests.shop import new_key
 

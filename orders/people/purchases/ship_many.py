@@ -22,8 +22,8 @@ from orders.errors import NotFound
 from orders.fulfilment.ship_batch import ship_batch
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.people.claims import claim_of
-from orders.people.purchase_rows import name_of
-from orders.people.shipment_lines import (
+from orders.people.purchases.purchase_rows import name_of
+from orders.people.purchases.shipment_lines import (
     LONGEST_CARRIER,
     LONGEST_TRACKING_NUMBER,
     MOST_LINES,

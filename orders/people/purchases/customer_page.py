@@ -16,7 +16,7 @@ from orders.core.money import money_position
 from orders.core.purchase_signs import IN_DOUBT, NOTHING_TAKEN
 from orders.core.purchase_words import DECLINED
 from orders.currencies import format_amount
-from orders.people.purchase_named import purchase_named
+from orders.people.purchases.purchase_named import purchase_named
 from orders.people.viewer import Viewer
 from orders.purchases.purchases import Purchase, purchases_of
 from orders.search.lookups import MOST, checkouts_of_buyer

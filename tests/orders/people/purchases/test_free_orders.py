@@ -6,6 +6,7 @@ from zipfile import ZipFile
 from orders.purchases.request_status import what_happened
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_send import deliver
+from tests.orders.people.purchases.test_purchase_page import answer, headline
 from tests.orders.people.states import (
     findings,
     is_listed,
@@ -13,7 +14,6 @@ from tests.orders.people.states import (
     receipt_text,
 )
 from tests.orders.people.test_exports import lines, taken
-from tests.orders.people.test_purchase_page import answer, headline
 from tests.people import member_of
 from tests.shop import open_shop
 

@@ -8,7 +8,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_POST
 
 from orders.people.exports import send_file
-from orders.people.purchase_filters import PurchaseFilterForm
+from orders.people.purchases.purchase_filters import PurchaseFilterForm
 from orders.people.viewer import Viewer
 from orders.purchases.purchase_lists import orders_that_meet
 from orders.reports.exports import Spelling, order_rows

@@ -18,14 +18,14 @@ from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Order, OrphanCharge, RefundRequest
-from orders.people.comments import comments_context
-from orders.people.customer_page import of_customer, rows_of
-from orders.people.lost_purchase import lost_payments, lost_purchase
-from orders.people.movements import movement_rows, movements_of
 from orders.people.order_offers import Offer, steps_for
-from orders.people.purchase_history import history_of
-from orders.people.purchase_named import purchase_named, title_of
-from orders.people.repeats import repeat_of
+from orders.people.purchases.comments import comments_context
+from orders.people.purchases.customer_page import of_customer, rows_of
+from orders.people.purchases.lost_purchase import lost_payments, lost_purchase
+from orders.people.purchases.movements import movement_rows, movements_of
+from orders.people.purchases.purchase_history import history_of
+from orders.people.purchases.purchase_named import purchase_named, title_of
+from orders.people.purchases.repeats import repeat_of
 from orders.people.viewer import Viewer
 from orders.purchases.charged_twice import Answer, was_charged_twice
 from orders.purchases.purchases import Purchase

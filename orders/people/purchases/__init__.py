@@ -1,0 +1,1 @@
+"""Purchase pages shared by the merchant UI and the back office."""
