@@ -11,7 +11,7 @@ from django.views.decorators.http import require_POST
 
 from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
-from orders.people.claims import claim_of
+from orders.people.forms.claims import claim_of
 from orders.reports.export_list import note_export
 from orders.reports.give_evidence import give_evidence
 

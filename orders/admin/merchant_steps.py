@@ -13,8 +13,8 @@ from orders.admin.steps import RowStep
 from orders.currencies import decimal_text, format_amount, is_currency
 from orders.merchants.end_access import end_access
 from orders.models import Member, Merchant
-from orders.people.fields import AmountField
-from orders.people.step_forms import StepForm
+from orders.people.forms.fields import AmountField
+from orders.people.forms.step_forms import StepForm
 from orders.refunds.set_refund_limit import set_refund_limit
 
 

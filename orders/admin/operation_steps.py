@@ -21,8 +21,8 @@ from orders.handlers.base import Outcome, Result
 from orders.models import Operation
 from orders.payments import reconcile
 from orders.payments.cancel_operation import cancel_operation
-from orders.people.fields import reason_field
-from orders.people.step_forms import StepForm
+from orders.people.forms.fields import reason_field
+from orders.people.forms.step_forms import StepForm
 from orders.reconciliation.possible_verdicts import (
     FAILED,
     SUCCEEDED,

@@ -12,7 +12,7 @@ from django.urls import URLPattern, path, reverse
 
 from orders.admin.evidence import evidence_of
 from orders.admin.lists import PurchaseList
-from orders.people.order_offers import ORDER_STEPS
+from orders.people.forms.order_offers import ORDER_STEPS
 
 
 class OrderAdmin(PurchaseList):

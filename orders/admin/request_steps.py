@@ -11,8 +11,8 @@ from orders.admin.showing import link_to, moment, money, status_of
 from orders.admin.steps import RowStep
 from orders.currencies import format_amount
 from orders.models import Order, RefundRequest
-from orders.people.fields import reason_field
-from orders.people.step_forms import StepForm
+from orders.people.forms.fields import reason_field
+from orders.people.forms.step_forms import StepForm
 from orders.refunds.approve_refund import approve_refund
 from orders.refunds.refuse_refund import refuse_refund
 

@@ -10,7 +10,7 @@ from django.utils import timezone
 from idempotency.answers import Claim
 from orders.merchants.merchants import NoSuchKey, revoke_api_key
 from orders.models import ApiKey
-from orders.people.steps import Step
+from orders.people.forms.steps import Step
 
 
 class RevokeKey(Step[ApiKey]):

@@ -20,10 +20,10 @@ from orders.pages.members import for_viewers
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
 from orders.pages.what_happened import asked
 from orders.people.email import own_email
-from orders.people.steps import StepView
+from orders.people.forms.steps import StepView
+from orders.people.forms.webhook_steps import Delete, RedeliverSince
 from orders.people.urls import shared_paths
 from orders.people.viewer import Viewer
-from orders.people.webhook_steps import Delete, RedeliverSince
 
 
 class KeyPrefix(StringConverter):

@@ -19,14 +19,14 @@ from orders.models.webhooks import new_endpoint_id
 from orders.pages.members import actor_of, for_managers, for_members
 from orders.pages.rendering import page
 from orders.pages.webhook_deliveries import log_of
-from orders.people.times import Clock
-from orders.people.webhook_states import (
+from orders.people.forms.webhook_states import (
     EVENT_TYPES,
     WHAT_TO_DO,
     WHY_DISABLED,
     Reason,
     of_endpoint,
 )
+from orders.people.times import Clock
 from orders.webhooks.webhook_endpoints import create_endpoint
 
 # A form that is sent twice shows its secret twice, within this time: a double click, no more.

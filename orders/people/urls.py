@@ -10,14 +10,14 @@ from django.urls.converters import StringConverter
 
 from orders.models import Order
 from orders.people.exports import exports
-from orders.people.order_offers import ORDER_STEPS
+from orders.people.forms.order_offers import ORDER_STEPS
+from orders.people.forms.steps import StepView
 from orders.people.purchases import purchase_export, purchase_list, saved_views, ship_many
 from orders.people.purchases.comments import comments, followed_up
 from orders.people.purchases.customer_page import customer
 from orders.people.purchases.purchase_page import purchase
 from orders.people.purchases.repeats import confirm
 from orders.people.purchases.search_page import search_page
-from orders.people.steps import StepView
 from orders.people.totals import totals
 from orders.people.viewer import Guard, SharedView, Viewer
 

@@ -18,7 +18,7 @@ from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Order, OrphanCharge, RefundRequest
-from orders.people.order_offers import Offer, steps_for
+from orders.people.forms.order_offers import Offer, steps_for
 from orders.people.purchases.comments import comments_context
 from orders.people.purchases.customer_page import of_customer, rows_of
 from orders.people.purchases.lost_purchase import lost_payments, lost_purchase

@@ -21,7 +21,7 @@ from orders.core.purchase_states import PurchaseState
 from orders.errors import NotFound
 from orders.fulfilment.ship_batch import ship_batch
 from orders.models import Order, ShipmentBatch, ShipmentLine
-from orders.people.claims import claim_of
+from orders.people.forms.claims import claim_of
 from orders.people.purchases.purchase_rows import name_of
 from orders.people.purchases.shipment_lines import (
     LONGEST_CARRIER,

@@ -21,9 +21,9 @@ from orders.core.pending import IS_WAITING
 from orders.errors import Invalid, Refusal
 from orders.models import Operation
 from orders.payments.keys import RequestInProgress
-from orders.people.claims import claim_of, earlier_request, is_intent, new_intent
-from orders.people.step_forms import StepForm
-from orders.people.step_results import NOT_SENT, UNDER_WAY, Result, result_of, why_not_sent
+from orders.people.forms.claims import claim_of, earlier_request, is_intent, new_intent
+from orders.people.forms.step_forms import StepForm
+from orders.people.forms.step_results import NOT_SENT, UNDER_WAY, Result, result_of, why_not_sent
 from orders.people.viewer import Viewer
 
 SEE_OTHER, UNPROCESSABLE, UNAVAILABLE = 303, 422, 503

@@ -18,10 +18,10 @@ from orders.currencies import (
     format_amount,
     read_amount,
 )
-from orders.people.fields import SeenAmount, amount_on_button
-from orders.people.order_steps import OrderStep
-from orders.people.step_forms import AmountForm, StepForm
-from orders.people.steps import Button
+from orders.people.forms.fields import SeenAmount, amount_on_button
+from orders.people.forms.order_steps import OrderStep
+from orders.people.forms.step_forms import AmountForm, StepForm
+from orders.people.forms.steps import Button
 from orders.purchases.history_words import provider_name
 from orders.refunds.refund_by_person import AboveLimit, left_within_limit, refund_by_person
 from orders.refunds.refund_request_rules import Seen

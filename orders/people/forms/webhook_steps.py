@@ -12,9 +12,9 @@ from django.utils import timezone
 from idempotency.answers import Claim
 from orders.errors import NotFound
 from orders.models import WebhookDelivery, WebhookEndpoint
-from orders.people.step_forms import StepForm
-from orders.people.steps import Button, Step
-from orders.people.webhook_states import of_delivery
+from orders.people.forms.step_forms import StepForm
+from orders.people.forms.steps import Button, Step
+from orders.people.forms.webhook_states import of_delivery
 from orders.webhooks.send_webhook import events_since, redeliver, redeliver_since
 from orders.webhooks.webhook_endpoints import delete_endpoint, disable_endpoint, enable_endpoint
 

@@ -9,8 +9,8 @@ from django.core.exceptions import ValidationError
 
 from orders.currencies import refusal_for
 from orders.errors import Invalid
-from orders.people.claims import IS_INTENT
-from orders.people.fields import AmountField
+from orders.people.forms.claims import IS_INTENT
+from orders.people.forms.fields import AmountField
 
 
 class StepForm(forms.Form):

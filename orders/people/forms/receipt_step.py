@@ -10,8 +10,8 @@ from django.utils import timezone
 from idempotency.answers import Answer, Claim
 from orders.mails.history import receipts_of, title
 from orders.mails.send_receipt import send_receipt, why_no_receipt
-from orders.people.order_steps import OrderStep
-from orders.people.step_forms import StepForm
+from orders.people.forms.order_steps import OrderStep
+from orders.people.forms.step_forms import StepForm
 
 
 class ReceiptForm(StepForm):

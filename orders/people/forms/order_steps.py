@@ -18,9 +18,9 @@ from orders.fulfilment.confirm_order import confirm_order
 from orders.fulfilment.ship_order import ship_order
 from orders.fulfilment.void_order import void_order
 from orders.models import Order
-from orders.people.fields import SeenAmount, amount_on_button
-from orders.people.step_forms import AmountForm, StepForm
-from orders.people.steps import Button, Step
+from orders.people.forms.fields import SeenAmount, amount_on_button
+from orders.people.forms.step_forms import AmountForm, StepForm
+from orders.people.forms.steps import Button, Step
 from orders.purchases.history_words import provider_name
 
 # Who of the back office may do what others may not.

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from django.utils.text import get_text_list
 
 from orders.models import Order
-from orders.people.order_steps import Capture, Confirm, OrderStep, Ship, Void
-from orders.people.receipt_step import SendReceipt
-from orders.people.refund_step import Refund
+from orders.people.forms.order_steps import Capture, Confirm, OrderStep, Ship, Void
+from orders.people.forms.receipt_step import SendReceipt
+from orders.people.forms.refund_step import Refund
 from orders.people.viewer import Viewer
 
 # The likeliest first.

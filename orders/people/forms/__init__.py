@@ -1,0 +1,1 @@
+"""Action forms shared by the merchant UI and the back office."""
