@@ -9,9 +9,9 @@ from celery import shared_task
 from celery.exceptions import Ignore
 from django.utils import timezone
 
-from orders.actions.prune import Pruned, prune
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.payments import reconcile
+from orders.prune import Pruned, prune
 from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.read_balances import read_what_is_due
 from orders.reconciliation.receive_event import take_up_due_events

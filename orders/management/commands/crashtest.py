@@ -9,7 +9,7 @@ import requests
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from orders.sandbox.crashtest import Run, Stack, rehearse, steps
+from orders.management.crashtest import Run, Stack, rehearse, steps
 
 HEAD = f"{'what goes wrong':45} {'who asks':9} {'what is answered':32} charges orders  "
 ROW = "{step:45} {follow_up:9} {answer:32} {charges:>7} {orders:>6}  {verdict}"

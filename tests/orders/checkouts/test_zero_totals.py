@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 
 from idempotency.models import IdempotencyRecord
-from orders.actions.prune import NEEDED
+from orders.prune import NEEDED
 from tests.shop import new_key, open_shop
 from tests.threads import at_once
 

@@ -16,7 +16,7 @@ from typing import Any
 
 import requests
 
-from .client import SandboxControl
+from orders.sandbox.client import SandboxControl
 
 FOLLOW_UPS = ("same key", "new key", "nobody")
 CARD = "pm_card_visa"
