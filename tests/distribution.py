@@ -16,7 +16,7 @@ LONGEST = (
     "tests/journeys/",
     "tests/dev/",
     "tests/adversarial/",
-    "tests/orders/queries/",
+    "tests/orders/management/",
 )
 # Files that share what takes long to start: a stack of processes, a home with migrated data.
 TOGETHER = {

@@ -44,9 +44,9 @@ from orders.anomalies.operation_anomalies import (
 from orders.base.inline import Inline
 from orders.core.pending import amounts_unfunded, unfunded_refunds
 from orders.core.purchase_warnings import top_up
+from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order, OrphanCharge
-from orders.purchases.history_words import provider_name
 
 
 def anomalies(

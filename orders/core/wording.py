@@ -39,6 +39,11 @@ BEING_REFUNDED = (
 ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
 
 
+def provider_name(handler: str) -> str:
+    """Return a payment provider's name as it is written."""
+    return handler.capitalize()
+
+
 def address_lines(address: dict[str, Any] | None) -> list[str]:
     """Return an address's lines: those that we know in their order, then whatever else there is."""
     lines = dict(address or {})

@@ -1,4 +1,4 @@
-"""Facts, constraints and transitions; verbs are in `orders.actions`."""
+"""Models with their constraints and status transitions."""
 
 from __future__ import annotations
 

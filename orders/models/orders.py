@@ -221,7 +221,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 fields=["merchant", "status", "-created_at", "-id"], name="orders_by_status"
             ),
             models.Index(fields=["payment_reference"], name="orders_by_payment_reference"),
-            # What people search by; `orders.queries` asks them, docs/performance.md has the plans.
+            # Indexes for the queries in `orders.search`.
             models.Index(fields=["-created_at", "-id"], name="orders_by_time_everywhere"),
             models.Index(
                 fields=["merchant", "amount_total", "-created_at"], name="orders_by_amount"

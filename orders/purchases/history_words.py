@@ -14,6 +14,7 @@ from orders.core.operation_messages import (
     public_error,
 )
 from orders.core.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
+from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
 from orders.models import CheckoutSession, Operation, Order
@@ -91,11 +92,6 @@ class Sentence(NamedTuple):
 
     title: str
     detail: str = ""
-
-
-def provider_name(handler: str) -> str:
-    """Return a payment provider's name as it is written."""
-    return handler.capitalize()
 
 
 def actor_name(actor: str) -> str:

@@ -28,6 +28,7 @@ from orders.core.pending import amounts_unfunded
 from orders.core.purchase_signs import PurchaseFacts, Sign
 from orders.core.purchase_states import UTC, PurchaseState, state_of
 from orders.core.refunds_owed import amounts_owed
+from orders.core.wording import provider_name
 from orders.handlers.base import AMOUNT_MISMATCH
 from orders.models import (
     CheckoutSession,
@@ -37,7 +38,6 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.purchases.history_words import provider_name
 from orders.purchases.purchase_conditions import CHECKOUT_SIGNS, ORDER_SIGNS
 
 Row = TypeVar("Row", Order, CheckoutSession)

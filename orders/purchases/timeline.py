@@ -11,7 +11,7 @@ from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.core import wording
 from orders.core.events import FOR_MERCHANTS
-from orders.mails import history
+from orders.mails import history as mail_history
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases import history_words
 from orders.purchases.order_records import (
@@ -265,7 +265,7 @@ def _provider_events(
         yield HistoryEntry(
             at=event.received_at,
             kind=PROVIDER_EVENT,
-            title=f"{history_words.provider_name(event.handler)} reported {event.type}",
+            title=f"{wording.provider_name(event.handler)} reported {event.type}",
             actor=f"system:{event.handler}-event",
             is_technical=True,
             reference=event.event_id,
@@ -292,12 +292,12 @@ def _events_out(orders: Sequence[Order], operations: Sequence[Operation]) -> Ite
 
 
 def _receipts(checkout: CheckoutSession) -> Iterator[HistoryEntry]:
-    for mail in history.receipts_of(checkout.id):
+    for mail in mail_history.receipts_of(checkout.id):
         yield HistoryEntry(
             at=mail.ended_at or mail.created_at,
             kind=MAIL,
-            title=history.title(mail),
-            detail=history.detail(mail),
+            title=mail_history.title(mail),
+            detail=mail_history.detail(mail),
             actor=mail.requested_by,
             reference=mail.id,
             data={"status": mail.status},

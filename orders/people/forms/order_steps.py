@@ -11,7 +11,7 @@ from idempotency.answers import Answer, Claim
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_warnings import fraud_warning
 from orders.core.transitions import obstacles
-from orders.core.wording import BEING_REFUNDED, difference, refund_that_waits
+from orders.core.wording import BEING_REFUNDED, difference, provider_name, refund_that_waits
 from orders.currencies import decimal_text, format_amount
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order
@@ -21,7 +21,6 @@ from orders.models import Order
 from orders.people.forms.fields import SeenAmount, amount_on_button
 from orders.people.forms.step_forms import AmountForm, StepForm
 from orders.people.forms.steps import Button, Step
-from orders.purchases.history_words import provider_name
 
 # Who of the back office may do what others may not.
 WHO_OF_STAFF = {

@@ -12,6 +12,7 @@ from idempotency.answers import Answer, Claim
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_warnings import top_up
 from orders.core.refunds_owed import amounts_owed
+from orders.core.wording import provider_name
 from orders.currencies import (
     AmountUnreadable,
     decimal_text,
@@ -22,7 +23,6 @@ from orders.people.forms.fields import SeenAmount, amount_on_button
 from orders.people.forms.order_steps import OrderStep
 from orders.people.forms.step_forms import AmountForm, StepForm
 from orders.people.forms.steps import Button
-from orders.purchases.history_words import provider_name
 from orders.refunds.refund_by_person import AboveLimit, left_within_limit, refund_by_person
 from orders.refunds.refund_request_rules import Seen
 from orders.refunds.request_refund import request_refund

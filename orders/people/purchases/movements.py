@@ -21,12 +21,13 @@ from orders.core.operation_messages import (
 )
 from orders.core.purchase_warnings import top_up
 from orders.core.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN
+from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, OrphanCharge
 from orders.people.viewer import Viewer
-from orders.purchases.history_words import provider_name, reason_of, why_refused
+from orders.purchases.history_words import reason_of, why_refused
 
 Status, Type = Operation.Status, Operation.Type
 Kind, Elsewhere = ExternalMovement.Kind, ExternalMovement.Status

@@ -16,7 +16,7 @@ from tests.orders.payments.test_rows_written import partial_refund, purchase
 from tests.shop import Shop
 
 HOUSE = Path(__file__).parents[3]
-FOLDERS = ("actions", "checkouts", "fulfilment", "refunds", "payments", "handlers")
+FOLDERS = ("checkouts", "fulfilment", "refunds", "payments", "handlers")
 ROAD = tuple(f"orders/{folder}/" for folder in FOLDERS)
 MOST = 15
 

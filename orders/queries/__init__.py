@@ -1,1 +1,0 @@
-"""Reads: what people and programs ask of checkouts, orders and keys."""
