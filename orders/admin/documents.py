@@ -1,7 +1,4 @@
-"""The documents of this installation, for whoever needs the runbook where there is no internet.
-
-They stand under the same paths as in `docs/`, so that their links lead on.
-"""
+"""Serve the manual in the back office, under the same paths as in `docs/` so that links work."""
 
 from __future__ import annotations
 
@@ -14,6 +11,7 @@ from typing import Any
 
 from django.conf import settings
 from django.http import Http404, HttpRequest, HttpResponse
+from django.shortcuts import redirect
 from django.template.response import TemplateResponse
 from django.urls import reverse
 from django.views.decorators.http import require_safe
@@ -24,6 +22,17 @@ from orders.admin.site import BackOffice
 
 DOCS = settings.DOCS_DIR
 RUNBOOK = "runbook.md"
+DECISIONS = "decisions/README.md"
+# Pages that earlier versions served, and their successors.
+MOVED = {
+    "back-office.md": "ui.md",
+    "connectors.md": "writing-a-handler.md",
+    "operations.md": "deployment.md",
+    "pages.md": "ui.md",
+    "payment-methods.md": "providers.md",
+    "python-client.md": "api.md",
+}
+MARKDOWN = MarkdownIt("commonmark", {"html": False}).enable("table")
 # A table may be wider than a phone; then it is scrolled, also by keyboard.
 SCROLLED = '<div class="scroll" tabindex="0" role="region" aria-label="Table {}">'
 
@@ -56,7 +65,7 @@ def document_page(site: BackOffice) -> Any:
     def document(request: HttpRequest, name: str) -> HttpResponse:
         """Show a page, or give another file as it is."""
         if name not in _names():
-            raise Http404("no such document")
+            return redirect("admin:document", _successor(name))
         if not name.endswith(".md"):
             content_type = guess_type(name)[0] or "text/plain; charset=utf-8"
             return HttpResponse((DOCS / name).read_bytes(), content_type=content_type)
@@ -69,6 +78,20 @@ def document_page(site: BackOffice) -> Any:
     return document
 
 
+def _successor(name: str) -> str:
+    """Return the page that replaces a removed one, or raise `Http404`.
+
+    A renamed decision is found by its number. A removed one leads to the index.
+    """
+    if name in MOVED:
+        return MOVED[name]
+    if name.rstrip("/") == "decisions":
+        return DECISIONS
+    if match := re.fullmatch(r"(decisions/\d{4}-)[\w-]+\.md", name):
+        return next((page for page in _names() if page.startswith(match[1])), DECISIONS)
+    raise Http404("no such document")
+
+
 @lru_cache(maxsize=1)
 def _names() -> frozenset[str]:
     """Return the path of every document; whoever asks for something else gets nothing."""
@@ -77,14 +100,13 @@ def _names() -> frozenset[str]:
 
 def _page(text: str) -> tuple[str, str]:
     """Return a document's title and its HTML, in which each heading has the name of its links."""
-    markdown = MarkdownIt("commonmark", {"html": False}).enable("table")
-    tokens = markdown.parse(text)
+    tokens = MARKDOWN.parse(text)
     titles = []
     for heading, content in pairwise(tokens):
         if heading.type == "heading_open":
             heading.attrSet("id", anchor_of(content.content))
             titles.append(content.content)
-    body = markdown.renderer.render(_scrolled(tokens), markdown.options, {})
+    body = MARKDOWN.renderer.render(_scrolled(tokens), MARKDOWN.options, {})
     return titles[0], body
 
 

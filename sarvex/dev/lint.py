@@ -32,6 +32,7 @@ def _checks() -> dict[str, list[str | Path]]:
         "layers": [BIN / "lint-imports", "--no-cache"],
         "migrations": [*manage, "makemigrations", "--check", "--dry-run"],
         "locks": [sys.executable, "-m", "sarvex.dev.migration_locks"],
+        "docs": [sys.executable, "-m", "sarvex.dev.doclint"],
         "deploy": [*manage, *deploy],
     }
 

@@ -9,9 +9,9 @@ import pytest
 import yaml
 
 from orders.anomalies.anomaly_kinds import INDETERMINATE, KINDS, LIKELY_DUPLICATE
+from sarvex.dev.doclint.checks import anchors
 from sarvex.dev.servers import CHECKOUT
 from sarvex.metrics.installation import QUEUES
-from tests.test_docs import anchors
 
 RULES = CHECKOUT / "docs" / "alerts.yml"
 ALERTS = {

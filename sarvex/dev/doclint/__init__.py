@@ -1,0 +1,1 @@
+"""Check that everything the documentation refers to exists. Part of `make lint`."""
