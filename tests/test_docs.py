@@ -1,11 +1,10 @@
-"""The documents say what the code does: nothing is left out, and no link leads nowhere."""
+"""The manual is complete. `make lint` checks that everything it refers to exists."""
 
 from __future__ import annotations
 
 import re
 import tomllib
 from pathlib import Path
-from urllib.parse import unquote
 
 import pytest
 from django.core.management import get_commands, load_command_class
@@ -16,15 +15,12 @@ from orders.admin.anomalies import PARAGRAPHS
 from orders.admin.documents import RUNBOOK, Paragraph, anchor_of
 from orders.api import urls
 from orders.errors import REFUSALS
+from sarvex.dev.doclint.checks import anchors
 from sarvex.dev.servers import CHECKOUT
 
 DOCS = CHECKOUT / "docs"
 PAGES = sorted([*CHECKOUT.glob("*.md"), *CHECKOUT.glob("requirements/*.md"), *DOCS.rglob("*.md")])
 SETTINGS = (CHECKOUT / "sarvex" / "settings.py").read_text("utf-8")
-# A page, a heading of it, or both; not an address elsewhere.
-LINK = re.compile(r"\[[^\]]*\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
-CODE = re.compile(r"^```.*?^```$|`[^`\n]*`", re.MULTILINE | re.DOTALL)
-CODE_BLOCK = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
 VARIABLE = re.compile(r"\b(?:env\.\w+|seconds|whole|switch|url)\(\s*\"([A-Z][A-Z_]+)\"")
 ROUTE = re.compile(r"^### (GET|POST|PUT|PATCH|DELETE) (/\S*)$", re.MULTILINE)
 ERROR = re.compile(r"^\| `(\w+)` \| (\d{3}) \| (yes|no) \|", re.MULTILINE)
@@ -40,12 +36,6 @@ def read(*parts: str) -> str:
 def name_of(page: Path) -> str:
     """Return a page's path inside the checkout."""
     return str(page.relative_to(CHECKOUT))
-
-
-def anchors(page: Path) -> set[str]:
-    """Return the names under which a page's headings can be linked to, as GitHub makes them."""
-    found = re.findall(r"^#{1,6} (.+)$", CODE_BLOCK.sub("", page.read_text("utf-8")), re.MULTILINE)
-    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in found}
 
 
 def routes() -> set[tuple[str, str]]:
@@ -67,20 +57,9 @@ def variables() -> set[str]:
     return set(VARIABLE.findall(SETTINGS))
 
 
-class TestLinks:
-    """Every page."""
-
+class TestEveryPage:
     @pytest.mark.parametrize("page", PAGES, ids=name_of)
-    def test_lead_somewhere(self, page: Path) -> None:
-        for target, anchor in LINK.findall(CODE.sub("", page.read_text("utf-8"))):
-            aim = (page.parent / unquote(target)).resolve() if target else page
-            assert aim.exists(), f"{name_of(page)} links to {target}"
-            assert aim.is_relative_to(CHECKOUT), f"{name_of(page)} links out of the checkout"
-            if anchor:
-                assert unquote(anchor) in anchors(aim), f"{name_of(page)} links to #{anchor}"
-
-    @pytest.mark.parametrize("page", PAGES, ids=name_of)
-    def test_leave_nothing_to_do_behind(self, page: Path) -> None:
+    def test_has_no_placeholder(self, page: Path) -> None:
         assert not re.search(r"\b(TODO|FIXME|XXX|TBD)\b", page.read_text("utf-8"))
 
 
@@ -108,27 +87,27 @@ class TestApiDocument:
         assert [path for path in outside if f"`GET /{path}`" not in page] == []
 
 
-class TestOperationsDocument:
-    """docs/operations.md."""
-
+class TestOperatorReference:
     def test_has_every_variable_that_the_settings_read(self) -> None:
-        page = read("docs", "operations.md")
+        page = read("docs", "configuration.md")
         assert len(variables()) > 15
         assert [name for name in sorted(variables()) if f"| `{name}` |" not in page] == []
 
     def test_has_no_variable_that_nothing_reads(self) -> None:
-        listed = re.findall(r"^\| `([A-Z][A-Z_]+)` \|", read("docs", "operations.md"), re.MULTILINE)
+        listed = re.findall(
+            r"^\| `([A-Z][A-Z_]+)` \|", read("docs", "configuration.md"), re.MULTILINE
+        )
         assert set(listed) == variables()
 
     def test_has_every_command(self) -> None:
-        page = read("docs", "operations.md")
+        page = read("docs", "runbook.md").partition("\n## Commands")[2]
         commands = [
             path.stem
             for path in CHECKOUT.glob("*/management/commands/*.py")
             if path.stem != "__init__"
         ]
         assert commands
-        assert [name for name in sorted(commands) if f"| `{name}" not in page] == []
+        assert [name for name in sorted(commands) if f"`{name}`" not in page] == []
 
 
 class TestAnOperator:
@@ -142,12 +121,30 @@ class TestAnOperator:
 class TestRunbook:
     """docs/runbook.md."""
 
-    def test_says_of_each_thing_what_is_seen_looked_at_pressed_and_never_done(self) -> None:
-        paragraphs = read("docs", "runbook.md").split("\n## ")[1:]
-        assert len(paragraphs) > 15
-        for paragraph in paragraphs:
-            parts = re.findall(r"^\*\*(\w[\w ]*)\*\*", paragraph, re.MULTILINE)
-            assert parts == ["You see", "Look at", "Press", "Never"], paragraph.splitlines()[0]
+    def test_gives_a_symptom_an_action_and_a_warning_for_each_incident(self) -> None:
+        sections = read("docs", "runbook.md").partition("\n## Commands")[0].split("\n## ")[1:]
+        assert len(sections) > 15
+        for section in sections:
+            parts = re.findall(r"^\*\*([\w ]+):?\*\*", section, re.MULTILINE)
+            assert parts == ["Symptom", "Action", "Do not"], section.splitlines()[0]
+
+    def test_keeps_the_anchors_that_released_alert_rules_link_to(self) -> None:
+        assert anchors(DOCS / RUNBOOK) >= {
+            "audit-chain-broken",
+            "charge-without-order",
+            "comparison-failed",
+            "comparison-found-a-difference",
+            "database-or-redis-down",
+            "double-charge-suspected",
+            "key-reuse-complaints",
+            "no-metrics",
+            "outbox-stuck",
+            "outcome-unknown-for-an-hour",
+            "provider-down",
+            "requests-fail",
+            "webhook-endpoint-dead",
+            "worker-or-beat-gone",
+        }
 
     def test_has_each_paragraph_that_the_back_office_links_to(self) -> None:
         assert set(Paragraph) <= anchors(DOCS / RUNBOOK)
@@ -190,10 +187,10 @@ class TestReadmeAndChangelog:
         assert "effectively once" in read("README.md")
 
     def test_lists_every_make_command(self) -> None:
-        commands = re.findall(r"^(\w+):.*?## ", read("Makefile"), re.MULTILINE)
-        page = read("README.md")
+        commands = re.findall(r"^([\w-]+):.*?## ", read("Makefile"), re.MULTILINE)
+        page = read("docs", "contributing.md")
         assert commands
-        assert [name for name in commands if f"| `make {name}` |" not in page] == []
+        assert [name for name in commands if not re.search(f"`make {name}[` ]", page)] == []
 
     def test_has_an_entry_for_the_version(self) -> None:
         version = tomllib.loads(read("pyproject.toml"))["project"]["version"]
@@ -203,13 +200,19 @@ class TestReadmeAndChangelog:
 class TestDecisions:
     """docs/decisions."""
 
-    @pytest.mark.parametrize("page", sorted((DOCS / "decisions").glob("*.md")), ids=name_of)
+    @pytest.mark.parametrize("page", sorted((DOCS / "decisions").glob("0*.md")), ids=name_of)
     def test_have_a_number_and_their_four_parts(self, page: Path) -> None:
         text = page.read_text("utf-8")
         assert re.match(rf"# {page.name[:4]}:? \w", text)
         for part in ("Context", "Decision", "Consequences", "Rejected"):
             assert f"\n## {part}\n" in text, f"{page.name} does not say {part}"
 
+    def test_are_all_in_the_index(self) -> None:
+        index = read("docs", "decisions", "README.md")
+        for page in (DOCS / "decisions").glob("0*.md"):
+            title = page.read_text("utf-8").splitlines()[0].removeprefix("# ")
+            assert f"[{title}]({page.name})" in index
+
     def test_have_one_number_each(self) -> None:
-        numbers = [page.name[:4] for page in (DOCS / "decisions").glob("*.md")]
+        numbers = [page.name[:4] for page in (DOCS / "decisions").glob("0*.md")]
         assert len(numbers) == len(set(numbers))

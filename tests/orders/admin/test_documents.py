@@ -9,10 +9,10 @@ import pytest
 from django.utils import timezone
 
 from orders.admin.documents import DOCS
+from sarvex.dev.doclint.checks import anchors
 from tests.idempotency.rows import a_written_event
 from tests.people import Person
 from tests.shop import Shop
-from tests.test_docs import anchors
 
 RUNBOOK = "/admin/docs/runbook.md"
 LINK = re.compile(r'href="([^"]+)"')
@@ -37,13 +37,37 @@ class TestADocument:
             shown = support.see(f"/admin/docs/{page.name}")
             assert set(re.findall(r'<h\d id="([^"]+)"', shown)) == anchors(page)
 
-    def test_leads_on_to_others(self, support: Person) -> None:
-        body = support.see(RUNBOOK).partition("<article")[2]
-        addresses = {urlsplit(urljoin(RUNBOOK, link)).path for link in LINK.findall(body)}
+    def test_links_only_to_pages_that_are_served(self, support: Person) -> None:
+        urls = set()
+        for page in DOCS.rglob("*.md"):
+            url = f"/admin/docs/{page.relative_to(DOCS)}"
+            body = support.see(url).partition("<article")[2]
+            urls |= {urlsplit(urljoin(url, link)) for link in LINK.findall(body)}
+        paths = {url.path for url in urls if not url.scheme}
 
-        assert len(addresses) > 5
-        for address in addresses:
-            assert support.client.get(address).status_code == 200, address
+        assert len(paths) > 30
+        for path in paths:
+            assert support.client.get(path, follow=True).status_code == 200, path
+
+    @pytest.mark.parametrize(
+        ("old", "new"),
+        [
+            ("operations.md", "deployment.md"),
+            ("connectors.md", "writing-a-handler.md"),
+            ("back-office.md", "ui.md"),
+            ("pages.md", "ui.md"),
+            ("python-client.md", "api.md"),
+            ("payment-methods.md", "providers.md"),
+            ("decisions/0080-what-an-absence-proves.md", "decisions/0080-proof-of-absence.md"),
+            ("decisions/0072-doors.md", "decisions/README.md"),
+            ("decisions/", "decisions/README.md"),
+        ],
+    )
+    def test_redirects_to_its_successor(self, support: Person, old: str, new: str) -> None:
+        response = support.client.get(f"/admin/docs/{old}", follow=True)
+
+        assert response.redirect_chain == [(f"/admin/docs/{new}", 302)]
+        assert response.status_code == 200
 
     @pytest.mark.parametrize("name", ["none.md", "../README.md", "%2e%2e/manage.py", "/etc/passwd"])
     def test_is_one_of_docs(self, support: Person, name: str) -> None:
