@@ -1,17 +1,17 @@
-# Prometheus rules for Sarvex. `severity: page` wakes somebody; `severity: ticket` waits until morning.
-# Each links its paragraph of docs/runbook.md. `make test` shows that every rule fires for its reason alone.
+# Prometheus rules for Sarvex. `severity: page` is urgent; `severity: ticket` can wait until morning.
+# Each rule links to its section of docs/runbook.md.
 #
-# What the whole installation shares is told by every host alike, so it is never added up.
+# Every host reports the same installation-wide metrics, so the rules never sum them.
 groups:
   - name: sarvex-page
     rules:
       - alert: SarvexChargeWithoutOrder
-        # Of the counters only what is new: a process that was killed between them leaves a difference for good.
+        # Compare with an hour ago: a process killed between the two increments leaves a permanent offset.
         expr: |
           max(sarvex_findings_open{kind="charge_without_order"}) > 0
           or sum(sarvex_charges_succeeded_total) - sum(sarvex_orders_created_total)
             != sum(sarvex_charges_succeeded_total offset 1h) - sum(sarvex_orders_created_total offset 1h)
-        for: 5m # a worker mends what it can
+        for: 5m # give a worker time to create the order
         labels: {severity: page}
         annotations:
           summary: A buyer has paid and has no order
@@ -28,7 +28,7 @@ groups:
         expr: max(sarvex_queue_oldest_age_seconds{queue="indeterminate_operations"}) > 3600
         labels: {severity: page}
         annotations:
-          summary: For {{ $value | humanizeDuration }} nobody has known whether money moved
+          summary: An operation's outcome has been unknown for {{ $value | humanizeDuration }}
           runbook_url: docs/runbook.md#outcome-unknown-for-an-hour
 
       - alert: SarvexOperationStuck
@@ -52,7 +52,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: Events have been due for {{ $value | humanizeDuration }}
+          summary: Outbox events are overdue by {{ $value | humanizeDuration }}
           runbook_url: docs/runbook.md#outbox-stuck
 
       - alert: SarvexComparisonFailed
@@ -60,14 +60,14 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: A merchant's payments were last compared with its provider {{ $value | humanizeDuration }} ago
+          summary: A merchant's payments were last reconciled with its provider {{ $value | humanizeDuration }} ago
           runbook_url: docs/runbook.md#comparison-failed
 
       - alert: SarvexComparisonFoundDifference
         expr: max by (kind) (sarvex_findings_open{kind=~"orphan_charge|provider_differs|order_differed|not_at_the_provider|overlapping_refund|captured_more_than_agreed"}) > 0
         labels: {severity: page}
         annotations:
-          summary: "The provider has a payment otherwise than Sarvex: {{ $labels.kind }}"
+          summary: "Reconciliation found a discrepancy: {{ $labels.kind }}"
           runbook_url: docs/runbook.md#comparison-found-a-difference
 
       - alert: SarvexAuditChainBroken
@@ -75,7 +75,7 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: The audit log is not as it was sealed
+          summary: The audit log failed verification
           runbook_url: docs/runbook.md#audit-chain-broken
 
       - alert: SarvexBeatGone
@@ -83,18 +83,18 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: Beat sends no periodic work
+          summary: Beat has stopped scheduling tasks
           runbook_url: docs/runbook.md#worker-or-beat-gone
 
       - alert: SarvexWorkerGone
-        # Without beat there is nothing to work on; that has its own alert.
+        # Suppressed while beat is down, which has its own alert.
         expr: |
           time() - max by (task) (sarvex_task_last_success_timestamp_seconds{task!~"orders.prune|audit.hand_over_digests"}) > 300
           unless on () time() - max(sarvex_beat_last_run_timestamp_seconds) > 120
-        for: 10m # some tasks run every 5 minutes, and an emptied Redis knows of none yet
+        for: 10m # some tasks run every 5 minutes, and flushing Redis erases their last run
         labels: {severity: page}
         annotations:
-          summary: No worker carries out {{ $labels.task }}
+          summary: Task {{ $labels.task }} has not succeeded recently
           runbook_url: docs/runbook.md#worker-or-beat-gone
 
       - alert: SarvexDatabaseDown
@@ -102,7 +102,7 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: The database does not serve purchases
+          summary: The database is unavailable or read-only
           runbook_url: docs/runbook.md#database-or-redis-down
 
       - alert: SarvexRedisDown
@@ -110,7 +110,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: Redis does not answer, so workers get no work
+          summary: Redis is unavailable, so workers receive no tasks
           runbook_url: docs/runbook.md#database-or-redis-down
 
       - alert: SarvexSilent
@@ -118,17 +118,17 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: Nobody answers at /metrics, so no other alert can fire
+          summary: Prometheus cannot scrape /metrics, so no other alert can fire
           runbook_url: docs/runbook.md#no-metrics
 
   - name: sarvex-ticket
     rules:
-      # Likely duplicates are no alert: a busy shop always has some, and people decide about them.
+      # Likely duplicates raise no alert: a busy merchant always has some, and staff review them.
       - alert: SarvexOrderPaidTwice
         expr: max(sarvex_findings_open{kind="two_payments_for_one_order"}) > 0
         labels: {severity: ticket}
         annotations:
-          summary: An order of a shop was paid for more than once
+          summary: A merchant order was paid more than once
           runbook_url: docs/runbook.md#double-charge-suspected
 
       - alert: SarvexAcceptedNotSent
@@ -144,14 +144,14 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: For {{ $value | humanizeDuration }} a bank has not confirmed a refund
+          summary: A refund has been pending for {{ $value | humanizeDuration }}
           runbook_url: docs/runbook.md#operation-pending-for-too-long
 
       - alert: SarvexPendingTooLong
         expr: max(sarvex_findings_open{kind="waiting_for_long"}) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} pending operations should have ended by now"
+          summary: "{{ $value }} pending operations are overdue"
           runbook_url: docs/runbook.md#operation-pending-for-too-long
 
       - alert: SarvexRefundNeedsFunds
@@ -172,23 +172,23 @@ groups:
         expr: max(sarvex_findings_open{kind="not_compared"}) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} payments could not be compared with the provider's"
+          summary: "{{ $value }} payments could not be reconciled"
           runbook_url: docs/runbook.md#comparison-found-a-difference
 
       - alert: SarvexWebhooksLate
-        # Without the process that sends them, events wait and become no webhooks.
+        # If the webhook sender is down, the backlog is in merchant_events.
         expr: max(sarvex_queue_oldest_age_seconds{queue=~"webhooks|merchant_events"}) > 300
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: Webhooks to endpoints that work have been due for {{ $value | humanizeDuration }}
+          summary: Webhooks to healthy endpoints are overdue by {{ $value | humanizeDuration }}
           runbook_url: docs/runbook.md#webhook-endpoint-dead
 
       - alert: SarvexWebhookEndpointDisabled
         expr: max(sarvex_queue_length{queue="disabled_webhook_endpoints"}) > 0
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value }} shops are no longer told of their orders"
+          summary: "{{ $value }} webhook endpoints are disabled"
           runbook_url: docs/runbook.md#webhook-endpoint-dead
 
       - alert: SarvexProviderEventsWaiting
@@ -196,7 +196,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: What the provider has told has been due for {{ $value | humanizeDuration }}
+          summary: Processing of provider events is overdue by {{ $value | humanizeDuration }}
           runbook_url: docs/runbook.md#worker-or-beat-gone
 
       - alert: SarvexAuditLogNotSealed
@@ -204,7 +204,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: Lines of the audit log have been open to changes for {{ $value | humanizeDuration }}
+          summary: Audit log entries have been unsealed for {{ $value | humanizeDuration }}
           runbook_url: docs/runbook.md#audit-chain-broken
 
       - alert: SarvexAuditLogNotVerified
@@ -212,7 +212,7 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: For {{ $value | humanizeDuration }} the audit log was not compared with its chain
+          summary: The audit log has not been fully verified for {{ $value | humanizeDuration }}
           runbook_url: docs/runbook.md#audit-chain-broken
 
       - alert: SarvexDigestsNotHandedOver
@@ -222,26 +222,26 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
-          summary: The place of SARVEX_DIGESTS_TO does not take the audit log's digests
+          summary: Audit digests cannot be exported to SARVEX_DIGESTS_TO
           runbook_url: docs/runbook.md#audit-chain-broken
 
       - alert: SarvexNotPruned
         expr: time() - max(sarvex_task_last_success_timestamp_seconds{task="orders.prune"}) > 2 * 86400
-        for: 26h # a new installation, or an emptied Redis, knows of no night yet
+        for: 26h # a new installation or a flushed Redis has no recorded run yet
         labels: {severity: ticket}
         annotations:
-          summary: What is old enough has not been deleted for days
+          summary: Expired data has not been pruned for days
           runbook_url: docs/runbook.md#worker-or-beat-gone
 
       - alert: SarvexProviderFailing
-        # Without look-ups: one refund that waits for its bank would be all that a quiet night has.
+        # Lookups are excluded: at low traffic, polling one refund would dominate the ratio.
         expr: |
           sum by (handler) (rate(sarvex_provider_call_duration_seconds_count{verb!~"look_up_.*",outcome=~"not_sent|unknown|error"}[10m]))
             / sum by (handler) (rate(sarvex_provider_call_duration_seconds_count{verb!~"look_up_.*"}[10m])) > 0.2
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.handler }} have no clear end"
+          summary: "{{ $value | humanizePercentage }} of the calls to {{ $labels.handler }} failed or have an unknown outcome"
           runbook_url: docs/runbook.md#provider-down
 
       - alert: SarvexKeysReused
@@ -251,12 +251,12 @@ groups:
         for: 15m
         labels: {severity: ticket}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the requests with a key use one that stands for another request"
+          summary: "{{ $value | humanizePercentage }} of idempotent requests reuse the key of a different request"
           runbook_url: docs/runbook.md#key-reuse-complaints
 
       - alert: SarvexRequestsFail
-        # A first 500 is a new series, of which `increase` knows no increase. Where nobody had scraped
-        # before, it may be an old one.
+        # `increase` misses the first 500 of a new series. The second clause catches it, but only on
+        # targets that were already being scraped.
         expr: |
           sum by (route) (increase(sarvex_http_request_duration_seconds_count{status="500"}[15m])) > 0
           or sum by (route) (
@@ -266,5 +266,5 @@ groups:
           )
         labels: {severity: ticket}
         annotations:
-          summary: Requests to {{ $labels.route }} end with a 500
+          summary: Requests to {{ $labels.route }} return 500
           runbook_url: docs/runbook.md#requests-fail
