@@ -12,7 +12,7 @@ from idempotency.answers import Answer, Claim
 from orders.admin.lists import Column, Filters, Looking, merchant_field
 from orders.admin.showing import by_id, code, moment, money
 from orders.admin.steps import RowStep, offers, step_paths
-from orders.checkouts.complete_checkout import take_up_orphan
+from orders.checkouts.recover_charge import take_up_orphan
 from orders.models import OrphanCharge
 from orders.payments.orphans import release_orphan
 from orders.people.forms.fields import reason_field

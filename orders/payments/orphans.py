@@ -15,6 +15,7 @@ from orders.base.id_formats import ORDER_ID
 from orders.core.answers import done
 from orders.core.checkout_rules import CheckoutInProgress, paid_and_lost
 from orders.core.documents import OrphanChargeDocument
+from orders.core.locks import CheckoutToPay
 from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
@@ -44,6 +45,15 @@ def no_such_checkout(claim: Claim) -> Refusal:
     charges = OrphanCharge.named(claim.merchant, {claim.subject})
     orphan = next((charge for charge in charges if charge.is_held), None)
     return paid_and_lost(orphan.reference) if orphan else NotFound("No such checkout.")
+
+
+def may_be_paid_already(turn: Turn, locked: CheckoutToPay) -> bool:
+    """Whether this key has a late charge, or an orphan may belong to this key or checkout."""
+    if turn.earlier and turn.earlier.contradicted_by:
+        return True
+    return locked.merchant_has_orphans and (
+        _orphan_of_request(turn) is not None or OrphanCharge.held_for(locked.checkout).exists()
+    )
 
 
 def is_paid_by(earlier: Operation | None, checkout: CheckoutSession) -> bool:
@@ -77,9 +87,7 @@ def lost_charge(
         KeyReused: the key has paid for another checkout, or for what a person has given up.
     """
     claim = turn.claim
-    orphans = OrphanCharge.without_order().filter(merchant_id=claim.merchant)
-    digits = request_digits(merchant=claim.merchant, key=claim.key, generation=turn.key.generation)
-    orphan = orphan or orphans.filter(request_digits=digits).order_by("-made_at").first()
+    orphan = orphan or _orphan_of_request(turn)
     if orphan is None:
         if checkout.status != CheckoutSession.Status.COMPLETED:  # else its order is the answer
             _refuse_held(OrphanCharge.held_for(checkout).first())
@@ -186,6 +194,13 @@ def _release(
         answer=done(OrphanChargeDocument.of(orphan)),
         result_id=orphan.reference,
     )
+
+
+def _orphan_of_request(turn: Turn) -> OrphanCharge | None:
+    claim = turn.claim
+    orphans = OrphanCharge.without_order().filter(merchant_id=claim.merchant)
+    digits = request_digits(merchant=claim.merchant, key=claim.key, generation=turn.key.generation)
+    return orphans.filter(request_digits=digits).order_by("-made_at").first()
 
 
 def _is_lost(checkout_id: str) -> bool:

@@ -6,7 +6,7 @@ import structlog
 from django.utils import timezone
 
 from idempotency.models import OutboxEvent
-from orders.checkouts.complete_checkout import take_up_charge
+from orders.checkouts.recover_charge import take_up_charge
 from orders.clock import database_now
 from orders.core.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
 from orders.models import Operation, Order

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from idempotency.models import OutboxEvent
-from orders.checkouts.complete_checkout import Charge
+from orders.checkouts.charge import Charge
 from tests.shop import BASKET, new_key
 
 ADDRESS = {"line1": "1 Main St", "city": "Leeds", "country": "GB"}

@@ -82,7 +82,7 @@ class TestAnOrderIdThatIsTaken:
     def test_is_found_before_the_provider_is_asked(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        from orders.checkouts import complete_checkout
+        from orders.checkouts import charge
         from orders.models.orders import derive_order_id
 
         taken = acme.complete(acme.checkout(), new_key()).json()["order_id"]
@@ -91,7 +91,7 @@ class TestAnOrderIdThatIsTaken:
         def colliding(*, salt: int = 0, **parts: object) -> str:
             return real(salt=salt, **parts) if salt else taken  # type: ignore[arg-type]
 
-        monkeypatch.setattr(complete_checkout, "derive_order_id", colliding)
+        monkeypatch.setattr(charge, "derive_order_id", colliding)
         order = acme.complete(acme.checkout(), new_key()).json()
 
         assert order["order_id"] != taken

@@ -1,0 +1,170 @@
+"""The charge for a checkout: the rows it locks, the rules it checks and the request it plans."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from idempotency.answers import Claim
+from orders.core import locks
+from orders.core.charge_details import Payment, describe
+from orders.core.checkout_rules import (
+    PASSED,
+    CheckoutSeen,
+    refuse_other_amount,
+    refuse_second_payment,
+    refuse_too_small_a_charge,
+    refuse_unless_open,
+)
+from orders.core.checkouts import read_checkout
+from orders.errors import Refusal
+from orders.models import CheckoutSession, Operation
+from orders.models.orders import Order, derive_order_id
+from orders.payments import keys
+from orders.payments.hand_offs import new_link
+from orders.payments.merchant_orders import paid_by_another
+from orders.payments.orphans import (
+    may_be_paid_already,
+    no_such_checkout,
+)
+from orders.payments.plans import Plan, Turn
+
+
+class NothingToCharge(Exception):
+    """The checkout's total is zero, so it is completed without its payment."""
+
+
+class NeedsRecovery(Exception):
+    """The provider may already hold this payment; see `orders.checkouts.recover_charge`."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ChargeSnapshot:
+    """The state that a charge is decided on.
+
+    `earlier` is the previous attempt under the same key. `paid_by` is another checkout that pays
+    for the same order in the merchant's store.
+    """
+
+    actor: str
+    checkout: CheckoutSeen
+    planned_order_id: str
+    earlier: Operation | None
+    paid_by: CheckoutSeen | None
+    hand_off_url: str = ""
+    needs_recovery: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Charge:
+    """A request to pay for an open checkout."""
+
+    payment: Payment
+    now: datetime
+    expected_amount_total: int | None = None
+    buyer: dict[str, Any] | None = None
+    base_url: str = ""
+
+    def read(self, turn: Turn) -> ChargeSnapshot:
+        """Lock the checkout and read its state.
+
+        Raises:
+            NotFound, NothingToCharge
+            CheckoutInProgress: the checkout was paid for and then lost in a restore.
+        """
+        claim, earlier = turn.claim, turn.earlier
+        planned_order_id = earlier.planned_order_id if earlier else _planned_order_id(turn)
+        locked = locks.checkout_to_pay(
+            merchant_id=claim.merchant, checkout_id=claim.subject, planned_order_id=planned_order_id
+        )
+        if locked is None:
+            raise no_such_checkout(claim)
+        checkout = locked.checkout
+        if not checkout.amount_total:
+            raise NothingToCharge
+        if locked.is_order_id_taken:
+            planned_order_id = _free_order_id(turn)
+        is_open = checkout.status == CheckoutSession.Status.OPEN
+        paid_by = paid_by_another(checkout) if is_open else None
+        return ChargeSnapshot(
+            actor=claim.actor,
+            checkout=read_checkout(checkout),
+            planned_order_id=planned_order_id,
+            earlier=earlier,
+            paid_by=read_checkout(paid_by) if paid_by else None,
+            hand_off_url=new_link(claim, base_url=self.base_url) if self.payment.return_url else "",
+            needs_recovery=may_be_paid_already(turn, locked),
+        )
+
+    def decide(self, seen: ChargeSnapshot) -> Plan:
+        """Check the rules, move the checkout to `completing` and plan the charge.
+
+        Raises:
+            NeedsRecovery, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
+            CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid
+        """
+        if seen.needs_recovery:
+            raise NeedsRecovery
+        checkout = seen.checkout.checkout
+        refuse_unless_open(seen.checkout, actor=seen.actor, now=self.now)
+        refuse_other_amount(checkout, self.expected_amount_total)
+        refuse_too_small_a_charge(checkout)
+        refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
+        checkout.begin()
+        checkout.pays_merchant_order = checkout.exclusive_order_id
+        return self._plan(seen)
+
+    def _plan(self, seen: ChargeSnapshot) -> Plan:
+        checkout = seen.checkout.checkout
+        details = {
+            "buyer": self.buyer,
+            "method": self.payment.method,
+            "return_url": self.payment.return_url,
+            "hand_off_url": seen.hand_off_url,
+            "description": describe(checkout, seen.planned_order_id),
+        }
+        request: dict[str, Any] = {"token": self.payment.token}
+        request |= {name: value for name, value in details.items() if value}
+        if seen.earlier and seen.earlier.handler_request:
+            # A provider rejects a key whose parameters change, also across an upgrade.
+            request = seen.earlier.handler_request
+        return Plan(
+            type=Operation.Type.CHARGE,
+            amount=checkout.amount_total,
+            handler=self.payment.handler,
+            handler_request=request,
+            checkout=checkout,
+            planned_order_id=seen.planned_order_id,
+            preconditions=PASSED,
+            changed=[checkout],
+            earlier=seen.earlier,
+        )
+
+    def note(self, claim: Claim, refusal: Refusal) -> None:
+        """Record a state conflict in the audit log."""
+        keys.note_checkout_refusal(
+            claim,
+            refusal,
+            mutation_type="create",
+            order_id=refusal.members.get("order_id") or "",
+            now=self.now,
+        )
+
+
+def _planned_order_id(turn: Turn, *, salt: int = 0) -> str:
+    return derive_order_id(
+        claimed_at=turn.key.first_seen_at,
+        merchant=turn.claim.merchant,
+        key=turn.claim.key,
+        generation=turn.key.generation,
+        salt=salt,
+    )
+
+
+def _free_order_id(turn: Turn) -> str:
+    """Return the first derived id that no order has; found before the provider is asked."""
+    salt = 1
+    while Order.objects.filter(id=_planned_order_id(turn, salt=salt)).exists():
+        salt += 1
+    return _planned_order_id(turn, salt=salt)

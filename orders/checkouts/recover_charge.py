@@ -1,0 +1,138 @@
+"""Create the order for a charge that the provider already has, without charging again.
+
+There are two kinds. A late charge (`stray`) was recorded as failed and then succeeded. An orphan
+lost its operation when the database was restored.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import State
+from idempotency.fingerprints import fingerprint
+from orders.checkouts.charge import Charge, ChargeSnapshot
+from orders.core.charge_details import Payment
+from orders.core.checkout_rules import (
+    refuse_other_amount,
+    refuse_too_small_a_charge,
+)
+from orders.models import Operation, OrphanCharge
+from orders.payments.accept import accept, move_money
+from orders.payments.orphans import (
+    is_paid_by,
+    lost_charge,
+    lost_order_id,
+    orphan_to_take_up,
+)
+from orders.payments.plans import Intent, Plan, Turn
+from orders.payments.submit import submit
+
+# The prefix of internal keys, used when the charge's own key is lost or has a final response.
+TAKEN_UP = "sarvex:taken-up:"
+ROUTE = "complete_checkout"
+
+
+@dataclass(frozen=True, kw_only=True)
+class RecoverySnapshot(ChargeSnapshot):
+    """`takes_up` means that the charge `earlier`, and nothing else, holds the checkout."""
+
+    takes_up: bool
+
+
+@dataclass(frozen=True, kw_only=True)
+class RecoveringCharge(Charge):
+    """A charge that adopts its request's existing payment, if there is one.
+
+    `stray` or `orphan` names that payment when it is recovered under another key than its own.
+    """
+
+    stray: Operation | None = None
+    orphan: OrphanCharge | None = None
+
+    def read(self, turn: Turn) -> RecoverySnapshot:
+        """Lock the checkout and find the existing payment.
+
+        Raises:
+            KeyReused, CheckoutInProgress: an orphan blocks this request and cannot be adopted.
+        """
+        seen = super().read(replace(turn, earlier=turn.earlier or self.stray))
+        checkout, earlier = seen.checkout.checkout, seen.earlier
+        if not (earlier and earlier.contradicted_by):
+            earlier = lost_charge(turn, earlier, checkout, orphan=self.orphan)
+        order_id = lost_order_id(earlier) or seen.planned_order_id
+        seen = replace(seen, earlier=earlier, planned_order_id=order_id, needs_recovery=False)
+        return RecoverySnapshot(**vars(seen), takes_up=is_paid_by(earlier, checkout))
+
+    def decide(self, seen: ChargeSnapshot) -> Plan:
+        """Continue a checkout that the payment already holds, even if it has expired since."""
+        if not (isinstance(seen, RecoverySnapshot) and seen.takes_up):
+            return super().decide(seen)
+        refuse_other_amount(seen.checkout.checkout, self.expected_amount_total)
+        refuse_too_small_a_charge(seen.checkout.checkout)
+        return self._plan(seen)
+
+
+def take_up_charge(operation_id: str, *, actor: str, now: datetime) -> None:
+    """Create the order for a late charge, as a retry of its request would.
+
+    Does nothing while another attempt is in progress.
+
+    Raises:
+        CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutInProgress: the checkout cannot take
+            the charge, so staff must deal with it.
+    """
+    stray = Operation.objects.select_related("record").get(id=operation_id)
+    charge = RecoveringCharge(
+        payment=Payment(handler=stray.handler, token=stray.handler_request["token"]),
+        buyer=stray.handler_request.get("buyer"),
+        stray=stray,
+        now=now,
+    )
+    intent = accept(charge, _claim_behind(stray), now=now)
+    if isinstance(intent, Intent):
+        submit(intent, actor=actor)
+
+
+def take_up_orphan(*, orphan_id: int, claim: Claim, now: datetime) -> Answer:
+    """Create the order for an orphan at the request of staff; 200 with the order.
+
+    Raises:
+        NotFound: no such charge, or its checkout is lost too.
+        OrphanNotHeld: it has its order, or was released.
+        CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutInProgress
+    """
+    orphan = orphan_to_take_up(merchant_id=claim.merchant, orphan_id=orphan_id)
+    recovery_claim = Claim(
+        merchant=claim.merchant,
+        key=f"{TAKEN_UP}{orphan.operation_name}",
+        actor=claim.actor,
+        fingerprint=fingerprint(
+            method="POST", route=ROUTE, path={"orphan": orphan.reference}, actor="", body={}
+        ),
+        route=ROUTE,
+        subject=orphan.checkout_session_id,
+        request_id=claim.request_id,
+        traceparent=claim.traceparent,
+    )
+    charge = RecoveringCharge(
+        payment=Payment(handler=orphan.handler, token=""), orphan=orphan, now=now
+    )
+    return move_money(charge, recovery_claim, now=now)
+
+
+def _claim_behind(operation: Operation) -> Claim:
+    """Rebuild the operation's claim, with an internal key if its own has a final response."""
+    record = operation.record
+    is_answered = record.state == State.ANSWERED
+    return Claim(
+        merchant=record.merchant,
+        key=f"{TAKEN_UP}{operation.id}" if is_answered else record.key,
+        actor=record.actor,
+        fingerprint=record.fingerprint,
+        route=record.route,
+        subject=record.subject,
+        request_id=operation.request_id,
+        traceparent=operation.traceparent,
+    )
