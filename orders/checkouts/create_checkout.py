@@ -17,9 +17,9 @@ from orders.currencies import refusal_for
 from orders.errors import Invalid, Refusal
 from orders.models import CheckoutSession
 from orders.models.checkouts import new_checkout_id
-from orders.models.search import checkout_search
 from orders.payments import keys
 from orders.payments.keys import Change
+from orders.search.searchable_fields import checkout_search
 from orders.search.similar_names import note_names
 
 

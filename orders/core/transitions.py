@@ -1,7 +1,8 @@
-"""Why an order may or may not go somewhere, in words that a person can read out.
+"""Order transitions: which are allowed, their preconditions, and the reason when one is not.
 
-The rules themselves stand on the model (`@transition`, `PRECONDITIONS`) and in `MONEY_RULES`;
-the API, the back office and the pages ask here, and nobody repeats them.
+The API and both UIs ask here. django-fsm enforces the same transitions in
+`orders/models/orders.py`, and so does a trigger (`orders/migrations/_lifecycles.py`). A new
+transition needs all three; `tests/orders/models/test_lifecycles.py` checks that they agree.
 """
 
 from __future__ import annotations

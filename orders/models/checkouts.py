@@ -74,7 +74,7 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
     metadata = models.JSONField(default=dict)
     # The buyer's customer id at each handler's provider, for saved payment methods.
     provider_customers = models.JSONField(default=dict, db_default={})
-    # Its words (`orders.models.search`) until it has an order, which has its own.
+    # The search vector (`orders.search.searchable_fields`), kept until there is an order.
     search = SearchVectorField(null=True)
     # The merchant's own order that money of this checkout is, or may be, there for; empty where
     # there is none, and for merchants that take many payments for one order.

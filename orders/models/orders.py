@@ -131,7 +131,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
     carrier = models.CharField(max_length=100, null=True)  # noqa: DJ001 (null in the API)
     tracking_number = models.CharField(max_length=200, null=True)  # noqa: DJ001 (null in the API)
     metadata = models.JSONField(default=dict)
-    # Its words (`orders.models.search`); null until an order of before has got them.
+    # The search vector (`orders.search.searchable_fields`); null until it is backfilled.
     search = SearchVectorField(null=True)
     event_sequence = models.PositiveIntegerField(default=0)
     # When the provider was last asked about the whole payment, by the database's clock.

@@ -19,7 +19,7 @@ from orders.core.events import order_updated
 from orders.core.transitions import ends_refunded, preconditions, step
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order, OrphanCharge
 from orders.models.orders import all_money_is_back, is_in_stock
-from orders.models.search import shipping_search
+from orders.search.searchable_fields import shipping_search
 
 
 def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Rows:

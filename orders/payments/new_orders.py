@@ -11,7 +11,7 @@ from orders.core.audit_lines import Origin
 from orders.core.transitions import step
 from orders.models import CheckoutSession, Operation, Order
 from orders.models.orders import is_captured
-from orders.models.search import order_search
+from orders.search.searchable_fields import order_search
 from orders.search.similar_names import note_names
 
 

@@ -8,7 +8,7 @@ from django.db import connection, transaction
 
 from orders.clock import Stopwatch
 from orders.models import Operation, Order
-from orders.models.search import order_search
+from orders.search.searchable_fields import order_search
 from orders.search.similar_names import note_names
 
 PORTION = 200  # rows that are locked at once, for a few milliseconds

@@ -21,9 +21,9 @@ from django.utils import timezone
 from orders.base.id_formats import ADDRESS, LONGEST, looks_like_an_id, unquoted
 from orders.base.inline import Inline
 from orders.models import CheckoutSession, Order
-from orders.models.search import total_mark
 from orders.search.lookups import checkouts_of_buyer, has_email, named_by, scope
 from orders.search.parse import Reading, readings
+from orders.search.searchable_fields import total_mark
 from orders.search.similar_names import similar_names
 from orders.search_words import query
 

@@ -6,14 +6,12 @@ import time
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime
 from threading import Event
 
 import structlog
 from django.db import DatabaseError, connection
 from django.utils import timezone
 from opentelemetry.trace import SpanKind
-from standardwebhooks import Webhook
 
 from idempotency.traces import span, traceparent_of
 from orders.models import WebhookAttempt, WebhookDelivery
@@ -21,6 +19,7 @@ from orders.webhooks.claims import claim_due, give_back
 from orders.webhooks.outcomes import record_delivered, record_outcome
 from orders.webhooks.post import post
 from orders.webhooks.publish import publish_events
+from orders.webhooks.signature import signed_headers
 
 log = structlog.get_logger(__name__)
 
@@ -157,25 +156,3 @@ def _send(delivery: WebhookDelivery) -> WebhookAttempt | None:
     finally:
         connection.close()
     return None
-
-
-def signed_headers(delivery: WebhookDelivery, *, now: datetime, traceparent: str) -> dict[str, str]:
-    """Return the headers of a webhook: Standard Webhooks 1.0, signed with every valid secret.
-
-    Raises:
-        SecretUnreadable
-    """
-    event = delivery.event
-    signatures = [
-        Webhook(secret).sign(event.event_id, now, event.body)
-        for secret in delivery.endpoint.secrets_at(now)
-    ]
-    trace = {"traceparent": traceparent} if traceparent else {}
-    return {
-        "content-type": "application/json",
-        "user-agent": "Sarvex-Webhooks/1.0",
-        "webhook-id": event.event_id,
-        "webhook-timestamp": str(int(now.timestamp())),
-        "webhook-signature": " ".join(signatures),
-        **trace,
-    }

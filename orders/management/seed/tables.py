@@ -13,7 +13,7 @@ from typing import Any
 import orjson
 
 from orders.management.seed.purchases import Purchase
-from orders.models.search import total_mark
+from orders.search.searchable_fields import total_mark
 from orders.search_words import vector
 
 Row = tuple[Any, ...]

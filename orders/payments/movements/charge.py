@@ -12,11 +12,11 @@ from orders.core.documents import order_document
 from orders.handlers.base import ChargeRequest, Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import CheckoutSession, Operation, Order
-from orders.models.search import checkout_search
 from orders.payments import balance
 from orders.payments.merchant_orders import follow_money
 from orders.payments.movements.base import Effect, origin_of
 from orders.payments.new_orders import create_order
+from orders.search.searchable_fields import checkout_search
 from orders.search.similar_names import note_names
 
 # Every attempt adds terms to its checkout, and PostgreSQL limits a vector to 1 MB.

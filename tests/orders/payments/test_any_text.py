@@ -14,8 +14,9 @@ from django.db import connection
 
 from orders import search_words
 from orders.handlers.stripe import StripeHandler
-from orders.models import CheckoutSession, search
+from orders.models import CheckoutSession
 from orders.payments import reconcile
+from orders.search import searchable_fields
 from tests.shop import TEE, new_key
 
 AWKWARD = [
@@ -142,7 +143,7 @@ class TestOptionalData:
 def test_a_purchase_stuck_before_the_upgrade_recovers_without_a_retry(acme, stripe):
     checkout, key, buyer = acme.checkout(), new_key(), {"name": "Zoe¨ Martin"}
     with pytest.MonkeyPatch.context() as released_version:
-        released_version.setattr(search, "vector", lambda **_: "''")
+        released_version.setattr(searchable_fields, "vector", lambda **_: "''")
         acme.complete(checkout, key, buyer=buyer)
     acme.let_time_pass(30 * 86_400)
     assert acme.operations()[0]["status"] == "submitting"

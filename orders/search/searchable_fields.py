@@ -1,0 +1,126 @@
+"""The fields of orders and checkouts that go into their search vectors."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Any
+
+import structlog
+
+from orders.models.checkouts import CheckoutSession
+from orders.models.operations import Operation
+from orders.models.orders import Order
+from orders.search_words import vector
+
+log = structlog.get_logger(__name__)
+
+
+def _falls_back_to_id(build: Callable[..., str]) -> Callable[..., str]:
+    """Index a row by its id alone if building its terms fails: search must not fail a payment."""
+
+    @wraps(build)
+    def guarded(*args: Any, **kwargs: Any) -> str:
+        try:
+            return build(*args, **kwargs)
+        except Exception:
+            row = args[0] if args else kwargs.get("order") or kwargs["checkout"]
+            log.exception("search_terms_failed", subject=row.id)
+            return vector(merchant=row.merchant_id, texts=[], ids=[row.id], marks=[])
+
+    return guarded
+
+
+@_falls_back_to_id
+def order_search(order: Order, charge: Operation | None) -> str:
+    """Return the words of an order, and of the payment that its charge was made with."""
+    return vector(
+        merchant=order.merchant_id,
+        texts=[
+            *_people(order.buyer, order.shipping_address),
+            order.merchant_order_id,
+            order.carrier,
+            *_goods(order.line_items),
+            *_card_words(charge),
+        ],
+        ids=[
+            order.id,
+            order.checkout_id,
+            order.payment_reference,
+            order.idempotency_key,
+            order.merchant_order_id,
+            order.tracking_number,
+            *_phones(order.buyer, order.shipping_address),
+        ],
+        marks=_last_digits(charge),
+    )
+
+
+@_falls_back_to_id
+def checkout_search(checkout: CheckoutSession, charge: Operation | None = None) -> str:
+    """Return the words of a checkout without an order, and of a charge that was tried for it."""
+    paid_by = charge.buyer if charge else {}
+    return vector(
+        merchant=checkout.merchant_id,
+        texts=[
+            *_people(checkout.buyer, checkout.shipping_address),
+            *(_people(paid_by, None) if paid_by != checkout.buyer else []),
+            checkout.merchant_order_id,
+            *_goods(checkout.line_items),
+            *_card_words(charge),
+        ],
+        ids=[
+            checkout.id,
+            checkout.merchant_order_id,
+            *_tries(charge),
+            *_phones(paid_by or checkout.buyer, checkout.shipping_address),
+        ],
+        marks=[total_mark(checkout.amount_total), *_last_digits(charge)],
+    )
+
+
+def shipping_search(order: Order) -> str | None:
+    """Return an order's words with those of its parcel; None while it has none at all."""
+    if order.search is None:
+        return None
+    parcel = vector(
+        merchant=order.merchant_id, texts=[order.carrier], ids=[order.tracking_number], marks=[]
+    )
+    return f"{order.search} {parcel}"
+
+
+def total_mark(amount: int) -> str:
+    """Return the word by which checkouts of an amount are found, whatever their currency."""
+    return f"${amount}"
+
+
+def _tries(charge: Operation | None) -> list[str | None]:
+    """Return the ids of a charge that made no order, or has not made it yet."""
+    if charge is None:
+        return []
+    return [charge.reference, charge.idempotency_key, charge.planned_order_id]
+
+
+def _people(buyer: dict[str, Any], address: dict[str, Any] | None) -> list[str | None]:
+    to = address or {}
+    place = [to.get(name) for name in ("name", "line1", "postal_code", "city")]
+    return [buyer.get("name"), buyer.get("email"), *place]
+
+
+def _goods(line_items: list[dict[str, Any]]) -> list[str | None]:
+    return [item.get(name) for item in line_items for name in ("name", "sku")]
+
+
+def _phones(buyer: dict[str, Any], address: dict[str, Any] | None) -> list[str | None]:
+    return [buyer.get("phone"), (address or {}).get("phone")]
+
+
+def _card_words(charge: Operation | None) -> list[str]:
+    """Return the card's brand, and the wallet that it was in."""
+    payment = charge.payment_method if charge else {}
+    return [payment[name].replace("_", " ") for name in ("brand", "wallet") if payment.get(name)]
+
+
+def _last_digits(charge: Operation | None) -> list[str]:
+    digits = charge.payment_method.get("last4") if charge else None
+    return [digits] if digits else []
