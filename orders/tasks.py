@@ -37,7 +37,7 @@ def reconcile_operations() -> None:
 
 @shared_task(name="orders.reconcile_providers", ignore_result=True)
 def reconcile_providers() -> None:
-    """Compare the next parts of the days that are over with each merchant's provider."""
+    """Reconcile the batches that are due; `orders.reconciliation.schedule` decides when."""
     compare_what_is_due(actor=ACTOR, now=timezone.now(), at_most=A_WHILE)
 
 

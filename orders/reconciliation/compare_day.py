@@ -9,10 +9,10 @@ from datetime import datetime, timedelta
 from orders.clock import database_now
 from orders.models import ComparisonRun, Merchant
 from orders.reconciliation.compare_payment import recheck_reviews
-from orders.reconciliation.compare_providers import next_step
 from orders.reconciliation.differences import Comparison, Difference
 from orders.reconciliation.reconcile_provider import SLACK
 from orders.reconciliation.record_comparison import look_again, record_comparison
+from orders.reconciliation.schedule import next_step
 
 DAY = timedelta(days=1)
 FIRST_STEP = timedelta(hours=3)

@@ -17,15 +17,13 @@ from django.db import connection, transaction
 from orders.clock import database_now
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import Handler, ProviderUnreadable
-from orders.handlers.registry import handler_for, known_handlers
+from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Order
-from orders.reconciliation.compare_providers import next_step
+from orders.reconciliation import schedule
 
 log = structlog.get_logger(__name__)
 
-EVERY = timedelta(hours=6)
 LEASE = timedelta(minutes=10)
-PAUSE = timedelta(hours=1)  # after a failure
 # What the provider adds later to a time that was read: its clock, or its list, may be late.
 OVERLAP = timedelta(hours=1)
 # Of a payout that is older nobody will tell any more what was in it.
@@ -36,12 +34,9 @@ AT_ONCE = 500  # rows that are written at a time
 def read_what_is_due(*, at_most: timedelta) -> None:
     """Read part after part of the balances that are due, until none is or the time is up."""
     _begin_with_new_merchants()
-    until = time.monotonic() + at_most.total_seconds()
-    while time.monotonic() < until:
-        reading = _lease_due()
-        if reading is None:
-            return
-        _read_part(reading)
+    due = schedule.lease_due(BalanceReading, lease=LEASE, now=database_now(), at_most=at_most)
+    for reading, leased_at in due:
+        _read_part(reading, now=leased_at)
 
 
 def read_balance(merchant: Merchant, *, at_most: timedelta) -> None:
@@ -50,56 +45,28 @@ def read_balance(merchant: Merchant, *, at_most: timedelta) -> None:
     until, began_at = time.monotonic() + at_most.total_seconds(), database_now()
     for reading in BalanceReading.objects.filter(merchant=merchant).select_related("merchant"):
         while reading.read_until < began_at and time.monotonic() < until:
-            _read_part(reading)
+            _read_part(reading, now=database_now())
             if reading.error:
                 break
 
 
 def _begin_with_new_merchants() -> None:
-    """Have merchants whose balance was never read begin with the day before they came here."""
-    for handler in known_handlers():
-        new = Merchant.objects.exclude(stripe_secret_key_sealed="").exclude(
-            balance_readings__handler=handler
+    """Start new merchants at the day before they were created."""
+    cursors = []
+    for merchant, handler in schedule.without_cursor(BalanceReading):
+        day_before = merchant.created_at.astimezone(UTC) - timedelta(days=1)
+        begin = day_before.replace(hour=0, minute=0, second=0, microsecond=0)
+        cursors.append(
+            BalanceReading(
+                merchant=merchant, handler=handler, begins_at=begin, read_until=begin, due_at=begin
+            )
         )
-        rows = []
-        for merchant in new.iterator():
-            midnight = merchant.created_at.astimezone(UTC).replace(
-                hour=0, minute=0, second=0, microsecond=0
-            )
-            begin = midnight - timedelta(days=1)
-            rows.append(
-                BalanceReading(
-                    merchant=merchant,
-                    handler=handler,
-                    begins_at=begin,
-                    read_until=begin,
-                    due_at=begin,
-                )
-            )
-        BalanceReading.objects.bulk_create(rows, ignore_conflicts=True)
+    BalanceReading.objects.bulk_create(cursors, ignore_conflicts=True)
 
 
-@transaction.atomic(durable=True)
-def _lease_due() -> BalanceReading | None:
-    """Take the reading that has been due for longest; after the lease it is due again."""
-    now = database_now()
-    reading = (
-        BalanceReading.objects.select_for_update(skip_locked=True, of=("self",))
-        .select_related("merchant")
-        .filter(due_at__lte=now)
-        .exclude(merchant__stripe_secret_key_sealed="")
-        .order_by("due_at")
-        .first()
-    )
-    if reading is not None:
-        reading.due_at = now + LEASE
-        reading.save(update_fields=["due_at"])
-    return reading
-
-
-def _read_part(reading: BalanceReading) -> None:
+def _read_part(reading: BalanceReading, *, now: datetime) -> None:
     """Read the next part, and write down how far it has come, or why it could not be read."""
-    now, began = database_now(), time.monotonic()
+    began = time.monotonic()
     end = min(reading.read_until + reading.step, now)
     is_last = end == now
     handler = handler_for(reading.handler, reading.merchant)
@@ -109,13 +76,13 @@ def _read_part(reading: BalanceReading) -> None:
             _read_payouts(reading, handler, now=now)
     except ProviderUnreadable as error:
         log.warning("balance_not_read", merchant=reading.merchant_id, error=str(error))
-        reading.error, reading.due_at = str(error)[:500], now + PAUSE
+        reading.error, reading.due_at = str(error)[:500], now + schedule.RETRY_DELAY
         reading.save(update_fields=["error", "due_at"])
         return
     took = timedelta(seconds=time.monotonic() - began)
     reading.read_until, reading.error = end, ""
-    reading.step = next_step(reading.step, took=took)
-    reading.due_at = now + EVERY if is_last else now
+    reading.step = schedule.next_step(reading.step, took=took)
+    reading.due_at = now + schedule.BALANCE_PERIOD if is_last else now
     reading.save(update_fields=["read_until", "error", "step", "due_at"])
 
 

@@ -9,7 +9,7 @@ import time_machine
 
 from orders import tasks
 from orders.models import ProviderComparison
-from orders.reconciliation.compare_providers import PAUSE, next_step
+from orders.reconciliation.schedule import RETRY_DELAY, next_step
 from orders.sandbox.client import SandboxControl
 from orders.tasks import reconcile_providers
 from tests.shop import Shop
@@ -64,7 +64,7 @@ class TestTheRegularComparison:
             comparison.refresh_from_db()
             stopped_at = comparison.compared_until
             stripe.clear_faults()
-            clock.shift(2 * PAUSE)
+            clock.shift(2 * RETRY_DELAY)
             reconcile_providers()
 
         comparison.refresh_from_db()
