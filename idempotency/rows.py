@@ -87,6 +87,11 @@ def remembered(row: Row) -> Row:
     return row
 
 
+def publish(events: Iterable[OutboxEvent]) -> None:
+    """Add events to the outbox in the open transaction; see `write`."""
+    write(events)
+
+
 def write(rows: Iterable[models.Model]) -> None:
     """Insert the rows that are new and update what was changed of the others, each of them once.
 
