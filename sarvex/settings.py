@@ -491,6 +491,7 @@ SPECTACULAR_SETTINGS = {
         "orders.api.responses.describe_problems",
         "orders.api.webhook_payloads.describe_webhooks",
         "orders.api.document_schemas.describe_documents",
+        "orders.api.schema_aliases.add_aliases",
     ],
 }
 

@@ -77,6 +77,12 @@ def read_optional_body(request: HttpRequest) -> Any:
     return parse(raw)
 
 
+def announces_no_body(request: HttpRequest) -> bool:
+    """Whether the headers prove that no body was sent, so that none can have been lost."""
+    length = request.META.get("CONTENT_LENGTH") or "0"
+    return length.isdecimal() and int(length) == 0 and not _is_streamed(request)
+
+
 def parse(raw: bytes) -> Any:
     """Return the value of a strict JSON text. Raises `MalformedJson`."""
     try:
@@ -108,7 +114,7 @@ def read_raw(request: HttpRequest) -> bytes:
     if declared_length > most:
         raise PayloadTooLarge(f"The body may have {most} bytes at the most.")
     try:
-        raw = request.body if declared_length else _read_chunked(request, most + 1)
+        raw = request.body if declared_length else _read_stream(request, most + 1)
     except (UnreadablePostError, OSError) as error:  # as other web servers tell of it
         raise IncompleteBody("The body broke off on its way. Nothing was begun.") from error
     if len(raw) < declared_length:
@@ -120,9 +126,17 @@ def read_raw(request: HttpRequest) -> bytes:
     return raw
 
 
-def _read_chunked(request: HttpRequest, most: int) -> bytes:
-    """Return a chunked body, which Django by itself takes for an empty one."""
-    if "chunked" not in request.META.get("HTTP_TRANSFER_ENCODING", "").lower():
+def _is_streamed(request: HttpRequest) -> bool:
+    """Whether a body of unknown length may follow. From HTTP/2 on, that takes no header."""
+    if request.META.get("HTTP_TRANSFER_ENCODING"):
+        return True
+    is_http_1 = request.META.get("SERVER_PROTOCOL", "").startswith("HTTP/1")
+    return not is_http_1 and not request.META.get("CONTENT_LENGTH")
+
+
+def _read_stream(request: HttpRequest, most: int) -> bytes:
+    """Return a body of unknown length, which Django would treat as empty."""
+    if not _is_streamed(request):
         return b""
     raw: bytes = request.META["wsgi.input"].read(most)
     return raw

@@ -14,6 +14,7 @@ from rest_framework.request import Request
 
 from idempotency.answers import Answer, Claim
 from orders.api import order_schemas as schemas
+from orders.api.bodies import announces_no_body
 from orders.api.capacity import slow_request
 from orders.api.endpoints import MERCHANT, Endpoint
 from orders.api.idempotent import claim_from, prefers_async, reply, required_key
@@ -55,10 +56,12 @@ class OrderVerb(Endpoint):
     route: ClassVar[str]
     form: ClassVar[type[Members]] = NothingInput
     may_be_async: ClassVar[bool] = False
+    requires_body: ClassVar[bool] = False
 
     def post(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
         """Carry out the verb, or return the cached answer of an equal request."""
-        body, now = self.body, timezone.now()
+        is_omitted = not self.requires_body and announces_no_body(request._request)
+        body, now = {} if is_omitted else self.body, timezone.now()
         key = required_key(request._request)
         try:
             claim = claim_from(
@@ -153,6 +156,7 @@ class RefundOrder(OrderVerb):
     """Send captured money back; 200 with the operation."""
 
     route, form, may_be_async = "refund_order", RefundInput, True
+    requires_body = True  # a forgotten body must not become a full refund
 
     def do(self, request: VerbRequest) -> Answer:
         """Refund it, in the order's own currency."""

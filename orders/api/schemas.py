@@ -78,16 +78,17 @@ LOST = {
     ),
 }
 
-# Capturing and voiding need an object, so that a body that was lost on its way is noticed.
+OPTIONAL_BODIES = frozenset({"confirmOrder", "captureOrder", "voidOrder", "shipOrder"})
 EMPTY_OBJECT = {"application/json": {"type": "object", "additionalProperties": False}}
 
 
 def describe_bodies(result: dict[str, Any], **_: Any) -> dict[str, Any]:
-    """Require each request's body, also where no member of it is, and no member beside its own."""
+    """Mark which request bodies are required, forbid unknown fields and inline the examples."""
     for path in result["paths"].values():
         for operation in path.values():
             if "requestBody" in operation:
-                operation["requestBody"]["required"] = True
+                is_optional = operation["operationId"] in OPTIONAL_BODIES
+                operation["requestBody"]["required"] = not is_optional
             for body in [operation.get("requestBody", {}), *operation["responses"].values()]:
                 for media in body.get("content", {}).values():
                     if "examples" in media:  # which is one: it needs no name

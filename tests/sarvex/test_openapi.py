@@ -111,15 +111,30 @@ class TestTheDocument:
                 expected |= {"413"}
             assert expected <= set(told["responses"]), told["operationId"]
 
-    def test_requires_a_body_wherever_one_is_described(self) -> None:
-        paths = document()["paths"]
-        order = "/merchants/{merchant_id}/orders/{order_id}"
+    def test_marks_only_the_bodies_that_may_be_omitted_as_optional(self):
+        optional = {
+            operation["operationId"]
+            for path in document()["paths"].values()
+            for operation in path.values()
+            if "requestBody" in operation and not operation["requestBody"]["required"]
+        }
 
-        for path in (
-            "/checkout/{checkout_id}/complete",
-            *(f"{order}/{verb}" for verb in ("confirm", "capture", "ship", "refund", "void")),
-        ):
-            assert paths[path]["post"]["requestBody"]["required"] is True, path
+        assert optional == {"confirmOrder", "captureOrder", "voidOrder", "shipOrder"}
+
+    def test_keeps_the_released_tag_after_the_current_one(self):
+        paths = document()["paths"].values()
+        tags = {route["operationId"]: route["tags"] for path in paths for route in path.values()}
+
+        assert tags["refundOrder"] == ["orders", "merchants"]
+        assert [names[1:] for names in tags.values() if "merchants" in names] == [
+            ["merchants"]
+        ] * 14
+
+    def test_keeps_released_schema_names(self):
+        schemas = document()["components"]["schemas"]
+
+        assert schemas["RefundInputRequest"] == {**schemas["RefundInput"], "deprecated": True}
+        assert schemas["CaptureEnum"]["enum"] == ["automatic", "manual"]
 
     def test_is_made_without_warnings(self) -> None:
         call_command("spectacular", "--fail-on-warn", "--validate", stdout=StringIO())

@@ -184,6 +184,48 @@ class TestABodyThatBreaksOff:
                 assert "This request cannot be read" in response.content.decode(), how
 
 
+@pytest.mark.parametrize(
+    ("action", "confirm", "capture", "status"),
+    [
+        ("confirm", "manual", "automatic", "confirmed"),
+        ("capture", "automatic", "manual", "confirmed"),
+        ("void", "automatic", "manual", "cancelled"),
+        ("ship", "automatic", "automatic", "shipped"),
+    ],
+)
+class TestAnOptionalBody:
+    def test_may_be_omitted(self, server, stripe, action, confirm, capture, status):
+        shop = open_shop("acme", confirm=confirm).at(server)
+        order_id, key = shop.bought(capture=capture), new_key()
+        path = f"/merchants/{shop.id}/orders/{order_id}/{action}"
+        headers = {"Authorization": bearer(shop), "Idempotency-Key": key}
+
+        with wire(shop.url) as line:
+            no_length = line.send(request("POST", path, headers=headers)).reply()
+            zero_length = line.send(request("POST", path, b"", headers=headers)).reply()
+
+        assert no_length.status == 200
+        assert shop.order(order_id)["status"] == status
+        for retry in (zero_length, shop.ask(order_id, action, {}, key=key)):
+            assert (retry.replayed, retry.content) == (True, no_length.content)
+
+    def test_must_arrive_if_announced(self, server, stripe, action, confirm, capture, status):
+        shop = open_shop("acme", confirm=confirm).at(server)
+        order_id, key = shop.bought(capture=capture), new_key()
+        path = f"/merchants/{shop.id}/orders/{order_id}/{action}"
+        headers = {"Authorization": bearer(shop), "Idempotency-Key": key}
+
+        for how in BROKEN_OFF:
+            assert broken_off(shop, path, how, **headers).status == 400, how
+        with wire(shop.url) as line:
+            empty = line.send(request("POST", path, b"", chunked=True, headers=headers)).reply()
+
+        problem(empty, "invalid_request")
+        assert shop.order(order_id)["status"] != status
+        retry = shop.ask(order_id, action, key=key)
+        assert (retry.status, retry.replayed) == (200, False)
+
+
 class TestALargeBody:
     @pytest.mark.parametrize("path", ["/checkout", "/handlers/stripe/{m}/events"])
     @pytest.mark.parametrize("chunked", [False, True])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gzip
 import json
+from hashlib import sha256
 from io import BytesIO
 from typing import Any
 
@@ -13,7 +14,7 @@ from django.test import Client
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, begins_nothing, complete_raw, create, problem
-from tests.shop import BASKET, Shop, new_key, open_shop
+from tests.shop import BASKET, Shop, new_key
 
 PAY_TEXT = b'{"payment": {"handler": "stripe", "token": "pm_card_visa"}%s}'
 
@@ -103,17 +104,63 @@ class TestABodyThatIsNoObject:
         assert list(problem(response, "invalid_request")["errors"]) == ["body"]
         assert canceled.status == 200
 
-    def test_is_never_taken_for_everything(self, stripe: SandboxControl) -> None:
-        shop = open_shop("acme", confirm="manual")
-        order_id = shop.bought()
-        path = f"/merchants/{shop.id}/orders/{order_id}"
+    def test_is_never_taken_for_a_full_refund(self, acme, stripe):
+        path = f"/merchants/{acme.id}/orders/{acme.bought()}/refund"
 
-        for verb in ("refund", "confirm", "ship", "capture", "void"):
-            response = shop.call("POST", f"{path}/{verb}", role="merchant", key=new_key())
-            assert list(problem(response, "invalid_request")["errors"]) == ["body"], verb
+        response = acme.call("POST", path, role="merchant", key=new_key())
 
-        assert shop.order(order_id)["status"] == "created"
-        assert stripe.summary(shop.account).refunds == 0
+        assert list(problem(response, "invalid_request")["errors"]) == ["body"]
+        assert stripe.summary(acme.account).refunds == 0
+
+
+class TestAnOmittedBody:
+    def test_has_the_fingerprint_that_released_versions_stored(self, acme, stripe):
+        order_id, key = acme.bought(), new_key()
+
+        acme.call("POST", f"/merchants/{acme.id}/orders/{order_id}/ship", role="merchant", key=key)
+
+        record = acme.get(f"{{m}}/idempotency-keys/{key}").json()
+        content = f'["POST","ship_order",{{"order_id":"{order_id}"}},"{record["actor"]}",{{}}]'
+        assert record["fingerprint"] == sha256(content.encode()).hexdigest()
+
+    def test_does_not_replay_a_partial_capture(self, acme, stripe):
+        order_id, key = acme.bought(capture="manual"), new_key()
+        acme.ask(order_id, "capture", {"amount": 1000}, key=key)
+
+        path = f"/merchants/{acme.id}/orders/{order_id}/capture"
+        response = acme.call("POST", path, role="merchant", key=key)
+
+        problem(response, "idempotency_key_reused")
+
+    @pytest.mark.parametrize(
+        ("framing", "stream", "status", "captured"),
+        [
+            ({"SERVER_PROTOCOL": "HTTP/2", "CONTENT_LENGTH": "0"}, b"", 200, 3500),
+            ({"SERVER_PROTOCOL": "HTTP/2"}, b'{"amount": 1000}', 200, 1000),
+            ({"SERVER_PROTOCOL": "HTTP/2"}, b'{"amount": 10', 400, 0),
+            ({"SERVER_PROTOCOL": "HTTP/2"}, b"", 400, 0),
+            ({"CONTENT_LENGTH": "0", "HTTP_TRANSFER_ENCODING": "chunked"}, b"", 400, 0),
+            ({"CONTENT_LENGTH": "16, 16"}, b'{"amount": 1000}', 400, 0),
+        ],
+    )
+    def test_is_assumed_only_if_the_headers_prove_it(
+        self, acme, stripe, framing, stream, status, captured
+    ):
+        """Covers what other WSGI servers pass on: `sarvex web` serves only HTTP/1."""
+        order_id = acme.bought(capture="manual")
+        environ = {
+            "HTTP_AUTHORIZATION": f"Bearer {acme.keys['merchant']}",
+            "HTTP_IDEMPOTENCY_KEY": new_key(),
+            "CONTENT_TYPE": "application/json",
+            "wsgi.input": BytesIO(stream),
+            **framing,
+        }
+
+        path = f"/merchants/{acme.id}/orders/{order_id}/capture"
+        response = Client().generic("POST", path, **environ)
+
+        assert response.status_code == status
+        assert acme.order(order_id)["amount_captured"] == captured
 
 
 class BrokenOff(BytesIO):
