@@ -10,6 +10,7 @@ from audit.queries import attempts
 from orders.api import schemas
 from orders.api.endpoints import MERCHANT, OPERATOR, Endpoint
 from orders.core.documents import mutation_document
+from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 
 
@@ -24,7 +25,9 @@ class ListMutations(Endpoint):
         """Return what was attempted at the merchant and how it ended, refusals included."""
         parameters = request.query_params.dict()
         rows = attempts(merchant_id=self.principal.merchant_id)
-        for name in sorted(self.filters & set(parameters)):
+        if key := parameters.get("idempotency_key"):
+            rows = rows.filter(idempotency_key__in=expand_key(key, merchants=[merchant_id]))
+        for name in sorted({"order_id", "mutation_type"} & set(parameters)):
             rows = rows.filter(**{name: parameters[name]})
         return self.listed(
             page(rows, document=mutation_document, order=("mutation_id",), parameters=parameters)

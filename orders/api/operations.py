@@ -19,6 +19,7 @@ from orders.api.orders import one_of
 from orders.clock import database_now
 from orders.core import access
 from orders.core.documents import operation_document
+from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 from orders.models import Operation
 from orders.payments import reconcile
@@ -41,7 +42,7 @@ class ListOperations(Endpoint):
         if order_id := parameters.get("order_id"):
             rows = rows.filter(order_id=order_id)
         if key := parameters.get("idempotency_key"):
-            rows = rows.filter(idempotency_key=key)
+            rows = rows.filter(idempotency_key__in=expand_key(key, merchants=[merchant_id]))
         return self.listed(
             page(
                 rows,

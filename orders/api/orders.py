@@ -13,6 +13,7 @@ from orders.api import order_schemas as schemas
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
 from orders.core import access
 from orders.core.documents import order_document
+from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 from orders.errors import Invalid
 from orders.models import Order
@@ -76,7 +77,7 @@ class ListOrders(Endpoint):
         parameters = request.query_params.dict()
         rows = access.orders(self.principal)
         if key := parameters.get("idempotency_key"):
-            rows = rows.filter(idempotency_key=key)
+            rows = rows.filter(idempotency_key__in=expand_key(key, merchants=[merchant_id]))
         if checkout_id := parameters.get("checkout_session_id"):
             rows = rows.filter(checkout_id=checkout_id)
         status = parameters.get("status")

@@ -9,6 +9,7 @@ from idempotency.models import Arrival, IdempotencyRecord
 from orders.base.json_documents import GIVEN, Document, source
 from orders.core.access import Principal
 from orders.core.documents import OperationDocument, operation_document
+from orders.core.key_aliases import aliased_checkout, expand_key
 from orders.core.request_log import first_request
 from orders.errors import NotFound
 from orders.models import ExternalMovement, Operation, OrphanCharge
@@ -66,12 +67,20 @@ class IdempotencyKeyDocument(Document):
 def key_as_seen_by(principal: Principal, key: str) -> dict[str, Any]:
     """Return what a key means in its newest generation, what it meant before, and all arrivals.
 
-    An agent sees only the meanings that its own requests gave the key. Raises `NotFound`.
+    An agent sees only the meanings that its own requests gave the key. The alias `checkout:<id>`
+    returns the latest keyless attempt, with the requests of all attempts. Raises `NotFound`.
     """
-    records = IdempotencyRecord.objects.filter(merchant=principal.merchant_id, key=key)
+    keys = expand_key(key, merchants=[principal.merchant_id])
+    records = IdempotencyRecord.objects.filter(merchant=principal.merchant_id, key__in=keys)
     if principal.is_agent:
         records = records.filter(actor=principal.actor)
-    generations = list(records.defer("answer_body", "answer_headers").order_by("-generation"))
+    visible = list(records.defer("answer_body", "answer_headers").order_by("-generation"))
+    if checkout_id := aliased_checkout(key):
+        if all((row.route, row.subject) == ("complete_checkout", checkout_id) for row in visible):
+            key = _latest_attempt(principal.merchant_id, keys, visible)
+        else:  # the client chose this text as the key of another request
+            visible = [record for record in visible if record.key == key]
+    generations = [record for record in visible if record.key == key]
     if not generations:
         raise NotFound(_nothing(principal, key))
     newest, *earlier = generations
@@ -87,8 +96,26 @@ def key_as_seen_by(principal: Principal, key: str) -> dict[str, Any]:
         if operation
         else None,
         earlier_generations=[EarlierGenerationDocument.of(record) for record in earlier],
-        arrivals=_arrivals(principal, generations),
+        arrivals=_arrivals(principal, visible),
     )
+
+
+def _latest_attempt(merchant_id: str, keys: list[str], records: list[IdempotencyRecord]) -> str:
+    """Return the key among an alias's `keys` that has the current outcome of the purchase."""
+    by_digits = {request_digits(merchant=merchant_id, key=key, generation=0): key for key in keys}
+    orphans = OrphanCharge.objects.filter(merchant_id=merchant_id, request_digits__in=by_digits)
+    orphan = orphans.order_by("-id").first()
+    # Not the highest number: an attempt that was not sent is retried under its old key.
+    operations = Operation.objects.filter(id__in=[record.operation_id for record in records])
+    latest = operations.order_by("-created_at", "-id").first()
+    # A decline must not hide a payment that was lost in a restore.
+    if orphan is not None and (
+        latest is None or (latest.status == Operation.Status.FAILED and orphan.released_at is None)
+    ):
+        return by_digits[orphan.request_digits]
+    if latest is not None:
+        return latest.idempotency_key
+    return records[0].key if records else keys[0]
 
 
 def _nothing(principal: Principal, key: str) -> str:
@@ -117,10 +144,11 @@ def _nothing(principal: Principal, key: str) -> str:
     return f"No request{owner} with this key has begun anything."
 
 
-def _arrivals(principal: Principal, generations: list[IdempotencyRecord]) -> list[dict[str, Any]]:
-    later = Arrival.objects.filter(merchant=principal.merchant_id, key=generations[0].key)
+def _arrivals(principal: Principal, records: list[IdempotencyRecord]) -> list[dict[str, Any]]:
+    keys = {record.key for record in records}
+    later = Arrival.objects.filter(merchant=principal.merchant_id, key__in=keys)
     if principal.is_agent:
         later = later.filter(actor=principal.actor)
-    requests = [*map(first_request, generations), *later.order_by("id")[:MOST_ARRIVALS]]
+    requests = [*map(first_request, records), *later.order_by("id")[:MOST_ARRIVALS]]
     requests.sort(key=lambda request: request.arrived_at)
     return [ArrivalDocument.of(request) for request in requests]

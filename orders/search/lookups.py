@@ -30,6 +30,7 @@ from orders.base.id_formats import (
     unquoted,
 )
 from orders.base.inline import Inline
+from orders.core.key_aliases import expand_key
 from orders.models import (
     ApiKey,
     CheckoutSession,
@@ -162,8 +163,9 @@ def _by_our_name(text: str, merchants: list[str]) -> Named:
 
 
 def _by_shape(text: str, merchants: list[str]) -> Named:
-    operations = Q(idempotency_key=text)
-    orders = Q(idempotency_key=text)
+    named_keys = expand_key(text, merchants=merchants)
+    operations = Q(idempotency_key__in=named_keys)
+    orders = Q(idempotency_key__in=named_keys)
     movements = _lost_refunds(text, merchants)
     orphans = _lost_charges(text, merchants)
     # The operation that recovered a charge stands for whatever the charge was called.
@@ -191,7 +193,7 @@ def _by_shape(text: str, merchants: list[str]) -> Named:
         Operation.objects.filter(operations, merchant_id__in=merchants).order_by("-id")[:MOST]
     )
     orders |= Q(id__in={row.order_id for row in [*matching, *movements]} - {None})
-    keys = {text, *(operation.idempotency_key for operation in matching)} - {""}
+    keys = {*named_keys, *(operation.idempotency_key for operation in matching)} - {""}
     ids = Order.objects.filter(orders, merchant_id__in=merchants).values_list("id", flat=True)
     return Named(
         operations=matching,
@@ -222,7 +224,11 @@ def _lost_refunds(text: str, merchants: list[str]) -> list[ExternalMovement]:
 
 def _digits(key: str, merchants: list[str]) -> list[str]:
     """Return what followed from a key at each merchant: all that is left of a lost one."""
-    return [request_digits(merchant=merchant, key=key, generation=0) for merchant in merchants]
+    return [
+        request_digits(merchant=merchant, key=name, generation=0)
+        for name in expand_key(key, merchants=merchants)
+        for merchant in merchants
+    ]
 
 
 def _touched(trace: _Trace, merchants: list[str], others: Sequence[Model] = ()) -> Named:
@@ -246,7 +252,8 @@ def _trace(text: str, merchants: list[str]) -> _Trace:
     lines = lines_of_request(text, merchants=merchants, at_most=MOST)
     arrivals = Arrival.objects.filter(merchant__in=merchants)
     # A key under which nothing was begun is known by what it was refused for.
-    row_sets = [arrivals.filter(request_id=text)[:MOST], arrivals.filter(key=text)[:MOST]]
+    by_key = arrivals.filter(key__in=expand_key(text, merchants=merchants))
+    row_sets = [arrivals.filter(request_id=text)[:MOST], by_key[:MOST]]
     return _trace_of(lines, [arrival for rows in row_sets for arrival in rows])
 
 

@@ -1,0 +1,35 @@
+"""The look-up alias `checkout:<id>` for attempts to complete a checkout without a key.
+
+Version 0.1.0 stored such attempts under the alias itself. Later versions give each attempt its own
+key, `sarvex:checkout:<id>:<n>`.
+"""
+
+from __future__ import annotations
+
+from idempotency.models import IdempotencyRecord
+from orders.base.id_formats import CHECKOUT_ID
+
+# An attempt that was rejected, or lost in a restore, has a number but no record.
+MAX_UNRECORDED_ATTEMPTS = 20
+
+
+def aliased_checkout(key: str) -> str | None:
+    """Return the checkout id if the key has the form of the alias."""
+    prefix, _, checkout_id = key.partition(":")
+    return checkout_id if prefix == "checkout" and CHECKOUT_ID.fullmatch(checkout_id) else None
+
+
+def expand_key(key: str, *, merchants: list[str]) -> list[str]:
+    """Return the key itself and, for an alias, the keys that its attempts can have.
+
+    Exact keys, unlike a prefix match, can use the existing indexes.
+    """
+    checkout_id = aliased_checkout(key)
+    if checkout_id is None:
+        return [key]
+    prefix = f"sarvex:{key}:"
+    recorded = IdempotencyRecord.objects.filter(
+        merchant__in=merchants, subject=checkout_id, key__startswith=prefix
+    ).values_list("key", flat=True)
+    last = max((int(name.removeprefix(prefix)) for name in recorded), default=0)
+    return [key, *(f"{prefix}{n}" for n in range(1, last + MAX_UNRECORDED_ATTEMPTS + 1))]
