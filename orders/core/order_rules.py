@@ -159,7 +159,7 @@ def all_reserved(
         message = f"The amount must be more than zero and at most the {authorised} authorised."
         raise Invalid(message, errors={"amount": [message]})
     handler = handler_for(order.payment_handler, order.merchant)
-    if amount < order.amount_total and not getattr(handler, "supports_partial_capture", False):
+    if amount < order.amount_total and not handler.supports_partial_capture:
         message = f"The {order.payment_handler} handler can only capture the whole amount."
         raise Invalid(message, errors={"amount": [message]})
     _refuse_what_cannot_be_sent(amount, order)

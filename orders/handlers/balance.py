@@ -10,7 +10,7 @@ from orders.base.storable import Storable
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BalanceTransactionData(Storable):
-    """One change of a merchant's balance at its provider, as the provider's own report has it.
+    """One entry of the provider's balance report.
 
     `kind` is `charge`, `refund`, `dispute`, `fee`, `payout` or `other`; `category` is the
     provider's own word. `gross` is positive where the merchant gets money, `fee` where the

@@ -1,7 +1,8 @@
-"""What a payment handler promises.
+"""The contract between Sarvex and a payment handler.
 
-A handler moves money at one provider when told to, once for each key, and says afterwards what
-the provider knows. It opens no transaction, touches no model and never sends twice by itself.
+The reference in docs/writing-a-handler.md is generated from this file: after a change, run
+`python -m sarvex.dev.handler_reference`. Third-party handlers depend on every name here, so new
+fields and members need defaults (see `defaults.py`). All amounts are in minor units.
 """
 
 from __future__ import annotations
@@ -17,30 +18,37 @@ from orders.clock import RemoteClock
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.look_up_request import LookUpRequest
 
-# Codes of refusals that say how the payment stands.
-AUTHORIZATION_GONE = "authorization_gone"  # the reserved money was released; nothing to capture
-ALREADY_CAPTURED = "already_captured"  # the money was taken; nothing to release
-OTHER_PAYMENT = "other_payment"  # the id that was asked about was made for something else
-NO_SUCH_ID = "no_such_id"  # the provider knows nothing by the id that was asked about
-# The provider broke under this key once, and answers the same for as long as it remembers it.
-KEY_SPENT = "key_spent"
-# The provider has another request under the key that this one was sent with, or the same request
-# under another operation's name. In the second case its payments of that time were read, and none
-# of them was made by this request's key.
-KEY_TAKEN, KEY_TAKEN_ELSEWHERE = "key_taken", "key_taken_elsewhere"
-KEYS_TAKEN = (KEY_TAKEN, KEY_TAKEN_ELSEWHERE)
-BY_HAND = "settled_by_hand"  # a person has decided the outcome, not the provider
-REFUND_PENDING = "refund_pending"  # made, and not ended: the provider has yet to hear of it
-# The provider has moved another amount than was asked for: a person must look at it.
-AMOUNT_MISMATCH = "amount_mismatch"
-# There is no such card or other means of payment: a typing error, and no decline.
+# Values of `Outcome.code` that Sarvex acts on.
+
+# `DECLINED`: the token does not exist.
 PAYMENT_METHOD_UNKNOWN = "payment_method_unknown"
-# The payment method exists but cannot pay: used, expired, unsupported or another customer's.
+# `DECLINED`: the token is used, expired, unsupported, over its limit or another customer's.
 PAYMENT_METHOD_UNUSABLE = "payment_method_unusable"
-# The provider rejects the amount as too small or too large for this account.
+# `DECLINED`: the amount is outside the account's limits.
 AMOUNT_NOT_ALLOWED = "amount_not_allowed"
-# The provider created the payment and never attempted it.
+# `DECLINED`: the provider created the payment but never attempted it.
 NOT_CONFIRMED = "payment_not_confirmed"
+# `DECLINED`: the authorisation was released or expired before the capture.
+AUTHORIZATION_GONE = "authorization_gone"
+# `DECLINED`: an earlier capture, of `captured_amount`, conflicts with this void or capture.
+ALREADY_CAPTURED = "already_captured"
+# `UNKNOWN`: the refund exists as `reference` and may still fail.
+REFUND_PENDING = "refund_pending"
+# `UNKNOWN`: the returned object belongs to another operation.
+OTHER_PAYMENT = "other_payment"
+# `UNKNOWN`: the provider does not know the id.
+NO_SUCH_ID = "no_such_id"
+# `UNKNOWN`: the provider replays a stored server error for this key.
+KEY_SPENT = "key_spent"
+# `UNKNOWN`: another request used the key, or only another operation has these `request_digits`.
+KEY_TAKEN = "key_taken"
+
+# Codes that only Sarvex sets.
+KEY_TAKEN_ELSEWHERE = "key_taken_elsewhere"  # `key_taken`, and no listed payment matches
+KEYS_TAKEN = (KEY_TAKEN, KEY_TAKEN_ELSEWHERE)
+BY_HAND = "settled_by_hand"
+AMOUNT_MISMATCH = "amount_mismatch"  # the provider moved a different amount; staff must review
+
 # A `pending_reason`: the merchant's balance at the provider does not cover the refund.
 INSUFFICIENT_FUNDS = "insufficient_funds"
 # Values of `Outcome.waiting_for`.
@@ -49,42 +57,34 @@ PAYMENT_METHODS = ("card", "google_pay", "apple_pay", "link")
 
 
 class Result(StrEnum):
-    """What became of one request to a provider."""
+    """The effect of one request to a provider."""
 
     SUCCEEDED = "succeeded"
-    DECLINED = (
-        "declined"  # the provider's final no: nothing moved, and asking again changes nothing
-    )
-    NOT_SENT = "not_sent"  # proven to have had no effect; the same request may be sent again
+    DECLINED = "declined"  # final: no money moved, and a retry changes nothing
+    NOT_SENT = "not_sent"  # proven to have had no effect, so it can be retried
     UNKNOWN = "unknown"  # anything else: money may have moved
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Outcome(Storable):
-    """A provider's answer in Sarvex's words.
-
-    `amount` and `captured_amount` are minor units of `currency` as the provider tells them.
-    `payment_method` is what a charge was, or was to be, paid with: `type`, and of a card `brand`,
-    `last4` and `wallet`, which is None without one. `trace_reference` is by what the buyer's bank
-    finds a refund; providers may know it days later only.
-    `response` holds allow-listed fields only: it is kept in the trail and shown to people.
-    `misconfigured` says that the provider rejected the merchant's setup. `absent_at` is set by
-    a look-up whose complete search has found nothing: the provider's time at which it began.
-    """
+    """The provider's response to a request or look-up."""
 
     result: Result
-    reference: str = ""
-    amount: int | None = None
+    reference: str = ""  # the provider's id
+    amount: int | None = None  # as the provider reports it
     captured_amount: int = 0
     currency: str = ""
+    # `type`, and for a card `brand`, `last4` and `wallet` (None without one).
     payment_method: dict[str, Any] = field(default_factory=dict)
-    trace_reference: str = ""
+    trace_reference: str = ""  # identifies a refund at the buyer's bank; can arrive days later
     code: str = ""
     decline_code: str = ""
     message: str = ""
-    requires_action: bool = False
-    misconfigured: bool = False
+    requires_action: bool = False  # declined because the buyer must authenticate
+    misconfigured: bool = False  # the provider rejected the merchant's setup
+    # The provider's time at the start of a complete search that found nothing.
     absent_at: datetime | None = None
+    # Allow-listed fields only: they are stored in the audit log and shown to users.
     response: dict[str, Any] = field(default_factory=dict)
     under_review: bool = False  # the provider opened a fraud review of this charge
     # The fields below qualify an `UNKNOWN` result.
@@ -101,19 +101,15 @@ class Outcome(Storable):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ChargeRequest:
-    """One charge to be made. Every field is the same on every send under the same `handler_key`.
+    """A charge to send. Only `begin_within` changes between attempts."""
 
-    `amount` is in minor units. `metadata` lets the provider's list be searched for the charge.
-    A request that cannot begin within `begin_within` must not be sent any more.
-    """
-
-    handler_key: str
+    handler_key: str  # the idempotency key for the provider
     amount: int
     currency: str
     token: str
     capture: bool
-    metadata: dict[str, str]
-    begin_within: timedelta
+    metadata: dict[str, str]  # identifies the charge in the provider's lists
+    begin_within: timedelta  # do not start sending later than this
     method: str = "card"  # one of `PAYMENT_METHODS`
     customer: str = ""  # the provider's customer, bound to the checkout by the merchant
     return_url: str = ""  # allows a hand-off: where the provider sends the buyer afterwards
@@ -124,43 +120,32 @@ class ChargeRequest:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ModificationRequest:
-    """A capture, a void or a refund to be made on a payment that the provider made before.
-
-    `payment` is the provider's id of that payment; `amount` is in minor units of `currency`. The
-    rest is as for a charge. `reason` is for refunds, and is one of the handler's `refund_reasons`
-    or empty.
-    """
+    """A capture, void or refund to send."""
 
     handler_key: str
-    payment: str
+    payment: str  # the provider's id of the payment
     amount: int
     currency: str
     metadata: dict[str, str]
     begin_within: timedelta
-    reason: str = ""
+    reason: str = ""  # of a refund: one of the handler's `refund_reasons`, or empty
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reversal(Storable):
-    """Money of a payment that went back, or was taken back, as the provider tells it now.
+    """A refund or dispute in its current state."""
 
-    `kind` is `refund` or `dispute`. `status` is one of `pending`, `succeeded`, `failed` for a
-    refund and `inquiry`, `open`, `won`, `lost` for a dispute. `operation_id` is the one that a
-    refund of ours was sent with, else empty; `request_digits` are those of its request.
-    `trace_reference` is by what the buyer's bank finds a refund, once that is known.
-    `answer_due_at` is until when the merchant can answer a dispute that waits for an answer.
-    """
-
-    kind: str
+    kind: str  # `refund` or `dispute`
     reference: str
     amount: int
     currency: str
+    # A refund is `pending`, `succeeded` or `failed`; a dispute `inquiry`, `open`, `won` or `lost`.
     status: str
-    operation_id: str = ""
-    request_digits: str = ""
+    operation_id: str = ""  # metadata `sarvex_operation`
+    request_digits: str = ""  # metadata `sarvex_request`
     reason: str = ""
     trace_reference: str = ""
-    answer_due_at: datetime | None = None
+    answer_due_at: datetime | None = None  # the merchant's deadline to respond to a dispute
     pending_reason: str = ""  # of a pending refund
     created_at: datetime | None = None  # of a refund, by the provider's clock
     allows_refund: bool = False  # of a dispute: the rest of the payment can still be refunded
@@ -168,54 +153,49 @@ class Reversal(Storable):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProviderPayment(Storable):
-    """A payment with its refunds and disputes, as the provider has it now.
+    """A payment in its current state.
 
-    `status` is `authorized`, `captured`, `voided` (the reserved money was released, whoever did
-    it) or `other` (never authorised, or not yet). Amounts are minor units of `currency`;
-    `refunded_amount` is what went back of captured money, whoever sent it. `operation_id`,
-    `merchant_id`, `checkout_id`, `order_id`, `request_digits` and `shop_order_digits` are what it
-    was sent with, and empty for what somebody else has made. `made_at` is the provider's time;
-    `is_undecided` says that it has moved nothing and still may.
+    The metadata fields are empty for a payment that Sarvex did not create.
     """
 
     reference: str
-    status: str
+    status: str  # `authorized`, `captured`, `voided` or `other` (not authorised)
     amount: int
     captured_amount: int
     currency: str
-    operation_id: str
-    made_at: datetime
-    merchant_id: str = ""
-    checkout_id: str = ""
-    order_id: str = ""
-    request_digits: str = ""
-    shop_order_digits: str = ""
-    is_undecided: bool = False
-    refunded_amount: int = 0
+    operation_id: str  # metadata `sarvex_operation`
+    made_at: datetime | None = None  # by the provider's clock
+    merchant_id: str = ""  # metadata `sarvex_merchant`
+    checkout_id: str = ""  # metadata `sarvex_checkout`
+    order_id: str = ""  # metadata `sarvex_order`
+    request_digits: str = ""  # metadata `sarvex_request`
+    shop_order_digits: str = ""  # metadata `sarvex_shop_order`
+    is_undecided: bool = False  # no money has moved, but it still can
+    refunded_amount: int = 0  # includes refunds made elsewhere, but no released authorisation
     reversals: tuple[Reversal, ...] = ()
     # `early_fraud_warning`, `review` (an open one) or empty; None where it could not be read.
     fraud_warning: str | None = None
 
     def is_made_for(self, merchant_id: str) -> bool:
-        """Whether a merchant's operation made it: several may share one provider account."""
+        """Whether Sarvex created it for this merchant. Merchants can share a provider account."""
         return bool(self.operation_id) and self.merchant_id in ("", merchant_id)
 
     @property
     def may_have_money(self) -> bool:
-        """Whether it has taken or reserved money, or may do so yet."""
+        """Whether it is authorised or captured, or still can be."""
         return self.status in ("authorized", "captured") or self.is_undecided
 
     @property
     def is_all_back(self) -> bool:
-        """Whether none of its money is with the merchant any longer."""
-        was_taken = self.status == "captured" and self.refunded_amount >= self.captured_amount
-        return was_taken or self.status == "voided"
+        """Whether it is voided or fully refunded."""
+        is_refunded = self.status == "captured" and self.refunded_amount >= self.captured_amount
+        return is_refunded or self.status == "voided"
 
     @property
     def is_kept(self) -> bool:
-        """Whether money of it is there, or may be, and the buyer's bank has not taken it back.
+        """Whether the merchant may still hold funds from it, after refunds and lost disputes.
 
-        Only a payment that was read by itself can tell: a list has no `reversals`.
+        Only valid for a payment from `read_payment`: listed payments have no `reversals`.
         """
         was_lost = any(
             reversal.kind == "dispute" and reversal.status == "lost" for reversal in self.reversals
@@ -225,50 +205,43 @@ class ProviderPayment(Storable):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProviderEventData(Storable):
-    """A provider's event, its signature verified, in Sarvex's words.
-
-    `payment` is the provider's id of the payment that the event is about, or empty when it is
-    about none; `reverses` says that its money went back, or is asked back; `operation_id` is the
-    one that the charge or refund was sent with, and `merchant_id` the merchant that it was sent
-    for. `outcome` is what the event says of a charge, or None when it is about something else;
-    `evidence` is allow-listed.
-    """
+    """A verified webhook event."""
 
     event_id: str
     type: str
-    reference: str
-    payment: str
-    reverses: bool
-    operation_id: str
-    outcome: Outcome | None
-    evidence: dict[str, Any]
+    reference: str  # the id of the event's object
+    payment: str  # the id of that object's payment, if any
+    reverses: bool  # the event is about a refund or dispute
+    operation_id: str  # metadata `sarvex_operation`
+    outcome: Outcome | None  # only for an event about a charge
+    evidence: dict[str, Any]  # allow-listed fields only
     body_sha256: str
-    merchant_id: str = ""
+    merchant_id: str = ""  # metadata `sarvex_merchant`
     # Of a fraud event: `review`, `review_closed` or `early_fraud_warning`.
     fraud_signal: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class KeyCheck:
-    """`problems` are messages for an operator; `blocks_payments` if charges or refunds fail."""
+    """The result of a credentials check."""
 
-    problems: tuple[str, ...] = ()
-    blocks_payments: bool = False
+    problems: tuple[str, ...] = ()  # messages for an operator
+    blocks_payments: bool = False  # charges or refunds would fail
 
 
 class ProviderUnreadable(Exception):
-    """The provider's list could not be read to its end; the message says why, without secrets."""
+    """A list could not be read completely. The message must contain no secrets."""
 
 
 class CredentialsRefused(Exception):
-    """The provider knows no such credentials."""
+    """The provider does not recognise the credentials."""
 
 
 class ForgedEvent(Exception):
-    """Nobody who knows the merchant's secret signed this event just now; `reason` is for the log.
+    """A webhook event failed verification.
 
-    It is one of `no_signature`, `wrong_signature`, `too_old`, `from_the_future`, `unreadable` and
-    `no_secret`, which is when the merchant has none that can be read.
+    `reason` is logged: `no_signature`, `wrong_signature`, `too_old`, `from_the_future`,
+    `unreadable`, or `no_secret` if the merchant has no readable signing secret.
     """
 
     def __init__(self, message: str, *, reason: str) -> None:
@@ -276,156 +249,147 @@ class ForgedEvent(Exception):
         self.reason = reason
 
 
+class _UnknownClock(RemoteClock):
+    """Never knows the provider's time: a local clock cannot prove that a request was lost."""
+
+    def now(self) -> None:
+        return None
+
+    @property
+    def is_worth_asking(self) -> bool:
+        return False
+
+    @property
+    def is_out_of_reach(self) -> bool:
+        return False
+
+
 class Handler(Protocol):
-    """An adapter to one provider, with one merchant's credentials.
+    """An adapter to one provider, with one merchant's credentials. Inheriting is optional.
 
-    What moves money sends one request under the key that it is given, never raises for what the
-    provider answers, and tells it as an `Outcome`. A provider's refusal that speaks of a state of
-    things (captured already, released already, expired) is looked up before it is told.
-
-    A look-up moves nothing. `NOT_SENT` means that a search from end to end has found no trace of
-    the movement, and comes with `absent_at`. What that proves is for the caller to say: a charge
-    may have been made at another account. Of a capture, void or refund it is told only where the
-    payment itself was seen. `UNKNOWN` means that the provider cannot say now, or that the movement
-    has not ended.
+    `charge`, `capture`, `void` and `refund` send one request under the given key and return an
+    `Outcome`, never raising for a provider's response. Look-ups move no money: they return
+    `NOT_SENT` with `absent_at` if a complete search finds nothing, and `UNKNOWN` if the search
+    fails. Methods that yield raise `ProviderUnreadable` rather than skip an item.
     """
 
+    # The handler's key in `PAYMENT_HANDLERS`.
     name: str
-    # The longest key that the provider takes; longer ones are hashed.
+    # The provider's maximum idempotency key length. Sarvex hashes longer keys.
     longest_key: int
-    # For how long the provider answers an equal request under the same key from memory.
+    # How long the provider remembers a key.
     key_window: timedelta
-    # What an equal request is answered with: the `stored` first answer, or the `current` state.
+    # Whether a duplicate request gets the `stored` response or the `current` state.
     replays: str
-    # How the provider's ids of a charge and of a refund begin.
+    # The id prefixes for `charge` and `refund`, to validate ids that staff enter.
     id_prefixes: Mapping[str, tuple[str, ...]]
-    # The reasons for a refund that the provider has codes for.
+    # The refund reasons that the provider accepts. Others are not sent.
     refund_reasons: frozenset[str]
-    # Whether `capture` honours an amount below the authorisation.
-    supports_partial_capture: bool = False
-
-    @property
-    def credentials(self) -> str:
-        """A digest of the merchant's credentials: equal ones open the same account."""
-        ...
-
-    @property
-    def clock(self) -> RemoteClock:
-        """The provider's time, as far as this process has heard it."""
-        ...
-
-    def provider_url(self, reference: str) -> str:
-        """Return where people see a payment at the provider; empty where there is no such page."""
-        ...
-
-    def read_account(self) -> str:
-        """Ask which account the credentials open; empty when the provider does not say.
-
-        Raises `CredentialsRefused` when it says that there are no such credentials.
-        """
-        ...
-
-    def check_key(self) -> KeyCheck:
-        """Report what the credentials or their account cannot do. Raises `CredentialsRefused`."""
-        return KeyCheck(problems=("The key was not checked.",))
-
-    def ask_time(self) -> None:
-        """Set the clock by asking the provider; it notes when that was in vain."""
-        ...
 
     def charge(self, request: ChargeRequest) -> Outcome:
-        """Take the money, or reserve it."""
+        """Authorise a payment, and capture it if `request.capture` is set."""
         ...
 
-    def cancel_charge(self, request: LookUpRequest) -> Outcome:
-        """Cancel the handed-off charge `request.reference`, and return the charge's outcome.
-
-        `DECLINED` only once the provider shows it cancelled, `SUCCEEDED` if the buyer paid first,
-        otherwise `UNKNOWN`. Safe to repeat. Only handlers that hand off to the buyer need it.
-        """
-        return Outcome(result=Result.UNKNOWN, code="cannot_cancel")
-
     def capture(self, request: ModificationRequest) -> Outcome:
-        """Capture `request.amount` and release the rest; a success has that `amount`.
-
-        A payment already captured for that amount is a success. For another amount it is `DECLINED`
-        as `already_captured` with the `captured_amount`, and once released as `authorization_gone`.
-        """
+        """Capture `request.amount` and release the rest. An equal earlier capture is a success."""
         ...
 
     def void(self, request: ModificationRequest) -> Outcome:
-        """Release the reserved money. `DECLINED` as `already_captured` when it was taken.
-
-        Money that is released already is a success.
-        """
+        """Release an authorisation. An earlier release is a success."""
         ...
 
     def refund(self, request: ModificationRequest) -> Outcome:
-        """Send captured money back. `UNKNOWN` as `refund_pending` while it is on its way."""
+        """Refund part or all of a captured payment."""
         ...
 
     def look_up_charge(self, request: LookUpRequest) -> Outcome:
-        """Say what the provider knows of a charge."""
+        """Find a charge's outcome."""
         ...
 
     def look_up_capture(self, request: LookUpRequest) -> Outcome:
-        """Say whether the money of a payment was taken; ends as `capture` does."""
+        """Find a capture's outcome."""
         ...
 
     def look_up_void(self, request: LookUpRequest) -> Outcome:
-        """Say whether the money of a payment was released; ends as `void` does."""
+        """Find a void's outcome."""
         ...
 
     def look_up_refund(self, request: LookUpRequest) -> Outcome:
-        """Say what the provider knows of one refund; ends as `refund` does."""
+        """Find a refund's outcome."""
         ...
 
     def read_payment(self, reference: str) -> ProviderPayment | None:
-        """Return a payment as it is at the provider, or None when the provider cannot say now."""
+        """Return a payment with its refunds and disputes, or None if any part is unreadable."""
         ...
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
-        """Yield every payment that the provider made in a time, its own clock's, newest first.
-
-        `reversals` is empty here and `refunded_amount` tells their sum. Raises
-        `ProviderUnreadable`, also after some were yielded.
-        """
+        """Yield the period's payments, newest first, with `refunded_amount` but no `reversals`."""
         ...
 
     def payments_reversed(self, begin: datetime, end: datetime) -> Iterator[str]:
-        """Yield the id of every payment of which money went, or was asked, back in a time.
+        """Yield the ids of payments with a new or changed refund or dispute.
 
-        Also where that came to something else, as when a bank turns a refund back. In any order,
-        and one as often as that happened. Raises `ProviderUnreadable`, as above.
-        """
-        ...
-
-    def reservations_ended(self, begin: datetime, end: datetime) -> Iterator[str]:
-        """Yield the id of every payment whose reserved money was taken or released in a time.
-
-        Whoever did it. Raises `ProviderUnreadable`, as above.
-        """
-        ...
-
-    def balance_transactions(
-        self, begin: datetime, end: datetime
-    ) -> Iterator[BalanceTransactionData]:
-        """Yield what has changed the merchant's balance in a time, newest first.
-
-        Their sum is what the provider's balance report says. Raises `ProviderUnreadable`, also
-        after some were yielded.
-        """
-        ...
-
-    def paid_out_with(self, payout: str) -> Iterator[str]:
-        """Yield the reference of every balance transaction that a payout consists of.
-
-        None where the provider never tells. Raises `ProviderUnreadable` while it does not know yet.
+        Any order and duplicates are allowed.
         """
         ...
 
     def read_event(
         self, raw: bytes, headers: Mapping[str, str], *, now: datetime
     ) -> ProviderEventData:
-        """Verify an event over its raw bytes, and read it. Raises `ForgedEvent`."""
+        """Verify a webhook's raw bytes and parse them, or raise `ForgedEvent`."""
         ...
+
+    # The remaining members are optional. No default claims anything about the provider.
+
+    # Whether `capture` honours a smaller amount. By default, a partial capture returns 400.
+    supports_partial_capture: bool = False
+    # A digest of the credentials, up to 64 characters. Ignored without `read_account`.
+    credentials: str = ""
+    # The provider's time, shared by all instances and fed by responses. Ignored without `ask_time`.
+    clock: RemoteClock = _UnknownClock()
+
+    def read_account(self) -> str:
+        """Return the account id, empty if unknown (the default), or raise `CredentialsRefused`."""
+        return ""
+
+    def ask_time(self) -> None:
+        """Request the provider's time, then call `clock.hear` or `clock.miss`."""
+        return
+
+    def check_key(self) -> KeyCheck:
+        """Report missing permissions, or raise `CredentialsRefused`. Defaults to "not checked"."""
+        return KeyCheck(problems=("The key was not checked.",))
+
+    def provider_url(self, reference: str) -> str:
+        """Return a payment's dashboard URL. By default, pages show no link."""
+        return ""
+
+    def cancel_charge(self, request: LookUpRequest) -> Outcome:
+        """Cancel a hand-off, safely repeatable. Return `DECLINED` once cancelled, `SUCCEEDED` if
+        the buyer paid first, otherwise `UNKNOWN` (the default).
+        """
+        return Outcome(result=Result.UNKNOWN, code="cannot_cancel")
+
+    def reservations_ended(self, begin: datetime, end: datetime) -> Iterator[str]:
+        """Yield the ids of authorisations captured or released in the period. By default,
+        reconciliation does not recheck older authorisations.
+        """
+        return iter(())
+
+    def balance_transactions(
+        self, begin: datetime, end: datetime
+    ) -> Iterator[BalanceTransactionData]:
+        """Yield the period's balance changes, newest first. By default, the money movements
+        export is marked incomplete for merchants that use the handler.
+
+        Their sum must match the provider's balance report.
+        """
+        raise ProviderUnreadable(f"The {self.name} handler does not report balance transactions.")
+
+    def paid_out_with(self, payout: str) -> Iterator[str]:
+        """Yield the references of a payout's transactions. By default, they stay unassigned.
+
+        Raise `ProviderUnreadable` while the provider does not know them yet. Yield nothing if it
+        never will.
+        """
+        raise ProviderUnreadable(f"The {self.name} handler does not report payouts.")

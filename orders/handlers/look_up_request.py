@@ -1,15 +1,22 @@
-"""What is known of a movement that is to be looked up, and when it can have arrived."""
+"""The input of a handler's look-up methods."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
-from datetime import datetime
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+
+from orders.clock import Stopwatch
+
+# The maximum error of our estimate of the provider's time.
+CLOCK_SLACK = timedelta(minutes=5)
+# The maximum delay between sending a request and its arrival.
+LATEST_ARRIVAL = timedelta(minutes=10)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Span:
-    """A time by the provider's own clock. It lasts until now where `end` is None."""
+    """A period by the provider's clock. Without `end`, it lasts until now."""
 
     begin: datetime
     end: datetime | None = None
@@ -17,26 +24,25 @@ class Span:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LookUpRequest:
-    """What is known of an operation that is to be looked up at its provider.
+    """An operation to find at the provider."""
 
-    `payment` is the provider's id of the payment that a capture, void or refund belongs to, and
-    empty for a charge; `reference` is the id of the movement itself, where it is known. `spans` are
-    the times in which a try under its key can have reached the provider, the newest first: what is
-    searched for lies in one of them. `sent_at` is when the last try was sent, by the provider's
-    clock, or None where that is not known. `request_digits` tell the request of a charge or refund:
-    a movement that has them under another operation's name was made by a lost try of the same one.
-    """
-
-    operation_id: str
-    reference: str
+    operation_id: str  # metadata `sarvex_operation`
+    reference: str  # the provider's id, if known
     amount: int
     currency: str
-    spans: tuple[Span, ...]
-    sent_at: datetime | None
-    payment: str = ""
+    # The periods in which an attempt can have reached the provider, newest first.
+    spans: tuple[Span, ...] = ()
+    sent_at: datetime | None = None  # of the last attempt, by the provider's clock, if known
+    payment: str = ""  # the provider's id of the payment; empty for a charge
+    # Metadata `sarvex_request`. A match under another operation id is an attempt lost in a restore.
     request_digits: str = ""
     # The charge was sent with a return URL, so the buyer may hold the means to pay it.
     hands_off: bool = False
+    # For 0.1.0 handlers and callers: the ages of the last and the first attempt by the database's
+    # clock, measured at `at`.
+    sent_ago: timedelta | None = None
+    first_sent_ago: timedelta | None = None
+    at: Stopwatch = field(default_factory=Stopwatch.now, compare=False)
 
 
 def joined(spans: Iterable[Span]) -> tuple[Span, ...]:

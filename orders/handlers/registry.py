@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from typing import cast
+
 from django.conf import settings
 from django.utils.module_loading import import_string
 
 from orders.handlers.base import Handler
+from orders.handlers.defaults import WithDefaults, is_complete
 from orders.models import Merchant
 
 
@@ -15,10 +18,10 @@ def known_handlers() -> list[str]:
 
 
 def handler_for(name: str, merchant: Merchant) -> Handler:
-    """Return the handler of that name for one merchant.
+    """Return the handler of that name for one merchant, with every member of `Handler`.
 
     Raises:
         KeyError: no handler has that name; callers check `known_handlers` first.
     """
-    handler: Handler = import_string(settings.PAYMENT_HANDLERS[name])(merchant)
-    return handler
+    handler = import_string(settings.PAYMENT_HANDLERS[name])(merchant)
+    return cast("Handler", handler if is_complete(handler.__class__) else WithDefaults(handler))

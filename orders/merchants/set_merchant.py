@@ -18,7 +18,7 @@ from orders.handlers.registry import handler_for
 from orders.merchants.merchants import NoSuchMerchant, check_settings
 from orders.models import Merchant
 from orders.models.secrets import encrypt
-from orders.payments.accounts import account_of, ask_account, check_key
+from orders.payments.accounts import account_of, ask_account
 from orders.refunds.set_refund_limit import change_limit, check_limit
 
 SECRET_KEY, WEBHOOK_SECRET = "stripe_secret_key", "stripe_webhook_secret"
@@ -92,7 +92,7 @@ def set_merchant(
     if SECRET_KEY in changes:
         handler = handler_for("stripe", merchant)
         accounts = Accounts(
-            present=account_of(present), next=ask_account(handler), key_check=check_key(handler)
+            present=account_of(present), next=ask_account(handler), key_check=handler.check_key()
         )
         is_same = accounts.present == accounts.next != ""
         if present_key and not is_same and not takes_other_account:
@@ -124,7 +124,7 @@ def set_merchant(
 def key_problems(merchant_id: str) -> tuple[str, ...]:
     """Check a merchant's stored key at the provider."""
     try:
-        return check_key(handler_for("stripe", Merchant.objects.get(id=merchant_id))).problems
+        return handler_for("stripe", Merchant.objects.get(id=merchant_id)).check_key().problems
     except CredentialsRefused as error:
         return (f"{error}.",)
 

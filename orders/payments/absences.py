@@ -11,17 +11,12 @@ from dataclasses import replace
 from datetime import datetime, timedelta
 
 from django.conf import settings
-from django.db.models import QuerySet
+from django.db.models import Min, QuerySet
 
 from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
-from orders.handlers.look_up_request import Span, joined
+from orders.handlers.look_up_request import CLOCK_SLACK, LATEST_ARRIVAL, Span, joined
 from orders.models import Operation, ProviderEvent
 from orders.payments.accounts import account_of, known_account
-
-# By how much what we take for the provider's time may be off.
-CLOCK_SLACK = timedelta(minutes=5)
-# Nothing that was sent arrives later than this, however broken the way.
-LATEST_ARRIVAL = timedelta(minutes=10)
 
 NOT_SEEN_YET = "not_seen_yet"
 PROVIDER_ERROR = "provider_error"
@@ -133,6 +128,13 @@ def spans_of(operation: Operation, *, with_itself: bool = True) -> tuple[Span, .
         # The provider can create the payment at any later time.
         return (Span(begin=spans[-1].begin),)
     return spans
+
+
+def first_submitted_at(operation: Operation) -> datetime | None:
+    """Return when the first attempt under an operation's key was sent, by the database's clock."""
+    if not operation.retry_count:
+        return operation.submitted_at
+    return _tries(operation).aggregate(first=Min("submitted_at"))["first"]
 
 
 def _tries(operation: Operation) -> QuerySet[Operation]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db import connection
 
-from orders.handlers.base import CredentialsRefused, Handler, KeyCheck
+from orders.handlers.base import CredentialsRefused, Handler
 from orders.models import ProviderAccount
 
 
@@ -36,12 +36,6 @@ def ask_account(handler: Handler) -> str:
         )
         ProviderAccount.objects.bulk_create([row], ignore_conflicts=True)
     return account
-
-
-def check_key(handler: Handler) -> KeyCheck:
-    """Check a handler's credentials at the provider. Raises `CredentialsRefused`."""
-    # The method is optional, and a handler need not inherit from the protocol.
-    return handler.check_key() if hasattr(handler, "check_key") else Handler.check_key(handler)
 
 
 def known_account(credentials: str) -> str:

@@ -42,7 +42,7 @@ def hold_orphan(
             "shop_order_digits": payment.shop_order_digits,
             "amount": payment.amount,
             "currency": payment.currency,
-            "made_at": payment.made_at,
+            "made_at": payment.made_at or now,  # the latest possible time holds most checkouts
             "found_at": now,
             "operation": charges.filter(reference=payment.reference).first(),
         },

@@ -17,7 +17,7 @@ from django.db.models import Q, QuerySet
 
 from idempotency.answers import Answer
 from idempotency.rows import write
-from orders.clock import database_now
+from orders.clock import Stopwatch, database_now
 from orders.core import locks
 from orders.core.answers import answer_of
 from orders.handlers.base import KEYS_TAKEN, Outcome, Result
@@ -164,6 +164,7 @@ def look_up_request_for(
 
     Without `with_itself` it is searched for what earlier tries under its key have come to.
     """
+    at, now = Stopwatch.now(), database_now()
     return LookUpRequest(
         operation_id=operation.root_id,
         reference=operation.reference or reference,
@@ -174,6 +175,9 @@ def look_up_request_for(
         payment=operation.handler_request.get("payment", ""),
         request_digits=lost_requests.digits_of(operation),
         hands_off=bool(operation.hand_off_url or operation.action_expires_at),
+        sent_ago=now - (operation.submitted_at or now),
+        first_sent_ago=now - (absences.first_submitted_at(operation) or now),
+        at=at,
     )
 
 

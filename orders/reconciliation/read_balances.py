@@ -17,6 +17,7 @@ from django.db import connection, transaction
 from orders.clock import database_now
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import Handler, ProviderUnreadable
+from orders.handlers.defaults import implements
 from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Order
 from orders.reconciliation import schedule
@@ -88,6 +89,9 @@ def _read_part(reading: BalanceReading, *, now: datetime) -> None:
 
 def _keep(reading: BalanceReading, handler: Handler, begin: datetime, end: datetime) -> None:
     """Keep what has changed the balance in a time, as far as it is this merchant's."""
+    operations = reading.merchant.operations.filter(handler=reading.handler)
+    if not implements(handler, "balance_transactions") and not operations.exists():
+        return  # the merchant does not use this handler, so its export is complete without it
     transactions = handler.balance_transactions(begin, end)
     while portion := _next_portion(transactions):
         others = _payments_of_others(reading.merchant, portion)

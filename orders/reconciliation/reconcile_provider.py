@@ -48,7 +48,7 @@ def reconcile_provider(
     provider = handler_for(handler, merchant)
     for payment in provider.payments_made(begin - 2 * SLACK, end):
         references.add(payment.reference)
-        if payment.made_at < begin:
+        if payment.made_at and payment.made_at < begin:
             continue  # it was compared before
         counts.read += 1
         counts.ours += payment.is_made_for(merchant.id)

@@ -9,6 +9,7 @@ from uuid import uuid4
 
 import stripe
 
+from orders.base.keywords import renamed
 from orders.handlers.base import KEY_SPENT, ChargeRequest, Outcome, Result
 from orders.handlers.connections import begun_within
 from orders.handlers.look_up_request import LookUpRequest
@@ -30,6 +31,7 @@ from orders.handlers.stripe.rejections import charge_rejection, unusable
 MAX_TOKEN_KEYS = 5
 
 
+@renamed(order="request")
 def charge(client: stripe.StripeClient, request: ChargeRequest) -> Outcome:
     """Create and confirm a PaymentIntent, after exchanging a card token for a payment method."""
     token = token_id(request.token)

@@ -10,6 +10,7 @@ from typing import Any
 
 import stripe
 import urllib3
+from django.conf import settings
 
 from orders.clock import RemoteClock, Stopwatch
 from orders.handlers.connections import answer_within, punctual_pools
@@ -60,8 +61,16 @@ class _HttpClient(stripe.HTTPClient):
         return response.data, response.status, response.headers
 
 
+def client_for(
+    secret_key: str, address: str = "", timeout: timedelta | None = None
+) -> stripe.StripeClient:
+    """Return the client for a key. The URL and the timeout default to the settings."""
+    address = address or settings.STRIPE_API_BASE or stripe.DEFAULT_API_BASE
+    return cached_client(secret_key, address, timeout or settings.SARVEX_PROVIDER_TIMEOUT)
+
+
 @lru_cache(maxsize=1024)
-def client_for(secret_key: str, address: str, timeout: timedelta) -> stripe.StripeClient:
+def cached_client(secret_key: str, address: str, timeout: timedelta) -> stripe.StripeClient:
     addresses: dict[str, str] = {"api": address}
     return stripe.StripeClient(
         secret_key,

@@ -8,6 +8,7 @@ from datetime import datetime
 from typing import Any
 
 from audit.masking import MASKED, mask
+from orders.base.keywords import renamed
 from orders.handlers.base import (
     ALREADY_CAPTURED,
     BUYER,
@@ -72,6 +73,7 @@ def id_of(value: Any) -> str:
     return str((value.get("id") if isinstance(value, dict) else value) or "")
 
 
+@renamed(told="document")
 def operation_of(document: dict[str, Any]) -> str:
     """Return the operation that an object was made by, or nothing when it is not ours."""
     metadata = document.get("metadata")
@@ -287,7 +289,8 @@ def never_confirmed(intent: dict[str, Any]) -> Outcome:
     )
 
 
-def absent(movement: str, *, at: datetime | None) -> Outcome:
+@renamed(what="movement")
+def absent(movement: str, *, at: datetime | None = None) -> Outcome:
     """Return that Stripe shows no trace of a movement, at a time by its own clock."""
     message = f"Stripe shows no trace of {movement}."
     return Outcome(result=Result.NOT_SENT, code="absent", message=message, absent_at=at)
@@ -299,6 +302,7 @@ def made_by_another(movement: str) -> Outcome:
     return Outcome(result=Result.UNKNOWN, code=KEY_TAKEN, message=message)
 
 
+@renamed(told="facts")
 def declined(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
     """Return a refusal from an error's code and words."""
     code = str(error.get("code") or error.get("type") or "card_declined")

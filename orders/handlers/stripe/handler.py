@@ -11,11 +11,13 @@ import stripe
 import structlog
 from django.conf import settings
 
+from orders.base.keywords import renamed
 from orders.clock import RemoteClock
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import (
     ChargeRequest,
     ForgedEvent,
+    Handler,
     KeyCheck,
     ModificationRequest,
     Outcome,
@@ -26,7 +28,7 @@ from orders.handlers.base import (
 )
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.stripe import accounts, balance, charges, events, look_ups, movements, payments
-from orders.handlers.stripe.client import ask_time, client_for, clock_at
+from orders.handlers.stripe.client import ask_time, cached_client, clock_at
 from orders.handlers.stripe.key_check import check_key
 from orders.handlers.stripe.rejections import misconfigured
 from orders.models import Merchant
@@ -39,7 +41,7 @@ NO_KEY = misconfigured("The merchant has no usable Stripe key.")
 UNREADABLE = Outcome(result=Result.UNKNOWN, code="no_credentials")
 
 
-class StripeHandler:
+class StripeHandler(Handler):
     """Moves money through Stripe's PaymentIntents, or through anything that speaks like Stripe."""
 
     name = "stripe"
@@ -66,7 +68,7 @@ class StripeHandler:
         # The key has too many random bits to be guessed from its digest.
         self.credentials = sha256(self._key.encode()).hexdigest() if self._key else ""
         within = settings.SARVEX_PROVIDER_TIMEOUT
-        self._client = client_for(self._key, self._address, within) if self._key else None
+        self._client = cached_client(self._key, self._address, within) if self._key else None
 
     def provider_url(self, reference: str) -> str:
         """Return the payment's page in the dashboard, in test or live mode; none without a key."""
@@ -89,6 +91,7 @@ class StripeHandler:
         """Ask Stripe anything: every answer has its date."""
         ask_time(self._address)
 
+    @renamed(order="request")
     def charge(self, request: ChargeRequest) -> Outcome:
         """Create and confirm a PaymentIntent."""
         return charges.charge(self._client, request) if self._client else NO_KEY
@@ -97,30 +100,37 @@ class StripeHandler:
         """Cancel a PaymentIntent that the buyer has not paid."""
         return charges.cancel_charge(self._client, request) if self._client else UNREADABLE
 
+    @renamed(order="request")
     def capture(self, request: ModificationRequest) -> Outcome:
         """Capture part or all of a PaymentIntent."""
         return movements.capture(self._client, request) if self._client else NO_KEY
 
+    @renamed(order="request")
     def void(self, request: ModificationRequest) -> Outcome:
         """Cancel a PaymentIntent that is not captured."""
         return movements.void(self._client, request) if self._client else NO_KEY
 
+    @renamed(order="request")
     def refund(self, request: ModificationRequest) -> Outcome:
         """Refund a PaymentIntent in part or in whole."""
         return movements.refund(self._client, request) if self._client else NO_KEY
 
+    @renamed(sighting="request")
     def look_up_charge(self, request: LookUpRequest) -> Outcome:
         """Retrieve by id when it is known, else search the list around the time of sending."""
         return look_ups.look_up_charge(self._client, request) if self._client else UNREADABLE
 
+    @renamed(sighting="request")
     def look_up_capture(self, request: LookUpRequest) -> Outcome:
         """Retrieve the PaymentIntent, and see whether its money is still held."""
         return look_ups.look_up_capture(self._client, request) if self._client else UNREADABLE
 
+    @renamed(sighting="request")
     def look_up_void(self, request: LookUpRequest) -> Outcome:
         """Retrieve the PaymentIntent, and see whether its money is still held."""
         return look_ups.look_up_void(self._client, request) if self._client else UNREADABLE
 
+    @renamed(sighting="request")
     def look_up_refund(self, request: LookUpRequest) -> Outcome:
         """Retrieve by id when it is known, else search the payment's refunds."""
         return look_ups.look_up_refund(self._client, request) if self._client else UNREADABLE

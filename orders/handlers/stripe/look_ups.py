@@ -10,8 +10,9 @@ from typing import Any
 
 import stripe
 
+from orders.base.keywords import renamed
 from orders.handlers.base import NO_SUCH_ID, Outcome, Result
-from orders.handlers.look_up_request import LookUpRequest
+from orders.handlers.look_up_request import CLOCK_SLACK, LATEST_ARRIVAL, LookUpRequest, Span
 from orders.handlers.stripe.client import time_in
 from orders.handlers.stripe.documents import (
     UNCONFIRMED,
@@ -37,6 +38,7 @@ LONGEST_WORK = timedelta(minutes=10)
 CHARGE_IDS, REFUND_IDS = ("pi_",), ("re_", "pyr_")
 
 
+@renamed(sighting="request")
 def look_up_charge(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the intent by its id when it is known, else find it in the list by time."""
 
@@ -56,6 +58,7 @@ def look_up_charge(client: stripe.StripeClient, request: LookUpRequest) -> Outco
     return _known(query(ask), request)
 
 
+@renamed(sighting="request")
 def look_up_capture(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the intent: money that is still held was not captured."""
     return _by_intent(
@@ -63,11 +66,13 @@ def look_up_capture(client: stripe.StripeClient, request: LookUpRequest) -> Outc
     )
 
 
+@renamed(sighting="request")
 def look_up_void(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the intent: money that is still held was not released."""
     return _by_intent(client, request, void_outcome, "the release")
 
 
+@renamed(sighting="request")
 def look_up_refund(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the refund by its id when it is known, else find it among the payment's refunds."""
 
@@ -116,7 +121,7 @@ def find_intent(
     end.
     """
     own_intent, other_intent, began_at = None, None, None
-    for span in request.spans:
+    for span in request.spans or _spans_by_age(client, request):
         created = {"gte": int(span.begin.timestamp())}
         if span.end is not None:
             created["lte"] = int(span.end.timestamp()) + 1
@@ -137,6 +142,18 @@ def find_intent(
     return own_intent or other_intent, began_at
 
 
+def _spans_by_age(client: stripe.StripeClient, request: LookUpRequest) -> tuple[Span, ...]:
+    """Return the period to search for a caller that gives only the attempts' ages."""
+    if request.sent_ago is None or request.first_sent_ago is None:
+        raise ValueError("The look-up has no period to search.")
+    response: Any = client.v1.payment_intents.list({"limit": 1}).last_response
+    now = time_in(response.headers)
+    if now is None:
+        raise ValueError("Stripe's response has no date.")
+    begin = now - request.at.ago() - request.first_sent_ago - CLOCK_SLACK
+    return (Span(begin=begin, end=now - request.sent_ago + LATEST_ARRIVAL),)
+
+
 def _is_pending(intent: dict[str, Any]) -> bool:
     return intent.get("status") in ("processing", "requires_action")
 
@@ -146,11 +163,23 @@ def refunds_of(client: stripe.StripeClient, payment: str) -> list[dict[str, Any]
     return list(Listing(lambda params: client.v1.refunds.list(params), payment_intent=payment))
 
 
-def find_refund(client: stripe.StripeClient, request: LookUpRequest) -> dict[str, Any] | None:
-    """Return the refund that an operation was sent with, or else another's for its request."""
-    refunds = refunds_of(client, request.payment)
-    matches = [refund for refund in refunds if is_made_by(refund, request.operation_id)]
-    matches += [refund for refund in refunds if is_made_for(refund, request.request_digits)]
+def find_refund(
+    client: stripe.StripeClient,
+    request: LookUpRequest | None = None,
+    *,
+    payment: str = "",
+    operation: str = "",
+) -> dict[str, Any] | None:
+    """Return an operation's refund, or else another operation's for the same request.
+
+    Pass either `request`, or the ids of the `payment` and the `operation`.
+    """
+    if request:
+        payment, operation = request.payment, request.operation_id
+    refunds = refunds_of(client, payment)
+    matches = [refund for refund in refunds if is_made_by(refund, operation)]
+    if request:
+        matches += [refund for refund in refunds if is_made_for(refund, request.request_digits)]
     return matches[0] if matches else None
 
 
@@ -191,7 +220,8 @@ def _of_intent(intent: dict[str, Any], request: LookUpRequest, *, now: datetime 
 
 def _is_over(intent: dict[str, Any], request: LookUpRequest, now: datetime | None) -> bool:
     """Whether Stripe can no longer be at work on the intent, nor on the last try under its key."""
-    if now is None or request.sent_at is None:
+    if now is None:
         return False
-    begun_at = max(request.sent_at.timestamp(), float(intent["created"]))
+    sent_at = request.sent_at or now - (request.sent_ago or timedelta(0))
+    begun_at = max(sent_at.timestamp(), float(intent["created"]))
     return now.timestamp() - begun_at > LONGEST_WORK.total_seconds()

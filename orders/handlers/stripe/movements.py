@@ -13,6 +13,7 @@ from typing import Any
 
 import stripe
 
+from orders.base.keywords import renamed
 from orders.handlers.base import ModificationRequest, Outcome, Result
 from orders.handlers.connections import begun_within
 from orders.handlers.stripe.charges import charge  # noqa: F401 (a released import path)
@@ -47,6 +48,7 @@ OF_STATE = frozenset(
 EXPIRED = frozenset({"charge_expired_for_capture", "capture_charge_authorization_expired"})
 
 
+@renamed(order="request")
 def capture(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     """Capture part or all of a PaymentIntent; Stripe releases the rest.
 
@@ -64,6 +66,7 @@ def capture(client: stripe.StripeClient, request: ModificationRequest) -> Outcom
     return _by_its_state(client, request, attempt, read)
 
 
+@renamed(order="request")
 def void(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     """Cancel a PaymentIntent, which releases what it holds."""
     with begun_within(request.begin_within), sending() as attempt:
@@ -74,6 +77,7 @@ def void(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     return _by_its_state(client, request, attempt, void_outcome)
 
 
+@renamed(order="request")
 def refund(client: stripe.StripeClient, request: ModificationRequest) -> Outcome:
     """Refund a PaymentIntent in part or in whole."""
     params: stripe.params.RefundCreateParams = {

@@ -1,0 +1,61 @@
+"""Apply the defaults of `Handler` to handlers that lack its optional members.
+
+To extend the protocol, give the new member a default in `Handler` and list it here.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from types import MethodType
+from typing import Any
+
+from django.utils.functional import LazyObject
+
+from orders.handlers.base import Handler
+
+OPTIONAL_METHODS = (
+    "ask_time",
+    "balance_transactions",
+    "cancel_charge",
+    "check_key",
+    "paid_out_with",
+    "provider_url",
+    "read_account",
+    "reservations_ended",
+)
+# Each attribute counts only together with its method. An older handler may use the same name for
+# something else, and its `credentials` could be a secret that must not be stored.
+OPTIONAL_ATTRIBUTES = {
+    "clock": "ask_time",
+    "credentials": "read_account",
+    "supports_partial_capture": "capture",
+}
+
+
+def implements(handler: object, method: str) -> bool:
+    """Whether a handler or its class has its own version of a protocol method."""
+    member = getattr(handler, method, None)
+    return callable(member) and getattr(member, "__func__", member) is not getattr(Handler, method)
+
+
+@cache
+def is_complete(handler_class: type) -> bool:
+    """Whether a class needs no defaults."""
+    has_methods = all(implements(handler_class, name) for name in OPTIONAL_METHODS)
+    return has_methods and all(hasattr(handler_class, name) for name in OPTIONAL_ATTRIBUTES)
+
+
+class WithDefaults(LazyObject):  # type: ignore[type-arg]
+    """A transparent proxy that supplies the missing members without changing the handler."""
+
+    def __init__(self, handler: object) -> None:
+        self._wrapped = handler
+
+    def __getattr__(self, name: str) -> Any:
+        handler = self._wrapped
+        if name in OPTIONAL_METHODS and not implements(handler, name):
+            return MethodType(getattr(Handler, name), self)
+        if name in OPTIONAL_ATTRIBUTES:
+            source = handler if implements(handler, OPTIONAL_ATTRIBUTES[name]) else Handler
+            return getattr(source, name, getattr(Handler, name))
+        return getattr(handler, name)
