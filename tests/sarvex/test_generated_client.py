@@ -12,11 +12,12 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
+from tests.patience import PATIENCE
 from tests.shop import Shop
 
 PROGRAMS = Path(sys.executable).parent
-GUIDE = (CHECKOUT / "docs" / "python-client.md").read_text("utf-8")
-EXAMPLES = re.findall(r"^```python\n(.*?)^```$", GUIDE, re.MULTILINE | re.DOTALL)
+GUIDE = (CHECKOUT / "docs" / "api.md").read_text("utf-8")
+[PROGRAM] = re.findall(r"^```python\n(.*?)^```$", GUIDE, re.MULTILINE | re.DOTALL)
 
 
 @pytest.fixture(scope="module")
@@ -38,12 +39,37 @@ def client(web: str, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
+def run(client, program, shop, web):
+    return subprocess.run(
+        [sys.executable, "-c", program],
+        cwd=client,
+        env={**os.environ, "SARVEX": web, "SARVEX_KEY": shop.keys["merchant"]},
+        capture_output=True,
+        text=True,
+        timeout=PATIENCE,
+        check=False,
+    )
+
+
 class TestTheGuide:
+    def test_retries_an_unknown_outcome_and_charges_once(self, acme, web, stripe, client):
+        program = PROGRAM.replace("pm_card_visa", "pm_sandbox_drop_after")
+
+        process = run(client, program, acme, web)
+
+        assert process.returncode == 0, process.stderr
+        assert stripe.summary(acme.account).charges == 1
+
+    def test_stops_after_a_decline(self, acme, web, stripe, client):
+        program = PROGRAM.replace("pm_card_visa", "pm_card_chargeDeclined")
+
+        assert "payment_declined" in run(client, program, acme, web).stderr
+
     def test_sells_and_refunds_with_types_that_hold(
         self, acme: Shop, web: str, stripe: SandboxControl, client: Path
     ) -> None:
         program = client / "shop.py"
-        program.write_text("\n".join(EXAMPLES))
+        program.write_text(PROGRAM)
 
         typed = subprocess.run(
             [PROGRAMS / "mypy", "--strict", "--follow-imports=silent", "shop.py"],
@@ -53,14 +79,7 @@ class TestTheGuide:
             check=False,
         )
         assert typed.returncode == 0, typed.stdout
-        ran = subprocess.run(
-            [sys.executable, "shop.py"],
-            cwd=client,
-            env={**os.environ, "SARVEX": web, "SARVEX_KEY": acme.keys["merchant"]},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+        ran = run(client, PROGRAM, acme, web)
 
         assert ran.returncode == 0, ran.stderr
         [order] = acme.orders()

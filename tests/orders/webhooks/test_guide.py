@@ -32,7 +32,7 @@ class TestTheGuide:
         names: dict[str, Any] = {
             "SARVEX": web,
             "MERCHANT": acme.id,
-            "KEY": acme.keys["merchant"],
+            "MERCHANT_KEY": acme.keys["merchant"],
             "SECRET": new_webhook_secret(),
             "store_once": taken.setdefault,
         }

@@ -1,7 +1,7 @@
-"""The README's curl lines, run in order by a real shell against the real web server.
+"""The tutorial's curl lines, run in order by a real shell against the real web server.
 
 Every ```sh block that says curl, or sets what the curl lines need, is run in one shell. The
-```text block right after it is what the README says it prints: its lines must come in that order,
+```text block right after it is what the tutorial says it prints: its lines must come in that order,
 `…` stands for anything, and a line that is only `…` for any number of lines.
 """
 
@@ -20,7 +20,7 @@ from sarvex.dev.servers import CHECKOUT
 from tests.patience import PATIENCE
 from tests.shop import Shop
 
-README = CHECKOUT / "README.md"
+TUTORIAL = CHECKOUT / "docs" / "tutorial.md"
 BLOCKS = re.compile(
     r"^```sh\n(?P<lines>.*?)^```\n(?:```text\n(?P<prints>.*?)^```\n)?", re.MULTILINE | re.DOTALL
 )
@@ -30,25 +30,25 @@ MARK = "--- the next block ---"
 
 @dataclass(frozen=True)
 class Block:
-    """Lines of the README for a shell, and what it says that they print."""
+    """Lines of the tutorial for a shell, and what it says that they print."""
 
     lines: str
     prints: str
 
 
 def blocks() -> list[Block]:
-    """Return the README's blocks for a shell that asks the service, in order."""
+    """Return the tutorial's blocks for a shell that asks the service, in order."""
     found = [
         Block(match["lines"], match["prints"] or "")
-        for match in BLOCKS.finditer(README.read_text("utf-8"))
+        for match in BLOCKS.finditer(TUTORIAL.read_text("utf-8"))
     ]
     return [one for one in found if "curl" in one.lines or one.lines.startswith("export")]
 
 
 def given(block: Block, values: dict[str, str]) -> str:
-    """Return the exports with this run's values in place of the README's."""
+    """Return the exports with this run's values in place of the tutorial's."""
     named = {match[1] for match in EXPORTED.finditer(block.lines)}
-    assert named == set(values), "the README sets other variables than the journey knows"
+    assert named == set(values), "the tutorial sets other variables than the journey knows"
     return EXPORTED.sub(lambda match: f"{match[1]}='{values[match[1]]}'", block.lines)
 
 
@@ -65,7 +65,7 @@ def as_pattern(printed: str) -> re.Pattern[str]:
 
 @pytest.fixture
 def printed(acme: Shop, stripe: SandboxControl, web: str, tmp_path: Path) -> list[str]:
-    """Run all of the README's blocks in one shell; return what each printed."""
+    """Run all of the tutorial's blocks in one shell; return what each printed."""
     exports, *others = blocks()
     values = {
         "SARVEX": web,
@@ -89,17 +89,17 @@ def printed(acme: Shop, stripe: SandboxControl, web: str, tmp_path: Path) -> lis
     return process.stdout.replace("\r\n", "\n").split(f"\n{MARK}\n")[:-1]
 
 
-class TestReadme:
+class TestTutorial:
     """What a newcomer types first."""
 
     def test_needs_nothing_but_curl_and_a_shell(self) -> None:
-        assert shutil.which("curl"), "the README's examples need curl"
+        assert shutil.which("curl"), "the tutorial's examples need curl"
 
     def test_prints_what_it_says(self, printed: list[str]) -> None:
         told = [block for block in blocks() if "curl" in block.lines]
         assert len(printed) == len(told) == 8
         for block, output in zip(told, printed, strict=True):
-            assert block.prints, f"the README does not say what this prints:\n{block.lines}"
+            assert block.prints, f"the tutorial does not say what this prints:\n{block.lines}"
             assert as_pattern(block.prints).match(output.rstrip("\n") + "\n"), (
                 f"{block.lines}\nprints\n{output}\nand not\n{block.prints}"
             )
