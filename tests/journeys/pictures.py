@@ -1,4 +1,4 @@
-"""Make pictures of pages small: `python -m tests.journeys.pictures FROM TO`, two folders.
+"""Compress the screenshots that the docs embed: `python -m tests.journeys.pictures FROM TO`.
 
 256 colours are enough for text on plain ground. Chromium writes three bytes a pixel; here each
 becomes one, the index of the nearest of the picture's own most frequent colours, which makes the
@@ -7,6 +7,7 @@ file a third as large.
 
 from __future__ import annotations
 
+import re
 import struct
 import sys
 import zlib
@@ -14,6 +15,9 @@ from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
+from sarvex.dev.servers import CHECKOUT
+
+IMAGE = re.compile(r"!\[[^\]]*\]\([^)]*images/([^)]+)\)")
 SIGNATURE = b"\x89PNG\r\n\x1a\n"
 MOST = 256
 Colour = tuple[int, int, int]
@@ -90,13 +94,24 @@ def _nearest(colour: Colour, palette: list[Colour]) -> int:
     )
 
 
-def main(taken: Path, kept: Path) -> None:
-    """Make every picture of the first folder small, into the second."""
-    kept.mkdir(parents=True, exist_ok=True)
-    for path in sorted(taken.glob("*.png")):
-        made = small(path.read_bytes())
-        (kept / path.name).write_bytes(made)
-        print(f"{kept / path.name}  {len(made) // 1000} KB")
+def embedded_images() -> set[str]:
+    """Return the file names of the screenshots that the README and the docs embed."""
+    pages = [CHECKOUT / "README.md", *(CHECKOUT / "docs").rglob("*.md")]
+    return {name for page in pages for name in IMAGE.findall(page.read_text("utf-8"))}
+
+
+def main(source: Path, target: Path) -> None:
+    """Replace the screenshots in `target` with the embedded ones from `source`."""
+    names = sorted(embedded_images())
+    if missing := [name for name in names if not (source / name).exists()]:
+        sys.exit(f"sarvex: the docs embed screenshots that no test takes: {', '.join(missing)}")
+    images = {name: small((source / name).read_bytes()) for name in names}
+    target.mkdir(parents=True, exist_ok=True)
+    for path in target.glob("*.png"):
+        path.unlink()
+    for name, image in images.items():
+        (target / name).write_bytes(image)
+        print(f"{target / name}  {len(image) // 1000} KB")
 
 
 if __name__ == "__main__":

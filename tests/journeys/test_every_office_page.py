@@ -1,6 +1,6 @@
 """A tour of the back office, by desk and by phone: everybody can use each of its pages.
 
-`make screenshots` takes the tour and keeps pictures of it in docs/images.
+`make screenshots` takes the tour and keeps the screenshots that the docs embed.
 """
 
 from __future__ import annotations

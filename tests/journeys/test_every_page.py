@@ -1,11 +1,10 @@
 """A tour of the merchants' pages, by desk and by phone: everybody can use each of them.
 
-`make screenshots` takes the tour and keeps pictures of it in docs/images.
+`make screenshots` takes the tour and keeps the screenshots that the docs embed.
 """
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 
 import pytest
@@ -18,25 +17,7 @@ from tests.journeys.goods import Bought, fill, webhook_of
 from tests.people import member_of
 from tests.shop import Shop, open_shop
 
-# What docs/images shows; SARVEX_PICTURES_OF=everything keeps the whole tour.
-SHOWN = {
-    "sign-in",
-    "orders",
-    "order-unknown",
-    "totals",
-    "customer",
-    "keys",
-    "key-created",
-    "settings",
-    "webhook",
-    "webhook-delivery",
-    "refund-form",
-    "refund-done",
-    "orders-empty",
-    "not-found",
-}
 SECTIONS = ("totals", "what-happened", "keys", "settings")
-EVERYTHING = os.environ.get("SARVEX_PICTURES_OF") == "everything"
 Stop = Callable[[str], None]
 
 
@@ -66,8 +47,7 @@ def seen(visit: Visit, size: ViewportSize) -> tuple[Visitor, Stop]:
 
     def stop(name: str) -> None:
         someone.examine()
-        if name in SHOWN or EVERYTHING:
-            someone.show(f"pages-{name}")
+        someone.show(f"pages-{name}")
 
     return someone, stop
 
