@@ -117,6 +117,38 @@ class Link(models.Model):
         return f"link {self.number} (lines {self.first_id} to {self.last_id})"
 
 
+class LegacySeal(models.Model):
+    """A seal of the 0.1.0 chain. `digest` is an HMAC over the previous digest and the entries."""
+
+    number = models.PositiveBigIntegerField(primary_key=True)
+    first_id = models.BigIntegerField()
+    last_id = models.BigIntegerField()
+    line_count = models.PositiveIntegerField()
+    previous = models.CharField(max_length=64)
+    digest = models.CharField(max_length=64)
+    key_id = models.CharField(max_length=8)
+    sealed_at = models.DateTimeField()
+
+    class Meta:
+        db_table = "audit_seal"
+        managed = False
+
+    def __str__(self) -> str:
+        return f"seal {self.number} (lines {self.first_id} to {self.last_id})"
+
+
+class CarryOver(models.Model):
+    """The id spans of link `number` that matched their 0.1.0 seals, signed with its digest."""
+
+    number = models.PositiveBigIntegerField(primary_key=True)
+    spans = models.JSONField()
+    key_id = models.CharField(max_length=8)
+    signature = models.CharField(max_length=64)
+
+    def __str__(self) -> str:
+        return f"carry-over of link {self.number}"
+
+
 class Verification(models.Model):
     """How far the present round has come in which every sealed line is compared with its link.
 

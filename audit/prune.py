@@ -7,7 +7,17 @@ from datetime import datetime
 import structlog
 from django.db import connection, transaction
 
-from audit.chain import MOST_LINES, content_between, difference, digest_of, take_chain, walk
+from audit.carry_over import carry_over
+from audit.chain import (
+    MOST_LINES,
+    content_between,
+    difference,
+    digest_of,
+    seal_trail,
+    take_chain,
+    walk,
+)
+from audit.legacy import last_seal
 from audit.models import Link, MutationAttempt
 from audit.record import line_at_once, record
 from audit.signatures import Signature, is_genuine, is_present, sign
@@ -29,6 +39,10 @@ def prune_trail(*, before: datetime, actor: str, now: datetime) -> int:
         if reason:
             log.error("trail_not_pruned", link=link.number, reason=reason)
             return 0
+    # A seal of 0.1.0 can span two links, and cannot be checked once the first is pruned.
+    if broken := carry_over(pruned=pruned_through()):
+        log.error("trail_not_pruned", link=broken[0].number, reason=broken[1])
+        return 0
     gone = 0
     while True:
         step = _prune_oldest_links(before=before, actor=actor, now=now)
@@ -44,8 +58,11 @@ def pruned_through() -> Link | None:
 
 
 def renew_evidence(*, actor: str, now: datetime) -> None:
-    """Sign what was pruned with the present secret, where only a former one vouches for it."""
+    """Sign prunes and the carried-over 0.1.0 chain with the current key, where they need it."""
     newest = pruned_through()
+    if last_seal():
+        seal_trail()
+        carry_over(pruned=newest)
     if newest and newest.digest not in signed_digests(by_present_secret=True):
         with transaction.atomic():
             record([_line(newest, 0, actor=actor, now=now)])

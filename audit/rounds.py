@@ -9,6 +9,7 @@ import structlog
 from django.conf import settings
 from django.db import transaction
 
+from audit.carry_over import carry_over
 from audit.chain import content_between, database_time, difference, walk
 from audit.handover import ChainMadeAnew, NotHandedOver, compare_newest
 from audit.models import Link, Verification
@@ -20,17 +21,25 @@ PAUSE = timedelta(days=1)  # from the beginning of one round to that of the next
 MOST_LINKS = 5000  # at once: behind a pooler all that is asked for comes into memory
 
 
-@transaction.atomic
 def go_on_verifying(*, at_most: timedelta) -> None:
     """Compare the next links with their lines. One that does not hold is looked at until it does.
 
     Of several at once one runs.
     """
+    pruned = pruned_through()
+    broken = carry_over(pruned=pruned, at_most=at_most)
+    if broken and pruned != pruned_through():
+        return  # a concurrent prune deleted the entries
+    _continue_round(broken[1] if broken else "", at_most=at_most)
+
+
+@transaction.atomic
+def _continue_round(legacy_problem: str, *, at_most: timedelta) -> None:
     Verification.objects.get_or_create(id=1)
     round_ = Verification.objects.select_for_update(skip_locked=True).filter(id=1).first()
     if round_ is None:
         return
-    round_.broken = _made_anew() or _verify_next(round_, at_most=at_most)
+    round_.broken = _made_anew() or legacy_problem or _verify_next(round_, at_most=at_most)
     if round_.broken:
         log.error("trail_broken", reason=round_.broken)
     round_.save()

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from hashlib import sha256
 
 from django.conf import settings
+from django.utils.encoding import force_bytes
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,18 +21,18 @@ class Signature:
     value: str
 
 
-def sign(text: str) -> Signature:
+def sign(text: str | bytes) -> Signature:
     """Sign a text with the present secret."""
     key_id, secret = next(iter(_secrets().items()))
-    return Signature(key_id, hmac.digest(secret, text.encode(), "sha256").hex())
+    return Signature(key_id, hmac.digest(secret, force_bytes(text), "sha256").hex())
 
 
-def is_genuine(text: str, signature: Signature) -> bool:
+def is_genuine(text: str | bytes, signature: Signature) -> bool:
     """Whether a secret that is here, present or former, made this signature of the text."""
     secret = _secrets().get(signature.key_id)
     if secret is None:
         return False
-    expected = hmac.digest(secret, text.encode(), "sha256").hex()
+    expected = hmac.digest(secret, force_bytes(text), "sha256").hex()
     return hmac.compare_digest(expected.encode(), signature.value.encode())
 
 

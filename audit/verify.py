@@ -2,58 +2,101 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 
-from django.db.models import Count, Max, Min, Q
-from django.db.models.functions import Now
+from django.db.models import Count, Max, Min, Q, QuerySet
 
+from audit import legacy
+from audit.carry_over import carried_spans, depends_on_former_secret
 from audit.chain import (
     GRACE,
-    Content,
     content_between,
+    database_time,
     difference,
     is_ours,
     numbers_given_out,
     walk,
 )
-from audit.models import Link, MutationAttempt, Verification
+from audit.models import LegacySeal, Link, MutationAttempt, Verification
 from audit.prune import pruned_through, signed_digests
 from audit.signatures import is_present
+
+TAIL = "0.1.0 stopped before sealing them, so a change during the upgrade would not show"
+NO_SEAL = "no usable 0.1.0 seal covers them, so a change before their link was made would not show"
 
 
 @dataclass(frozen=True, slots=True)
 class Finding:
-    """Something that is not as the service left it, and why, in a sentence."""
+    """A problem in the audit log or, without `is_broken`, entries that could not be checked."""
 
     subject: str
     reason: str
+    is_broken: bool = True
+    seal: Link | LegacySeal | None = field(default=None, compare=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Broken:
+    """A link or seal that fails verification, in the form that 0.1.0 returned."""
+
+    seal: Link | LegacySeal
+    why: str
+
+
+@dataclass(slots=True)
+class _OldChain:
+    """Findings on the 0.1.0 chain, the entries it accounts for, and those it had yet to seal."""
+
+    findings: list[Finding] = field(default_factory=list)
+    checked: list[legacy.Span] = field(default_factory=list)
+    tail: legacy.Span = (0, 0)
 
 
 def findings(*, late_through: int = 0) -> Iterator[Finding]:
-    """Walk the chain from its beginning, and yield whatever does not hold.
+    """Yield the findings of `report` that fail verification."""
+    return (finding for finding in report(late_through=late_through) if finding.is_broken)
 
-    Links up to `late_through` may have been made long after their lines: somebody knows why.
+
+def broken_seals() -> Iterator[Broken]:
+    """Yield the broken links and seals. As in 0.1.0, late sealing does not count."""
+    for finding in findings(late_through=sys.maxsize):
+        if finding.seal:
+            yield Broken(finding.seal, finding.reason)
+
+
+def report(*, late_through: int = 0) -> Iterator[Finding]:
+    """Verify the 0.1.0 chain, if there is one, and then the current chain.
+
+    Links up to `late_through` may have been made long after their entries.
     """
+    now = database_time()  # read first: a long run must not make the newest entries look overdue
     pruned = pruned_through()
+    pruned_id = pruned.last_id if pruned else 0
+    old = _check_old_chain(pruned_id)
+    yield from old.findings
     sealed_through = 0
     for link, since, reason in walk():
-        problem = reason
-        if not problem and link.number > (pruned.number if pruned else 0):
+        if reason:
+            yield Finding(str(link), reason, seal=link)
+        elif link.number > (pruned.number if pruned else 0):
             content = content_between(since, link.last_id)
-            problem = difference(link, content)
-            if content and not problem and link.number > late_through:
-                problem = _why_it_is_late(link, content)
-        if problem:
-            yield Finding(str(link), problem)
+            if problem := difference(link, content):
+                yield Finding(str(link), problem, seal=link)
+            elif content and not (
+                link.sealed_at - GRACE <= content.oldest <= content.newest <= link.sealed_at + GRACE
+            ):
+                yield from _late_link(link, old, accepted=link.number <= late_through)
         sealed_through = link.last_id
-    yield from _lines_outside(pruned.last_id if pruned else 0, sealed_through)
+    yield from _lines_outside(pruned_id, sealed_through, old, now=now)
 
 
 def unsealed_lines() -> int:
-    """Return how many lines no link holds yet."""
-    last = Link.objects.aggregate(last=Max("last_id"))["last"] or 0
+    """Return how many lines no link or 0.1.0 seal holds yet."""
+    seal = legacy.last_seal()
+    last = max(_last_linked_id(), seal.last_id if seal else 0)
     return MutationAttempt.objects.filter(id__gt=last).count()
 
 
@@ -85,32 +128,84 @@ def needs_former_secret() -> bool:
     return bool(
         (newest and not (is_present(newest.key_id) and is_ours(newest)))
         or (pruned and pruned.digest not in signed_digests(by_present_secret=True))
+        or depends_on_former_secret(pruned=pruned)
     )
 
 
-def _why_it_is_late(link: Link, content: Content) -> str:
-    if link.sealed_at - GRACE <= content.oldest <= content.newest <= link.sealed_at + GRACE:
-        return ""
-    return (
-        f"its lines are of {content.oldest:%F %T} to {content.newest:%F %T}, which is not when it"
-        " was made: nothing sealed them meanwhile, or links were taken away, or a line's time is"
-        " false"
-    )
+def _last_linked_id() -> int:
+    return Link.objects.aggregate(last=Max("last_id"))["last"] or 0
 
 
-def _lines_outside(pruned_through: int, sealed_through: int) -> Iterator[Finding]:
-    """Tell lines where none can be, and those that no link took although it was time."""
+def _check_old_chain(pruned_id: int) -> _OldChain:
+    last = legacy.last_seal()
+    if last is None:
+        return _OldChain()
+    check = legacy.check_seals(after=pruned_id, pruned_id=pruned_id)
+    carried = [span for spans in carried_spans().values() for span in spans]
+    verified = legacy.merge([*check.verified, *carried])
+    broken = [(seal.first_id - 1, seal.last_id) for seal, _ in check.broken]
+    old = _OldChain(checked=legacy.merge([*verified, *broken]))
+    for seal, reason in check.broken:
+        old.findings.append(Finding(f"{seal}, sealed {seal.sealed_at:%F %T}", reason, seal=seal))
+    for reason, spans in check.unchecked.items():
+        for after, through in spans:
+            if not legacy.covers(verified, (after, through)):
+                # Entries that a link covers pass or fail by whether that link was made in time.
+                fails = reason == legacy.KEY_MISSING and through > _last_linked_id()
+                newest = LegacySeal.objects.filter(last_id=through).first()
+                old.findings.append(
+                    Finding(f"lines {after + 1} to {through}", reason, fails, newest)
+                )
+    if legacy.covers(verified, (last.last_id - 1, last.last_id)):
+        old.tail = legacy.unsealed_tail(last)
+    return old
+
+
+def _late_link(link: Link, old: _OldChain, *, accepted: bool) -> Iterator[Finding]:
+    entries = MutationAttempt.objects.filter(id__range=(link.first_id, link.last_id))
+    entries = entries.exclude(_within(*old.checked))
+    on_time = Q(recorded_at__range=(link.sealed_at - GRACE, link.sealed_at + GRACE))
+    yield from _summary(entries.filter(~on_time, _within(old.tail)), TAIL, is_broken=False)
+    entries = entries.exclude(_within(old.tail))
+    late = entries.exclude(on_time)
+    before_upgrade = late.filter(recorded_at__range=(legacy.installed_at(), legacy.upgraded_at()))
+    yield from _summary(before_upgrade, NO_SEAL, is_broken=False)
+    if not accepted and late.exists():
+        times = entries.aggregate(oldest=Min("recorded_at"), newest=Max("recorded_at"))
+        yield Finding(
+            str(link),
+            f"its lines are of {times['oldest']:%F %T} to {times['newest']:%F %T}, which is not"
+            " when it was made: nothing sealed them meanwhile, or links were taken away, or a"
+            " line's time is false",
+        )
+
+
+def _lines_outside(
+    pruned_through: int, sealed_through: int, old: _OldChain, *, now: datetime
+) -> Iterator[Finding]:
+    """Report entries with impossible ids, and entries that are overdue for sealing."""
     lines = MutationAttempt.objects
     unsealed = lines.filter(id__gt=sealed_through)
+    overdue = unsealed.exclude(recorded_at__range=(now - GRACE, now + GRACE))
+    overdue = overdue.exclude(_within(*old.checked))
     misplaced = {
         "they stand before the first line that there can be": lines.filter(id__lte=pruned_through),
         "their numbers were never given out": unsealed.filter(id__gt=numbers_given_out()),
-        f"no link has taken them for more than {GRACE}": unsealed.filter(
-            ~Q(recorded_at__range=(Now() - GRACE, Now() + GRACE))
-        ),
+        f"no link has taken them for more than {GRACE}": overdue.exclude(_within(old.tail)),
     }
     for reason, rows in misplaced.items():
-        totals = rows.aggregate(count=Count("id"), first=Min("id"), last=Max("id"))
-        if totals["count"]:
-            subject = f"{totals['count']} lines ({totals['first']} to {totals['last']})"
-            yield Finding(subject, reason)
+        yield from _summary(rows, reason)
+    yield from _summary(overdue.filter(_within(old.tail)), TAIL, is_broken=False)
+
+
+def _within(*spans: legacy.Span) -> Q:
+    return Q(*(Q(id__gt=after, id__lte=through) for after, through in spans), _connector=Q.OR)
+
+
+def _summary(
+    entries: QuerySet[MutationAttempt], reason: str, *, is_broken: bool = True
+) -> Iterator[Finding]:
+    totals = entries.aggregate(count=Count("id"), first=Min("id"), last=Max("id"))
+    if totals["count"]:
+        subject = f"{totals['count']} lines ({totals['first']} to {totals['last']})"
+        yield Finding(subject, reason, is_broken)

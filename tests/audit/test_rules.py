@@ -93,7 +93,16 @@ def two_links_after_one() -> None:
     a_link(10**9 + 1, previous="p" * 64)
 
 
+def a_deleted_seal() -> None:
+    sql("INSERT INTO audit_seal VALUES (1, 1, 1, 1, 'previous', 'digest', 'key')")
+    sql("DELETE FROM audit_seal")
+
+
 VIOLATIONS = [
+    Violation("seals_stand", "a deletion", a_deleted_seal),
+    Violation(
+        "seals_are_never_truncated", "TRUNCATE", lambda: sql("TRUNCATE audit_seal"), "seals_stand"
+    ),
     Violation("one_link_after_each", "a fork", two_links_after_one),
     Violation("links_hold_lines", "an end before its beginning", lambda: a_link(last_id=0)),
     Violation("links_hold_lines", "a link over nothing", lambda: a_link(line_count=0)),

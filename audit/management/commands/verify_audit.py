@@ -1,4 +1,4 @@
-"""verify_audit: walk the chain over the trail, and tell everything that does not hold."""
+"""verify_audit: check the audit log against its hash chain."""
 
 from __future__ import annotations
 
@@ -7,41 +7,45 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from audit.models import Link, MutationAttempt
+from audit.legacy import last_seal
+from audit.models import LegacySeal, Link, MutationAttempt
 from audit.snapshot import one_moment
-from audit.verify import findings, unsealed_lines
+from audit.verify import report, unsealed_lines
 from audit.witness import NoWitness, contradictions, read_witness
 
 
 class Command(BaseCommand):
-    """Verify the trail; ends with an error when something does not hold."""
+    """Verify the audit log."""
 
     help = (
-        "Verify that no line of the audit trail was changed, added or taken away since it was"
-        " sealed, and that every line was sealed in time. Reads only."
+        "Check that audit log entries were sealed on time, and that none has been changed, inserted"
+        " or deleted since. Prints BROKEN for each problem and exits with status 1. Prints"
+        " UNVERIFIED for entries from version 0.1.0 that cannot be checked. Changes nothing."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take what is known from elsewhere."""
+        """Accept digests kept outside the database, and known sealing delays."""
         parser.add_argument(
-            "--digest", help="a link's digest from the logs; it must still be part of the chain"
+            "--digest",
+            help="require this digest, from an audit_sealed log message, to be in the chain",
         )
         parser.add_argument(
             "--digests",
             type=Path,
             metavar="FILE",
-            help="digests that were handed over (SARVEX_DIGESTS_TO); the chain must have them all",
+            help="compare the chain with a file of digests exported through SARVEX_DIGESTS_TO",
         )
         parser.add_argument(
             "--late-through",
             type=int,
             default=0,
             metavar="NUMBER",
-            help="links up to this one may have been made late: it is known why",
+            help="accept late sealing up to this link number, for example after a worker outage;"
+            " entries changed after sealing still fail",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Print what does not hold, and what was looked at."""
+        """Print the findings and a summary."""
         with one_moment():  # lines are sealed and pruned meanwhile
             broken = self._verify(options["digest"], late_through=options["late_through"])
         if options["digests"]:  # which may have links of this very moment
@@ -62,12 +66,18 @@ class Command(BaseCommand):
 
     def _verify(self, digest: str | None, *, late_through: int) -> int:
         broken = 0
-        for finding in findings(late_through=late_through):
-            broken += 1
-            self.stdout.write(f"BROKEN {finding.subject}: {finding.reason}")
-        if digest and not Link.objects.filter(digest=digest).exists():
+        for finding in report(late_through=late_through):
+            broken += finding.is_broken
+            label = "BROKEN" if finding.is_broken else "UNVERIFIED"
+            self.stdout.write(f"{label} {finding.subject}: {finding.reason}")
+        seals = LegacySeal.objects.all() if last_seal() else LegacySeal.objects.none()
+        if digest and not (
+            Link.objects.filter(digest=digest).exists() or seals.filter(digest=digest).exists()
+        ):
             broken += 1
             self.stdout.write(f"BROKEN no link has the digest {digest}: the chain was made anew")
+        if count := seals.count():
+            self.stdout.write(f"{count} seals from version 0.1.0")
         self.stdout.write(
             f"{Link.objects.count()} links, {MutationAttempt.objects.count()} lines,"
             f" {unsealed_lines()} of them not sealed yet; {broken} broken"
