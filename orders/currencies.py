@@ -115,7 +115,7 @@ def refusal_for(amount: int, currency: str, *, charge: bool = False) -> str | No
     if not least <= amount <= row.most:
         return f"Must be from {lowest} to {highest}, not {amount_text}."
     if amount % row.step:
-        return f"Must be in steps of {step}, not {amount_text}: cards take nothing finer."
+        return f"Must be a multiple of {step} for card payments, not {amount_text}."
     return None
 
 

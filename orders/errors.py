@@ -25,69 +25,75 @@ class Kind(NamedTuple):
 
 
 REFUSALS: dict[str, Kind] = {
-    "invalid_request": Kind(400, "The request is not valid"),
-    "malformed_json": Kind(400, "The body is not acceptable JSON"),
+    "invalid_request": Kind(400, "The request is invalid"),
+    "malformed_json": Kind(400, "The request body is not valid JSON"),
     "idempotency_key_missing": Kind(400, "An Idempotency-Key header is required"),
-    "idempotency_key_invalid": Kind(400, "The Idempotency-Key header is not valid"),
-    "payment_method_unknown": Kind(400, "The provider knows no such payment method"),
+    "idempotency_key_invalid": Kind(400, "The Idempotency-Key header is invalid"),
+    "payment_method_unknown": Kind(400, "The provider does not recognise this payment method"),
     "payment_method_unusable": Kind(400, "The payment method cannot be used"),
     "unauthenticated": Kind(401, "A valid API key is required"),
     "payment_declined": Kind(402, "The payment was declined"),
-    "payment_requires_action": Kind(402, "The payment needs an action by the buyer"),
-    "forbidden": Kind(403, "This key may not do that"),
-    "not_found": Kind(404, "There is nothing here"),
-    "method_not_allowed": Kind(405, "The method is not allowed here"),
-    "idempotency_key_reused": Kind(409, "The key already stands for another request"),
-    "checkout_already_completed": Kind(409, "The checkout has its order already"),
-    "merchant_order_already_paid": Kind(409, "The merchant's own order is paid already"),
+    "payment_requires_action": Kind(402, "The payment requires action from the buyer"),
+    "forbidden": Kind(403, "The API key does not have the required permission"),
+    "not_found": Kind(404, "The resource was not found"),
+    "method_not_allowed": Kind(405, "The HTTP method is not allowed for this resource"),
+    "idempotency_key_reused": Kind(409, "This idempotency key was used for a different request"),
+    "checkout_already_completed": Kind(409, "The checkout is already completed"),
+    "merchant_order_already_paid": Kind(409, "The merchant order is already paid"),
     "checkout_canceled": Kind(409, "The checkout was canceled"),
     "checkout_expired": Kind(409, "The checkout has expired"),
-    "amount_changed": Kind(409, "The amount is not the expected one"),
-    "invalid_transition": Kind(409, "The order cannot go there from where it is"),
-    "refund_exceeds_captured": Kind(409, "The refund is more than is left"),
+    "amount_changed": Kind(409, "The amount does not match the expected amount"),
+    "invalid_transition": Kind(409, "The order's status does not allow this action"),
+    "refund_exceeds_captured": Kind(409, "The refund exceeds the refundable amount"),
     "idempotency_request_in_progress": Kind(
-        409, "The same request is still being worked on", True, 2
+        409, "A request with this idempotency key is still in progress", True, 2
     ),
     "checkout_in_progress": Kind(409, "Another request is completing the checkout", True, 5),
-    "operation_in_progress": Kind(409, "Another operation on the order is under way", True, 5),
-    "payload_too_large": Kind(413, "The body is too large"),
-    "unsupported_media_type": Kind(415, "The body must be JSON in UTF-8"),
+    "operation_in_progress": Kind(409, "Another operation on the order is in progress", True, 5),
+    "payload_too_large": Kind(413, "The request body is too large"),
+    "unsupported_media_type": Kind(415, "The request body must be UTF-8 JSON"),
     "rate_limited": Kind(429, "Too many requests", True, 1),
-    "internal_error": Kind(500, "Something went wrong on our side", True, 5),
+    "internal_error": Kind(500, "An internal error occurred", True, 5),
     "payment_handler_misconfigured": Kind(
-        502, "The merchant's payment provider is not set up correctly", True, 60
+        502, "The merchant's payment provider is misconfigured", True, 60
     ),
     "payment_handler_unavailable": Kind(
         503, "The payment provider could not be reached; nothing was charged", True, 5
     ),
-    "service_unavailable": Kind(503, "The service cannot work at the moment", True, 2),
+    "service_unavailable": Kind(503, "The service is temporarily unavailable", True, 2),
 }
 
 
 class ProblemDocument(Document):
-    """Why something was not done (RFC 9457). `code` says it to programs, `detail` to people."""
+    """An error (RFC 9457). Use `code` in programs; `detail` is a human-readable message."""
 
     type: str = GIVEN
     title: str
     status: int
     detail: str = GIVEN
-    code: Annotated[str, "Others may be added: go by `status` and `retryable` then."] = GIVEN
-    retryable: Annotated[bool, "Whether the same request may be sent again, as it is."]
+    code: Annotated[
+        str, "New codes may be added. Handle an unknown code by its `status` and `retryable`."
+    ] = GIVEN
+    retryable: Annotated[bool, "Whether you can retry the request unchanged."]
     request_id: str = GIVEN
-    errors: Annotated[dict[str, list[str]], "What is wrong with each member."] = OPTIONAL
-    violations: Annotated[list[str], "What stands in the way."] = OPTIONAL
-    order_id: Annotated[str | None, "The order that it is about."] = OPTIONAL
+    errors: Annotated[dict[str, list[str]], "Validation messages for each invalid field."] = (
+        OPTIONAL
+    )
+    violations: Annotated[list[str], "The reasons why the action is not allowed."] = OPTIONAL
+    order_id: Annotated[str | None, "The id of the related order."] = OPTIONAL
     operation: (
         Annotated[dict[str, Any], Component("Operation")]
         | Annotated[dict[str, Any], Component("OperationSummary")]
         | None
     ) = OPTIONAL
-    decline_code: Annotated[str, "The provider's reason."] = OPTIONAL
-    amount_refundable: Annotated[int, "What is left, in minor units."] = OPTIONAL
-    amount_total: Annotated[int, "With `amount_changed`: what it is."] = OPTIONAL
-    expected_amount_total: Annotated[int, "With `amount_changed`: what was expected."] = OPTIONAL
-    amount_refunded: Annotated[int, "With `amount_changed`: what it is."] = OPTIONAL
-    expected_amount_refunded: Annotated[int, "With `amount_changed`: what was expected."] = OPTIONAL
+    decline_code: Annotated[str, "The provider's reason for the decline."] = OPTIONAL
+    amount_refundable: Annotated[int, "The refundable amount, in minor units."] = OPTIONAL
+    amount_total: Annotated[int, "For `amount_changed`: the actual amount."] = OPTIONAL
+    expected_amount_total: Annotated[int, "For `amount_changed`: the expected amount."] = OPTIONAL
+    amount_refunded: Annotated[int, "For `amount_changed`: the actual amount."] = OPTIONAL
+    expected_amount_refunded: Annotated[int, "For `amount_changed`: the expected amount."] = (
+        OPTIONAL
+    )
 
 
 class Refusal(Exception):

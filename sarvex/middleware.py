@@ -168,7 +168,7 @@ class PeopleForms:
         """Read the form, and let it through if it is all there."""
         if request.method == "POST" and request.path_info.startswith(PEOPLE):
             if request.META.get("HTTP_TRANSFER_ENCODING"):
-                raise BadRequest("nobody can tell whether a form in chunks is whole")
+                raise BadRequest("a chunked form body cannot be checked for completeness")
             try:
                 read_raw(request)
             except Refusal as refusal:

@@ -51,7 +51,7 @@ def switch(name: str, *, default: bool = False) -> bool:
     """Read a yes or no; the error names the variable."""
     text = env.str(name, default="1" if default else "0").strip().lower()
     if text not in {"1", "true", "yes", "on", "0", "false", "no", "off", ""}:
-        raise ImproperlyConfigured(f"{name}={text!r} is neither yes (1) nor no (0)")
+        raise ImproperlyConfigured(f"{name}={text!r} must be 1 (yes) or 0 (no)")
     return text in {"1", "true", "yes", "on"}
 
 
@@ -106,22 +106,20 @@ SARVEX_BUYER_ACTION_TIMEOUT = seconds("SARVEX_BUYER_ACTION_TIMEOUT", "30m")
 
 if SARVEX_STALE_AFTER <= SARVEX_PROVIDER_TIMEOUT:
     raise ImproperlyConfigured(
-        "SARVEX_STALE_AFTER must be longer than SARVEX_PROVIDER_TIMEOUT: until the provider call"
-        " has timed out, its own thread may still be sending it"
+        "SARVEX_STALE_AFTER must be longer than SARVEX_PROVIDER_TIMEOUT: a provider call may be"
+        " in progress until it times out"
     )
 if SARVEX_AUDIT_RETENTION < SARVEX_REPLAY_WINDOW:
     raise ImproperlyConfigured(
-        "SARVEX_AUDIT_RETENTION must not be shorter than SARVEX_REPLAY_WINDOW:"
-        " an answer that may still be replayed cannot be pruned"
+        "SARVEX_AUDIT_RETENTION must not be shorter than SARVEX_REPLAY_WINDOW: responses must be"
+        " kept while they can be replayed"
     )
 
 # Where the digests of the trail's chain are handed over: a file, or an HTTPS endpoint. Whoever owns
 # the database cannot change what is there.
 SARVEX_DIGESTS_TO = env.str("SARVEX_DIGESTS_TO", default="").strip()
 if SARVEX_DIGESTS_TO and not SARVEX_DIGESTS_TO.startswith(("/", "https://")):
-    raise ImproperlyConfigured(
-        "SARVEX_DIGESTS_TO is neither the absolute path of a file nor an https:// address"
-    )
+    raise ImproperlyConfigured("SARVEX_DIGESTS_TO must be an absolute file path or an https:// URL")
 
 # --- PostgreSQL ---------------------------------------------------------------------------------
 
@@ -138,7 +136,7 @@ except ValueError:
 SARVEX_DATABASE_POOLER = env.str("SARVEX_DATABASE_POOLER", default="").strip().lower()
 if SARVEX_DATABASE_POOLER not in {"", "transaction"}:
     raise ImproperlyConfigured(
-        f"SARVEX_DATABASE_POOLER={SARVEX_DATABASE_POOLER!r} is neither transaction nor empty"
+        f"SARVEX_DATABASE_POOLER={SARVEX_DATABASE_POOLER!r} must be transaction or empty"
     )
 # What lasts longer than a transaction would be found, or missed, by somebody else's.
 _time_outs = {
@@ -172,7 +170,7 @@ DATABASES = {
                 "reconnect_timeout": 1.0,
             },
             "application_name": "sarvex",
-            # Recurring statements are prepared by PostgreSQL; docs/performance.md has numbers.
+            # Recurring statements are prepared by PostgreSQL.
             "server_side_binding": True,
             "prepare_threshold": None if SARVEX_DATABASE_POOLER else 3,
             "connect_timeout": 5,
@@ -181,7 +179,7 @@ DATABASES = {
             "keepalives_interval": 5,
             "keepalives_count": 3,
             "tcp_user_timeout": 15_000,
-            # Behind a pooler the database's role has them: docs/operations.md.
+            # Behind a pooler the database's role has them: docs/deployment.md.
             **({} if SARVEX_DATABASE_POOLER else _time_outs),
         },
     }
@@ -227,7 +225,7 @@ CELERY_BEAT_SCHEDULER = "sarvex.beat.Scheduler"
 CELERY_BEAT_SCHEDULE = {
     "deliver what no nudge told of": {"task": "idempotency.deliver_due", "schedule": 2.0},
     "look up unknown outcomes": {"task": "orders.reconcile_operations", "schedule": 5.0},
-    # Does nothing but look until a day is over, and then a part of the work each time.
+    # These two only poll; orders/reconciliation/schedule.py decides when work is due.
     "compare with the providers": {"task": "orders.reconcile_providers", "schedule": 30.0},
     "read the balances": {"task": "orders.read_balances", "schedule": 60.0},
     "write down the anomalies": {
@@ -272,13 +270,11 @@ EMAIL_TIMEOUT = seconds("EMAIL_TIMEOUT", "10").total_seconds()
 DEFAULT_FROM_EMAIL = env.str("DEFAULT_FROM_EMAIL", default="").strip()
 SENDS_MAIL = bool(EMAIL_HOST)
 if SENDS_MAIL and "@" not in DEFAULT_FROM_EMAIL:
-    raise ImproperlyConfigured(
-        "DEFAULT_FROM_EMAIL must be the address that mails come from when EMAIL_HOST is set"
-    )
+    raise ImproperlyConfigured("DEFAULT_FROM_EMAIL must be a sender address when EMAIL_HOST is set")
 if EMAIL_USE_TLS and EMAIL_USE_SSL:
     raise ImproperlyConfigured(
-        "EMAIL_USE_TLS (STARTTLS) and EMAIL_USE_SSL exclude one another: set the one that the mail"
-        " server's port speaks"
+        "EMAIL_USE_TLS (STARTTLS) and EMAIL_USE_SSL are mutually exclusive: set the one that the"
+        " mail server's port uses"
     )
 # Where people open Sarvex, for the links in mails.
 SARVEX_URL = url("SARVEX_URL", {"http", "https"})
@@ -390,7 +386,7 @@ AXES_CLIENT_IP_CALLABLE = "orders.people.sign_in.client_address.counted_address"
 SARVEX_SECOND_FACTOR = env.str("SARVEX_SECOND_FACTOR", default="optional").strip().lower()
 if SARVEX_SECOND_FACTOR not in {"optional", "staff"}:
     raise ImproperlyConfigured(
-        f"SARVEX_SECOND_FACTOR={SARVEX_SECOND_FACTOR!r} is neither optional nor staff"
+        f"SARVEX_SECOND_FACTOR={SARVEX_SECOND_FACTOR!r} must be optional or staff"
     )
 OTP_TOTP_ISSUER = "Sarvex"
 
@@ -472,7 +468,11 @@ REST_FRAMEWORK = {
 SPECTACULAR_SETTINGS = {
     "TITLE": "Sarvex",
     "VERSION": __version__,
-    "DESCRIPTION": "One intention, one charge, one order, one answer: effectively once.",
+    "DESCRIPTION": (
+        "Checkouts, orders and payments for shopping agents and merchants. Requests are processed"
+        " effectively once: a retry with the same idempotency key never creates a second charge"
+        " or order."
+    ),
     "OAS_VERSION": "3.1.1",
     "SERVE_INCLUDE_SCHEMA": False,
     "SERVE_PUBLIC": True,

@@ -61,25 +61,27 @@ def _nothing(request: HttpRequest) -> HttpResponse:
 def _bad_request(request: HttpRequest, exception: Exception) -> HttpResponse:
     if pages.is_for_people(request):
         return pages.bad_request(request)
-    return refusal_response("invalid_request", "The request cannot be read.", request)
+    return refusal_response("invalid_request", "The request is malformed.", request)
 
 
 def _not_found(request: HttpRequest, exception: Exception) -> HttpResponse:
     if pages.is_for_people(request):
         return pages.not_found(request)
-    return refusal_response("not_found", "There is nothing at this address.", request)
+    return refusal_response("not_found", "The requested resource does not exist.", request)
 
 
 def _forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
     if pages.is_for_people(request):
         return pages.forbidden(request, exception)
-    return refusal_response("forbidden", "This is not allowed.", request)
+    return refusal_response(
+        "forbidden", "You do not have permission to make this request.", request
+    )
 
 
 def _failed(request: HttpRequest) -> HttpResponse:
     if pages.is_for_people(request):
         return pages.failed(request)
-    return refusal_response("internal_error", "Something went wrong on our side.", request)
+    return refusal_response("internal_error", "An internal error occurred.", request)
 
 
 # Every other address; with DEBUG on, Django would tell all routes in a page of HTML instead.

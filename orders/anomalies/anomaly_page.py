@@ -52,11 +52,11 @@ ANOMALY_ID = re.compile(
 
 
 class AnomalyDocument(Document):
-    """Something that should not be."""
+    """A possible problem that needs review, such as a duplicate charge."""
 
     object: Literal["anomaly"]
     id: str
-    kind: Annotated[str, f"{', '.join(KINDS)}; others may be added."]
+    kind: Annotated[str, f"One of {', '.join(KINDS)}. New values may be added."]
     merchant_id: str
     idempotency_key: str = source("key")
     order_ids: list[str]

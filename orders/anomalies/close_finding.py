@@ -17,7 +17,7 @@ from orders.payments.keys import Change
 
 
 class FindingNotOpen(Refusal):
-    """The finding has ended, or was closed before."""
+    """The finding is already resolved or closed."""
 
     code = "invalid_transition"
 
@@ -35,7 +35,9 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
         NotFound, KeyReused, RequestInProgress
     """
     if not reason.strip():
-        raise Invalid("A reason is needed.", errors={"reason": ["Say why it needs nobody."]})
+        raise Invalid(
+            "A reason is required.", errors={"reason": ["Explain why no action is needed."]}
+        )
 
     def close(key: ClaimedKey | None) -> Change:
         findings = Finding.objects.select_for_update().filter(merchant=claim.merchant)
@@ -43,7 +45,7 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
         if finding is None:
             raise NotFound("No such finding.")
         if not finding.is_open:
-            raise FindingNotOpen("The finding has ended, or was closed before.")
+            raise FindingNotOpen("The finding is already resolved or closed.")
         if finding.kind == LIKELY_DUPLICATE:
             pair = sorted(finding.evidence["checkout_session_ids"])
             remember_repeat(claim.merchant, pair, reason=reason, actor=claim.actor, now=now)

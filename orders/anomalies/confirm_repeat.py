@@ -25,9 +25,11 @@ def confirm_repeat(
         Invalid: no reason, or these are not two purchases of one merchant.
     """
     if not reason.strip():
-        raise Invalid("A reason is needed.", errors={"reason": ["Say how you know."]})
+        raise Invalid(
+            "A reason is required.", errors={"reason": ["Explain how you confirmed this."]}
+        )
     if one.id == other.id or one.merchant_id != other.merchant_id:
-        raise Invalid("These are not two purchases of one merchant.")
+        raise Invalid("Select two different purchases from the same merchant.")
     remember_repeat(
         one.merchant_id, sorted([one.id, other.id]), reason=reason.strip(), actor=actor, now=now
     )

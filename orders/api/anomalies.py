@@ -22,7 +22,7 @@ class ListAnomalies(Endpoint):
 
     @extend_schema(**schemas.LIST_ANOMALIES)
     def get(self, request: Request, merchant_id: str) -> Response:
-        """Return the merchant's anomalies as they are now, newest first."""
+        """Returns the merchant's current anomalies, newest first."""
         parameters = request.query_params.dict()
         if "kind" in parameters:
             one_of("kind", parameters["kind"], list(KINDS))

@@ -82,7 +82,7 @@ def _look_up(digest: str) -> Principal:
     key = ApiKey.objects.select_related("merchant").filter(hash=digest, revoked_at=None).first()
     if key is None:
         _remembered.pop(digest, None)
-        raise Unauthenticated("The API key is not valid, or was revoked.")
+        raise Unauthenticated("The API key is invalid or has been revoked.")
     now = timezone.now()
     if key.last_used_at is None or now - key.last_used_at > LAST_USE_RESOLUTION:
         _uses.add(key.id)
@@ -110,4 +110,11 @@ class ApiKeyScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-c
 
     def get_security_definition(self, auto_schema: object) -> dict[str, str]:
         """Return the security scheme object."""
-        return {"type": "http", "scheme": "bearer", "description": "An API key of one merchant."}
+        return {
+            "type": "http",
+            "scheme": "bearer",
+            "description": (
+                "An API key. Each key belongs to one merchant and has one role: agent, merchant or"
+                " operator."
+            ),
+        }

@@ -59,7 +59,9 @@ def read_body(request: HttpRequest) -> Any:
     raw = read_raw(request)
     if not raw:
         # A chunked body that was cut off before its first byte looks the same.
-        message = "The request has no body. Send a JSON object, {} at the least."
+        message = (
+            "The request body is empty. Send a JSON object, or {} if there are no fields to send."
+        )
         raise Invalid(message, errors={"body": [message]})
     _refuse_other_media(request)
     return parse(raw)
@@ -88,12 +90,14 @@ def parse(raw: bytes) -> Any:
     try:
         value = orjson.loads(raw)
         if raw.count(b"{") + raw.count(b"[") > DEEPEST and _is_deeper(value, DEEPEST):
-            raise MalformedJson(f"The body may be nested {DEEPEST} deep at the most.")
+            raise MalformedJson(
+                f"The request body must not be nested more than {DEEPEST} levels deep."
+            )
         json.loads(raw, object_pairs_hook=_without_duplicates)
     except ValueError as error:  # of orjson, or of an integer longer than Python reads
-        raise MalformedJson(f"The body is not acceptable JSON: {error}.") from error
+        raise MalformedJson(f"The request body is not valid JSON: {error}.") from error
     if b"\\u0000" in raw and _has_nul(value):
-        raise MalformedJson("Text must not contain NUL characters.")
+        raise MalformedJson("Strings must not contain NUL characters.")
     return value
 
 
@@ -112,17 +116,20 @@ def read_raw(request: HttpRequest) -> bytes:
     length = request.META.get("CONTENT_LENGTH") or ""
     declared_length = int(length) if length.isdecimal() else 0
     if declared_length > most:
-        raise PayloadTooLarge(f"The body may have {most} bytes at the most.")
+        raise PayloadTooLarge(f"The request body must not exceed {most} bytes.")
     try:
         raw = request.body if declared_length else _read_stream(request, most + 1)
     except (UnreadablePostError, OSError) as error:  # as other web servers tell of it
-        raise IncompleteBody("The body broke off on its way. Nothing was begun.") from error
+        raise IncompleteBody(
+            "The request body is incomplete. The request was not processed."
+        ) from error
     if len(raw) < declared_length:
         raise IncompleteBody(
-            f"Of the body's {declared_length} bytes {len(raw)} arrived. Nothing was begun."
+            f"The request body is incomplete: received {len(raw)} of {declared_length} bytes. The"
+            " request was not processed."
         )
     if len(raw) > most:
-        raise PayloadTooLarge(f"The body may have {most} bytes at the most.")
+        raise PayloadTooLarge(f"The request body must not exceed {most} bytes.")
     return raw
 
 
@@ -163,7 +170,7 @@ def _without_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     members = dict(pairs)
     if len(members) != len(pairs):
         twice, _ = Counter(name for name, _ in pairs).most_common(1)[0]
-        raise MalformedJson(f"The member {twice!r} occurs twice.")
+        raise MalformedJson(f"Duplicate field: {twice!r}.")
     return members
 
 

@@ -34,7 +34,7 @@ class CreateCheckout(Endpoint):
 
     @extend_schema(**schemas.CREATE_CHECKOUT)
     def post(self, request: Request) -> HttpResponse:
-        """Freeze a priced basket; 201 with the session."""
+        """Creates a checkout session with fixed line items and prices."""
         body, now, key = self.body, timezone.now(), key_of(request._request)
         fields = validated(CheckoutInput, body)
         claim = claim_from(
@@ -58,7 +58,7 @@ class ReadCheckout(Endpoint):
 
     @extend_schema(**schemas.READ_CHECKOUT)
     def get(self, request: Request, checkout_id: str) -> Response:
-        """Return the session, with its order or its operation once there is one."""
+        """Returns the checkout session, including its order id or operation if it has one."""
         if not self.principal.is_agent:
             arrivals.flush_and_wait()
         return Response(checkout_as_seen_by(self.principal, checkout_id, now=timezone.now()))
@@ -96,7 +96,7 @@ class CompleteCheckout(Endpoint):
         payment = Payment(**fields["payment"]) if "payment" in fields else None
         if payment and payment.handler not in known_handlers():
             raise Invalid(
-                "There is no such payment handler.",
+                "Unknown payment handler.",
                 errors={"payment.handler": [f"Must be one of: {', '.join(known_handlers())}."]},
             )
         respond_async = prefers_async(request._request)
@@ -118,7 +118,7 @@ def _base_url(request: Request) -> str:
     try:
         return settings.SARVEX_URL or request.build_absolute_uri("/")
     except DisallowedHost as error:
-        message = "A hand-off needs Sarvex's public URL. Ask the operator to set SARVEX_URL."
+        message = "Redirecting the buyer requires a public URL. Ask the operator to set SARVEX_URL."
         raise Invalid(message, errors={"payment.return_url": [message]}) from error
 
 
@@ -129,7 +129,7 @@ class CancelCheckout(Endpoint):
 
     @extend_schema(**schemas.CANCEL_CHECKOUT)
     def post(self, request: Request, checkout_id: str) -> HttpResponse:
-        """Close the session for good; 200 with the session."""
+        """Cancels an open checkout session. A canceled session cannot be completed."""
         body, now, key = self.optional_body, timezone.now(), key_of(request._request)
         validated(NothingInput, body)
         claim = claim_from(

@@ -100,7 +100,9 @@ def _page_schema(document: type[Document]) -> Schema:
             "data": {"type": "array", "items": reference(document)},
             "next_cursor": {
                 "type": ["string", "null"],
-                "description": "The next page's `cursor`; null on the last one.",
+                "description": (
+                    "Pass this value as `cursor` to get the next page. Null on the last page."
+                ),
             },
         },
         "required": ["data", "next_cursor"],

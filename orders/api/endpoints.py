@@ -41,13 +41,16 @@ class Endpoint(APIView):
         principal = self.principal
         merchant_id = kwargs.get("merchant_id")
         if merchant_id is not None and merchant_id != principal.merchant_id:
-            raise NotFound("There is nothing at this address.")
+            raise NotFound("The requested resource does not exist.")
         # HEAD is GET without its body, and tells as much by its headers.
         method = "GET" if request.method == "HEAD" else request.method or ""
         allowed = self.roles.get(method, frozenset())
         if allowed and principal.role not in allowed:
             needed = " or ".join(sorted(allowed))
-            raise Forbidden(f"This needs a key of the role {needed}; yours is {principal.role}.")
+            raise Forbidden(
+                f"This request requires an API key with the {needed} role. Your key has the"
+                f" {principal.role} role."
+            )
         self._refuse_odd_parameters(request)
 
     def handle_exception(self, exc: Exception) -> Response:
@@ -83,8 +86,8 @@ class Endpoint(APIView):
                 and operation.actor.startswith("staff:")
             ):
                 raise CheckoutAlreadyCompleted(
-                    "The database had lost this purchase, and the merchant has made its order"
-                    f" {operation.order_id} since. Ask the merchant about it.",
+                    "This purchase was lost from the database, and the merchant has recovered it"
+                    f" as order {operation.order_id}. Contact the merchant for details.",
                     order_id=operation.order_id,
                 )
 
@@ -106,13 +109,13 @@ class Endpoint(APIView):
             if name not in self.filters | {"limit", "cursor"}:
                 errors[name] = ["Unknown parameter."]
             elif len(values) > 1:
-                errors[name] = ["Must be given once."]
+                errors[name] = ["Must not be repeated."]
             elif not values[0] or "\0" in values[0]:
                 # An empty filter would list everything, which is hardly what was meant.
-                errors[name] = ["Must not be empty, nor contain NUL characters."]
+                errors[name] = ["Must not be empty or contain NUL characters."]
         if errors:
             raise Invalid(
-                "Some query parameters are not valid; `errors` names them.", errors=errors
+                "Some query parameters are invalid. See `errors` for details.", errors=errors
             )
 
     @cached_property

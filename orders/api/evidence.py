@@ -20,7 +20,7 @@ class ReadEvidence(Endpoint):
 
     @extend_schema(**schemas.READ_EVIDENCE)
     def get(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
-        """Return a signed ZIP archive with the evidence as JSON and as a page."""
+        """Returns a signed ZIP archive with the purchase's dispute evidence as JSON and HTML."""
         evidence = give_evidence(access.order(self.principal, order_id), now=timezone.now())
         return HttpResponse(
             evidence.content, content_type="application/zip", headers=evidence.headers

@@ -53,7 +53,7 @@ COMPLETE = {
     "expected_amount_total": 3500,
 }
 SHIP = {"carrier": "UPS", "tracking_number": "1Z999AA10123456784"}
-REFUND = {"amount": 500, "reason": "One tee came late"}
+REFUND = {"amount": 500, "reason": "Late delivery"}
 
 # --- Rows ---------------------------------------------------------------------------------------
 
@@ -119,7 +119,7 @@ def _operation(type_: str, status: str, **facts: Any) -> Operation:
     )
 
 
-_no_answer = {"error_code": "no_answer", "error_message": "Stripe's answer did not arrive."}
+_no_answer = {"error_code": "no_answer", "error_message": "No response was received from Stripe."}
 _charge = _operation("charge", "indeterminate", **_no_answer)
 _declined = _operation(
     "charge", "failed", error_code="card_declined", error_message="Your card was declined."
@@ -154,7 +154,7 @@ ORDER = order_document(_order())
 PURCHASE = PurchaseDocument.of(
     _checkout,
     status_detail=Sign.TO_SHIP,
-    status_message="Paid. The goods are to be sent.",
+    status_message="Paid: 35.00 USD.",
     order=ORDER,
 )
 SHIPPED_ORDER = order_document(_order(status=Order.Status.SHIPPED, **SHIP))
@@ -200,7 +200,9 @@ ANOMALY = AnomalyDocument.of(
         merchant_id="acme",
         key=_KEY,
         at=AT,
-        detail="The same buyer bought the same goods twice within ten minutes, under other keys.",
+        detail=(
+            "The same buyer bought the same items twice within ten minutes, with different keys."
+        ),
         order_ids=[_ORDER_ID, "6b0e31d28d59bacfee392cb4"],
     )
 )
@@ -234,8 +236,8 @@ def problem_example(code: str) -> Example:
 
 _PROBLEMS: dict[str, tuple[str, dict[str, Any]]] = {
     "invalid_request": (
-        "payment.token: Is required.",
-        {"errors": {"payment.token": ["Is required."]}},
+        "payment.token: This field is required.",
+        {"errors": {"payment.token": ["This field is required."]}},
     ),
     "payment_method_unknown": (
         "No such PaymentMethod: 'pm_1'.",
@@ -250,11 +252,11 @@ _PROBLEMS: dict[str, tuple[str, dict[str, Any]]] = {
         {"decline_code": "authentication_required", "operation": operation_document(_declined)},
     ),
     "checkout_already_completed": (
-        f"The checkout was completed before; its order is {_ORDER_ID}.",
+        f"The checkout is already completed. Its order is {_ORDER_ID}.",
         {"order_id": _ORDER_ID},
     ),
     "merchant_order_already_paid": (
-        f"Another checkout was paid for the merchant's order 1001; its order is {_ORDER_ID}.",
+        f"Another checkout has already paid for merchant order 1001. Its order is {_ORDER_ID}.",
         {"order_id": _ORDER_ID},
     ),
     "checkout_in_progress": (
@@ -262,18 +264,26 @@ _PROBLEMS: dict[str, tuple[str, dict[str, Any]]] = {
         {"operation": INDETERMINATE},
     ),
     "operation_in_progress": (
-        "A refund of the order is under way. Nothing new was begun.",
+        "A refund is in progress for this order. This request was not processed.",
         {"order_id": _ORDER_ID, "violations": ["A refund of the order is indeterminate."]},
     ),
     "invalid_transition": (
-        "The order cannot be shipped. It was cancelled.",
-        {"order_id": _ORDER_ID, "violations": ["It was cancelled."]},
-    ),
-    "refund_exceeds_captured": (
-        "The order cannot be refunded. 40.00 USD is more than the 30.00 USD that are left.",
+        (
+            "The order cannot be shipped. The order's status must be confirmed to change"
+            " to shipped, but it is cancelled."
+        ),
         {
             "order_id": _ORDER_ID,
-            "violations": ["40.00 USD is more than the 30.00 USD that are left."],
+            "violations": [
+                "The order's status must be confirmed to change to shipped, but it is cancelled."
+            ],
+        },
+    ),
+    "refund_exceeds_captured": (
+        "The order cannot be refunded. 40.00 USD exceeds the refundable amount of 30.00 USD.",
+        {
+            "order_id": _ORDER_ID,
+            "violations": ["40.00 USD exceeds the refundable amount of 30.00 USD."],
             "amount_refundable": 3000,
         },
     ),

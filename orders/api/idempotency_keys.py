@@ -20,9 +20,12 @@ class ReadIdempotencyKey(Endpoint):
 
     @extend_schema(**schemas.READ_KEY)
     def get(self, request: Request, merchant_id: str, key: str) -> Response:
-        """Return the key's state, its answer's status, its order, and the requests that arrived."""
+        """Returns the outcome of the requests that used an idempotency key.
+
+        For a checkout completed without a key, look up `checkout:<id>`.
+        """
         if len(key) > 255 or "\0" in key:
-            raise NotFound("No request with this key has begun anything.")
+            raise NotFound("No request with this idempotency key has been processed.")
         arrivals.flush_and_wait()
         # A key may end in slashes of its own; at other addresses they mean nothing.
         path = request._request.path

@@ -21,12 +21,13 @@ ACCEPTED = 202
 VISIBLE_ASCII = re.compile(r"[\x21-\x7e]{1,255}")
 
 KEY_DESCRIPTION = """\
-Names your intention. Reuse the SAME value on every retry of the same purchase: after a time-out,
-a dropped connection, a 5xx, a 202 or a crash of your own. A retry with the same value can never
-charge twice; a retry with a new value is a NEW purchase attempt. Use a new value only for a new
-purchase, or to try another payment after a 402. Derive it from the purchase (for example the id of
-your task and the step in it), store it before you send, and never make it from the clock or at
-random per attempt. 1 to 255 visible ASCII characters; the prefix `sarvex:` is reserved."""
+A unique value that makes the request safe to retry. Reuse the SAME value on every retry: after a
+timeout, a dropped connection, a 5xx, a 202 or a client crash. A retry with the same value never
+charges twice, but a new value starts a NEW attempt. Use a new value only for a new
+purchase or action, or to try another payment method after a 402. Derive the value from the purchase
+(for example, your task id and step) and store it before you send the request. Do not generate it
+from the clock or at random for each attempt. Must be 1 to 255 visible ASCII characters. The prefix
+`sarvex:` is reserved."""
 
 
 KEY_SCHEMA = {
@@ -60,12 +61,14 @@ def key_of(request: HttpRequest) -> str:
     if header is None:
         return ""
     if _is_several(header):
-        raise KeyInvalid("The request has several Idempotency-Key headers: it can have one name.")
+        raise KeyInvalid("Send only one Idempotency-Key header.")
     key: str = header[1:-1] if len(header) >= 2 and header[0] == header[-1] == '"' else header
     if not VISIBLE_ASCII.fullmatch(key):
-        raise KeyInvalid("An Idempotency-Key has 1 to 255 visible ASCII characters, no spaces.")
+        raise KeyInvalid(
+            "The Idempotency-Key must be 1 to 255 visible ASCII characters, without spaces."
+        )
     if key.startswith(RESERVED):
-        raise KeyInvalid(f"Keys that begin with {RESERVED!r} are reserved.")
+        raise KeyInvalid(f"Idempotency keys that start with {RESERVED!r} are reserved.")
     return key
 
 
@@ -94,8 +97,8 @@ def required_key(request: HttpRequest) -> str:
     key = key_of(request)
     if not key:
         raise KeyMissing(
-            "This request may move money: name it with an Idempotency-Key header, and reuse the"
-            " same value on every retry of it."
+            "This request requires an Idempotency-Key header. Send a unique value, and reuse the"
+            " same value on every retry."
         )
     return key
 
@@ -120,7 +123,7 @@ def claim_from(
         print_of_it = content(actor=principal.actor)
     except Uncanonical as error:
         raise Invalid(
-            f"The body cannot be compared with a later retry: {error}.",
+            f"The request body contains an unsupported value: {error}.",
             errors={"body": ["Numbers must be integers within ±(2^53 - 1)."]},
         ) from error
     return Claim(

@@ -25,10 +25,10 @@ class Messages:
     """What is said of a wrong value, whichever member it is."""
 
     default_error_messages: ClassVar[dict[str, Any]] = {
-        "required": "Is required.",
+        "required": "This field is required.",
         "null": "Must not be null.",
         "blank": "Must not be empty.",
-        "max_length": "May have {max_length} characters at the most.",
+        "max_length": "Must be at most {max_length} characters.",
         "min_value": "Must be {min_value} or more.",
         "max_value": "Must be {max_value} or less.",
     }
@@ -38,7 +38,7 @@ OF_LISTS = {
     **Messages.default_error_messages,
     "not_a_list": "Must be a list.",
     "empty": "Must not be empty.",
-    "max_length": "May have {max_length} elements at the most.",
+    "max_length": "Must have at most {max_length} items.",
 }
 
 
@@ -139,11 +139,12 @@ class Metadata(Messages, serializers.Field[Any, Any, Any, Any]):
         if not isinstance(data, dict):
             raise serializers.ValidationError("Must be an object.")
         if len(data) > MOST_METADATA:
-            raise serializers.ValidationError(f"May have {MOST_METADATA} members at the most.")
+            raise serializers.ValidationError(f"Must have at most {MOST_METADATA} keys.")
         for name, value in data.items():
             if not isinstance(value, str) or len(value) > 500 or not 1 <= len(name) <= 40:
                 raise serializers.ValidationError(
-                    f"{name[:40]!r}: names have 1 to 40 characters, values are text of up to 500."
+                    f"{name[:40]!r}: keys must be 1 to 40 characters, and values must be strings"
+                    " of at most 500 characters."
                 )
         return data
 
@@ -156,7 +157,7 @@ class Metadata(Messages, serializers.Field[Any, Any, Any, Any]):
 class Email(Messages, serializers.EmailField):
     """An e-mail address."""
 
-    default_error_messages = {"invalid": "Must be an e-mail address, such as ada@example.com."}
+    default_error_messages = {"invalid": "Must be an email address, such as ada@example.com."}
 
 
 @extend_schema_field({"type": "object", "additionalProperties": {"type": "string"}})
@@ -172,7 +173,7 @@ class ProviderCustomers(Metadata):
                 )
             if not re.fullmatch(r"[\x21-\x7e]{1,255}", customer):
                 raise serializers.ValidationError(
-                    f"{handler!r}: a customer id has 1 to 255 visible ASCII characters."
+                    f"{handler!r}: the customer id must be 1 to 255 visible ASCII characters."
                 )
         return customers
 
@@ -196,12 +197,12 @@ class Members(Messages, serializers.Serializer[Any]):
             raise serializers.ValidationError(NO_OBJECT)
         unknown = [name for name in data if name not in self.fields]
         if unknown:
-            raise serializers.ValidationError({name: ["Unknown member."] for name in unknown})
+            raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
         return super().to_internal_value(data)
 
 
 class Buyer(Members):
-    """Who buys."""
+    """The buyer's contact details."""
 
     email = Email(required=False, max_length=254)
     name = Text(required=False, most=200)
@@ -209,7 +210,7 @@ class Buyer(Members):
 
 
 class Address(Members):
-    """Where it goes."""
+    """A shipping address."""
 
     name = Text(required=False, most=200)
     line1 = Text(most=200)
@@ -222,7 +223,7 @@ class Address(Members):
 
 
 class LineItem(Members):
-    """One kind of thing in the basket; `unit_amount` in minor units."""
+    """An item being purchased. `unit_amount` is in the currency's minor unit."""
 
     sku = Text(required=False, most=100)
     name = Text(required=False, most=200)
@@ -231,7 +232,7 @@ class LineItem(Members):
 
 
 class CheckoutInput(Members):
-    """The body of POST /checkout."""
+    """Parameters for creating a checkout session."""
 
     currency = Currency()
     line_items = LineItem(  # type: ignore[call-arg]
@@ -249,7 +250,7 @@ class CheckoutInput(Members):
 
 
 class PaymentInput(Members):
-    """With what to pay."""
+    """The payment method to charge."""
 
     handler = Text(most=40)
     # Google Pay delivers a gateway token as JSON text.
@@ -263,7 +264,7 @@ class PaymentInput(Members):
 
 
 class CompleteInput(Members):
-    """The body of POST /checkout/{id}/complete; only a total of zero needs no `payment`."""
+    """Parameters for completing a checkout. `payment` is required unless the total is zero."""
 
     payment = PaymentInput(required=False)
     expected_amount_total = Amount(required=False)
@@ -271,19 +272,19 @@ class CompleteInput(Members):
 
 
 class ConfirmInput(Members):
-    """The body of POST …/confirm."""
+    """Parameters for confirming an order."""
 
     stock_available = Truth(required=False)
 
 
 class CaptureInput(Members):
-    """The body of POST …/capture; with an `amount`, the rest of the authorisation is released."""
+    """Parameters for a capture. If you set `amount`, the rest of the authorisation is released."""
 
     amount = Amount(required=False, least=1)
 
 
 class ShipInput(Members):
-    """The body of POST …/ship."""
+    """Parameters for marking an order as shipped."""
 
     carrier = Text(required=False, allow_null=True, most=100)
     tracking_number = Text(required=False, allow_null=True, most=200)
@@ -292,7 +293,7 @@ class ShipInput(Members):
 
 
 class RefundInput(Members):
-    """The body of POST …/refund; without `amount` it sends back all that is left."""
+    """Parameters for a refund. Omit `amount` to refund the full remaining amount."""
 
     amount = Amount(required=False, least=1)
     currency = Currency(required=False)
@@ -301,7 +302,7 @@ class RefundInput(Members):
 
 
 class WebhookEndpointInput(Members):
-    """The body of POST …/webhook-endpoints; without `events` it gets all of them."""
+    """Parameters for creating a webhook endpoint. Omit `events` to receive all event types."""
 
     url = Text(most=2000)
     events = serializers.ListField(
@@ -314,7 +315,7 @@ class WebhookEndpointInput(Members):
 
 
 class RedeliverInput(Members):
-    """The body of POST …/webhook-endpoints/{id}/redeliver: an RFC 3339 time with its offset."""
+    """Parameters for resending events. `since` is an RFC 3339 timestamp with an offset."""
 
     since = Text(most=40)
 

@@ -22,7 +22,7 @@ class ListMutations(Endpoint):
 
     @extend_schema(**schemas.LIST_MUTATIONS)
     def get(self, request: Request, merchant_id: str) -> Response:
-        """Return what was attempted at the merchant and how it ended, refusals included."""
+        """Returns the merchant's audit log, oldest first, including rejected attempts."""
         parameters = request.query_params.dict()
         rows = attempts(merchant_id=self.principal.merchant_id)
         if key := parameters.get("idempotency_key"):

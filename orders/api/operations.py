@@ -34,7 +34,7 @@ class ListOperations(Endpoint):
 
     @extend_schema(**schemas.LIST_OPERATIONS)
     def get(self, request: Request, merchant_id: str) -> Response:
-        """Return the operations that the caller may see, newest first."""
+        """Returns operations, newest first. Agents see only their own operations."""
         parameters = request.query_params.dict()
         rows = access.operations(self.principal)
         if status := parameters.get("status"):
@@ -60,7 +60,7 @@ class ReadOperation(Endpoint):
 
     @extend_schema(**schemas.READ_OPERATION)
     def get(self, request: Request, merchant_id: str, operation_id: str) -> Response:
-        """Return one operation; an agent reads its own."""
+        """Returns an operation. Agents can retrieve only their own operations."""
         operation = access.operation(self.principal, operation_id)
         return Response(operation_document(operation, for_merchant=not self.principal.is_agent))
 
@@ -72,7 +72,7 @@ class CancelOperation(Endpoint):
 
     @extend_schema(**schemas.CANCEL_OPERATION)
     def post(self, request: Request, merchant_id: str, operation_id: str) -> HttpResponse:
-        """Drop an accepted operation; 200 with it, 409 once it may have been sent."""
+        """Cancels an `accepted` operation. Returns 409 if it may already have been submitted."""
         validated(NothingInput, self.optional_body)
         operation = access.operation(self.principal, operation_id)
         claim = claim_from(
@@ -95,7 +95,7 @@ class LookUpOperation(Endpoint):
 
     @extend_schema(**schemas.LOOK_UP_OPERATION)
     def post(self, request: Request, merchant_id: str, operation_id: str) -> HttpResponse:
-        """Ask the provider, settle what it says, and return the operation as it then stands."""
+        """Checks the outcome with the provider and records it. Never resubmits the operation."""
         validated(NothingInput, self.optional_body)
         operation = access.operation(self.principal, operation_id)
         with slow_request(self.principal.merchant_id):

@@ -17,27 +17,33 @@ from orders.models import Order
 
 LIST_ORDERS: dict[str, Any] = {
     "operation_id": "listOrders",
-    "summary": "Find orders, newest first",
+    "summary": "List orders",
     "parameters": [
-        query("idempotency_key", "The key that the order was completed under."),
-        query("status", "The order's status.", schema_of(Order.Status)),
-        query("checkout_session_id", "The checkout that became the order."),
-        query("created_after", "RFC 3339 time, exclusive, to the millisecond."),
-        query("created_before", "RFC 3339 time, exclusive, to the millisecond."),
-        query("email", "The buyer's address."),
-        query("q", "An id of any kind, or the beginning of words of the buyer's name or address."),
+        query("idempotency_key", "Only return orders created with this idempotency key."),
+        query("status", "Only return orders with this status.", schema_of(Order.Status)),
+        query("checkout_session_id", "Only return orders for this checkout session."),
+        query(
+            "created_after",
+            "An exclusive bound on the creation time: RFC 3339, with millisecond precision.",
+        ),
+        query(
+            "created_before",
+            "An exclusive bound on the creation time: RFC 3339, with millisecond precision.",
+        ),
+        query("email", "Only return orders with this buyer email."),
+        query("q", "Search by any id, or by the start of words in the buyer's name or email."),
         *PAGE,
     ],
     "responses": answers(page("A page of orders.", OrderDocument, examples.ORDER)),
 }
 READ_ORDER: dict[str, Any] = {
     "operation_id": "readOrder",
-    "summary": "Read an order",
+    "summary": "Retrieve an order",
     "responses": answers(ok("The order.", OrderDocument, examples.ORDER), notes=LOST),
 }
 READ_PURCHASE: dict[str, Any] = {
     "operation_id": "readPurchase",
-    "summary": "Read the state of a purchase, by its order's or its checkout's id",
+    "summary": "Retrieve a purchase",
     "responses": answers(
         ok("The purchase.", PurchaseDocument, examples.PURCHASE),
         notes=LOST,
@@ -45,7 +51,7 @@ READ_PURCHASE: dict[str, Any] = {
 }
 READ_EVIDENCE: dict[str, Any] = {
     "operation_id": "readEvidence",
-    "summary": "Take the evidence of a purchase away, for a dispute",
+    "summary": "Download dispute evidence",
     "responses": {
         **answers(notes=LOST),
         (200, "application/zip"): OpenApiResponse(
@@ -57,12 +63,20 @@ _CODES = ("idempotency_key_missing", "invalid_transition", *WITH_A_KEY, *WITH_A_
 
 
 def _verb(
-    name: str, summary: str, *, request: Any, example: Any, order: Any, codes: tuple[str, ...] = ()
+    name: str,
+    summary: str,
+    *,
+    description: str,
+    request: Any,
+    example: Any,
+    order: Any,
+    codes: tuple[str, ...] = (),
 ) -> dict[str, Any]:
     """Return what is said of a verb that moves no money."""
     return {
         "operation_id": name,
         "summary": summary,
+        "description": description,
         "parameters": [key_parameter(required=True)],
         "request": request,
         "examples": sent(example),
@@ -76,6 +90,7 @@ def _money_verb(
     name: str,
     summary: str,
     *,
+    description: str,
     type_: str,
     done: Any,
     request: Any = EMPTY_OBJECT,
@@ -87,22 +102,26 @@ def _money_verb(
     return {
         "operation_id": name,
         "summary": summary,
+        "description": description,
         "parameters": [key_parameter(required=True), PREFER],
         "request": request,
         "examples": sent(example or {}),
         "responses": answers(
             ok("The operation, with its `order`.", OperationWithOrderDocument, done),
             ok(
-                "The operation, with its `order`: its outcome is not known yet. Never an error.",
+                "The operation, with its `order`. The outcome is not known yet. This is not a"
+                " failure.",
                 OperationWithOrderDocument,
                 examples.under_way(type_),
                 status=202,
             ),
             codes=(*_CODES, "operation_in_progress", "payment_handler_unavailable", *codes),
             notes={
-                "payment_declined": f"Final. The provider did not do it.{declined}",
+                "payment_declined": (
+                    f"The provider declined the operation. This result is final.{declined}"
+                ),
                 "payment_handler_misconfigured": (
-                    "The provider refused the merchant's credentials; nothing was moved."
+                    "The provider rejected the merchant's credentials. No funds were moved."
                 ),
                 **LOST,
             },
@@ -112,7 +131,8 @@ def _money_verb(
 
 CONFIRM_ORDER = _verb(
     "confirmOrder",
-    "Stand by an order whose money is captured",
+    "Confirm an order",
+    description="Confirms a `created` order whose payment has been captured.",
     request=ConfirmInput,
     example={},
     order=examples.ORDER,
@@ -120,7 +140,8 @@ CONFIRM_ORDER = _verb(
 )
 SHIP_ORDER = _verb(
     "shipOrder",
-    "Say that a confirmed order is on its way",
+    "Mark an order as shipped",
+    description="Marks a `confirmed` order as shipped and records its tracking details.",
     request=ShipInput,
     example=examples.SHIP,
     order=examples.SHIPPED_ORDER,
@@ -128,21 +149,30 @@ SHIP_ORDER = _verb(
 )
 CAPTURE_ORDER = _money_verb(
     "captureOrder",
-    "Capture all or part of an order's payment, and confirm it",
+    "Capture an order",
+    description=(
+        "Captures an authorised payment and confirms the order. Omit `amount` to capture the"
+        " full amount."
+    ),
     type_="capture",
     request=CaptureInput,
     done=examples.CAPTURED,
-    declined=" Where it had released the money, the order is cancelled.",
+    declined=" If the provider had already released the authorisation, the order is cancelled.",
 )
 VOID_ORDER = _money_verb(
     "voidOrder",
-    "Release the reserved money of an order, and cancel it",
+    "Void an order",
+    description="Releases an uncaptured authorisation and cancels the order.",
     type_="void",
     done=examples.VOIDED,
 )
 REFUND_ORDER = _money_verb(
     "refundOrder",
-    "Send captured money of an order back, never more than is left",
+    "Refund an order",
+    description=(
+        "Refunds all or part of a captured payment. The body is required: send `{}` to refund"
+        " the full remaining amount."
+    ),
     type_="refund",
     request=RefundInput,
     example=examples.REFUND,

@@ -162,7 +162,7 @@ class RefundOrder(OrderVerb):
         """Refund it, in the order's own currency."""
         fields, currency = request.fields, request.order.currency
         if fields.get("currency", currency) != currency:
-            message = f"The order is in {currency}; a refund is in the same currency."
+            message = f"The refund currency must match the order's currency, {currency}."
             raise Invalid(message, errors={"currency": [message]})
         return refund_order(
             claim=request.claim,

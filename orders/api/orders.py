@@ -30,7 +30,7 @@ def moment_of(name: str, text: str) -> datetime:
             return moment.astimezone(UTC)
     except (ValueError, OverflowError):
         pass
-    message = "Must be an RFC 3339 time with its offset, such as 2026-01-31T12:00:00Z."
+    message = "Must be an RFC 3339 timestamp with an offset, such as 2026-01-31T12:00:00Z."
     raise Invalid(f"{name}: {message}", errors={name: [message]})
 
 
@@ -73,7 +73,7 @@ class ListOrders(Endpoint):
 
     @extend_schema(**schemas.LIST_ORDERS)
     def get(self, request: Request, merchant_id: str) -> Response:
-        """Return the merchant's orders, newest first."""
+        """Returns the merchant's orders, newest first."""
         parameters = request.query_params.dict()
         rows = access.orders(self.principal)
         if key := parameters.get("idempotency_key"):
@@ -102,6 +102,6 @@ class ReadOrder(Endpoint):
 
     @extend_schema(**schemas.READ_ORDER)
     def get(self, request: Request, merchant_id: str, order_id: str) -> Response:
-        """Return one order; an agent reads those that it completed itself."""
+        """Returns an order. Agents can retrieve only the orders they placed."""
         document = order_document if self.principal.is_agent else merchant_order_document
         return Response(document(access.order(self.principal, order_id)))

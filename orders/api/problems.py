@@ -46,23 +46,24 @@ def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
         return refusal_response(
             "service_unavailable",
             # It may be the answer to a COMMIT that was lost, and the COMMIT done.
-            "The database did not answer, so it is not known whether this request took effect. Send"
-            " the same request again with the same Idempotency-Key.",
+            "The database did not respond, so it is not known whether this request took effect."
+            " Retry the request with the same Idempotency-Key.",
             request,
         )
     if isinstance(error, Http404):
-        return refusal_response("not_found", "There is nothing at this address.", request)
+        return refusal_response("not_found", "The requested resource does not exist.", request)
     if isinstance(error, PermissionDenied):
-        return refusal_response("forbidden", "This is not allowed.", request)
+        return refusal_response(
+            "forbidden", "You do not have permission to make this request.", request
+        )
     if isinstance(error, SuspiciousOperation | UnreadablePostError):
-        return refusal_response("invalid_request", "The request cannot be read.", request)
+        return refusal_response("invalid_request", "The request is malformed.", request)
     if isinstance(error, exceptions.APIException):
         return _of_rest_framework(error, request)
     log.error("request_failed", exc_info=error)
     return refusal_response(
         "internal_error",
-        "Something went wrong on our side. Send the same request again with the same"
-        " Idempotency-Key.",
+        "An internal error occurred. Retry the request with the same Idempotency-Key.",
         request,
     )
 
@@ -79,7 +80,7 @@ def _of_rest_framework(error: exceptions.APIException, request: HttpRequest) -> 
     code = CODE_OF_STATUS.get(error.status_code, "invalid_request")
     if isinstance(error, exceptions.ValidationError):
         errors = flat_errors(error.detail)
-        detail = "Some members of the request are not valid; `errors` names them."
+        detail = "Some fields are invalid. See `errors` for details."
         if len(errors) == 1:
             ((member, messages),) = errors.items()
             detail = f"{member}: {' '.join(messages)}"

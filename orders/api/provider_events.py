@@ -32,7 +32,7 @@ class ReceiveProviderEvent(APIView):
 
     @extend_schema(**schemas.RECEIVE_PROVIDER_EVENT)
     def post(self, request: Request, handler: str, merchant_id: str) -> HttpResponse:
-        """Store a signed event and let it take effect once; 400 when nobody signed it."""
+        """Verifies and stores a payment provider's webhook event. Each event is applied once."""
         merchant = Merchant.objects.filter(id=merchant_id).first()
         if merchant is None or handler not in known_handlers():
             raise Http404

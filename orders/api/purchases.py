@@ -19,7 +19,7 @@ class ReadPurchase(Endpoint):
 
     @extend_schema(**schemas.READ_PURCHASE)
     def get(self, request: Request, merchant_id: str, purchase_id: str) -> Response:
-        """Return the purchase of an order's or a checkout's id, with its order if there is one."""
+        """Returns a purchase by order id or checkout session id, with its order if it has one."""
         if purchase_id.startswith("cs_"):
             return Response(purchase_document(access.checkout(self.principal, purchase_id)))
         order = access.order(self.principal, purchase_id)

@@ -83,7 +83,7 @@ def answers(
 
 
 def _line(code: str, note: str | None) -> str:
-    again = " Send it again after `Retry-After`." if REFUSALS[code].retryable else ""
+    again = " Retry after the `Retry-After` delay." if REFUSALS[code].retryable else ""
     return f"- `{code}`: {note or f'{REFUSALS[code].title}.'}{again}"
 
 

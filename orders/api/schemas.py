@@ -46,8 +46,8 @@ PREFER = OpenApiParameter(
     type=str,
     location=OpenApiParameter.HEADER,
     description=(
-        "`respond-async` (RFC 7240): do not wait. The answer is a 202 with the operation in"
-        " `accepted`; a worker sends it, and while it is `accepted` it can be cancelled."
+        "Set to `respond-async` (RFC 7240) to get a 202 response immediately. A worker then"
+        " submits the operation. You can cancel the operation while its status is `accepted`."
     ),
 )
 
@@ -63,18 +63,18 @@ def sent(example: Any) -> list[OpenApiExample]:
 
 
 PAGE = [
-    query("limit", "1 to 100; 20 when absent.", int),
-    query("cursor", "`next_cursor` of the page before."),
+    query("limit", "The maximum number of results, from 1 to 100. Defaults to 20.", int),
+    query("cursor", "The `next_cursor` value from the previous page."),
 ]
 
 # After a restore a read can tell of a purchase that the database has lost.
 LOST = {
     "checkout_in_progress": (
-        "After a restore: the provider has its payment, and the database has lost it. Do not buy it"
-        " again."
+        "The provider has a payment for this purchase, but its record was lost in a database"
+        " restore. Do not pay again."
     ),
     "checkout_already_completed": (
-        "After a restore: the database had lost it, and the merchant has made its order since."
+        "The purchase was lost in a database restore, and the merchant has recovered its order."
     ),
 }
 
@@ -103,21 +103,21 @@ def describe_bodies(result: dict[str, Any], **_: Any) -> dict[str, Any]:
 
 CREATE_CHECKOUT: dict[str, Any] = {
     "operation_id": "createCheckout",
-    "summary": "Open a checkout session",
+    "summary": "Create a checkout session",
     "parameters": [key_parameter(required=False)],
     "request": CheckoutInput,
     "examples": sent(examples.CREATE_CHECKOUT),
     "responses": answers(
-        ok("The session.", CheckoutSessionDocument, examples.OPEN_CHECKOUT, status=201),
+        ok("The checkout session.", CheckoutSessionDocument, examples.OPEN_CHECKOUT, status=201),
         codes=WITH_A_BODY + WITH_A_KEY,
     ),
 }
 READ_CHECKOUT: dict[str, Any] = {
     "operation_id": "readCheckout",
-    "summary": "Read a checkout session",
+    "summary": "Retrieve a checkout session",
     "responses": answers(
         ok(
-            "The session; with `order_id` or `operation` once there is one.",
+            "The checkout session, with `order_id` or `operation` if it has one.",
             CheckoutSessionDocument,
             examples.COMPLETED_CHECKOUT,
         ),
@@ -126,25 +126,27 @@ READ_CHECKOUT: dict[str, Any] = {
 }
 COMPLETE_CHECKOUT: dict[str, Any] = {
     "operation_id": "completeCheckout",
-    "summary": "Charge a checkout and make its order, effectively once",
+    "summary": "Complete a checkout session",
     "description": (
-        "One intention, one charge, one order, one answer, however often this is sent. A 200 is"
-        " the order. A 202 means that the outcome is not known yet: it is NOT a failure; send the"
-        " same request again with the same Idempotency-Key after `Retry-After`, or read the"
-        " operation at `Location`. Only a 402 says that the payment was declined; to try another"
-        " payment, use a new key."
+        "Charges the payment method and creates the order, effectively once: retries never create"
+        " a second charge or order. A 200 response contains the order. A 202 response means that"
+        " the outcome is not known yet and is NOT a failure. Wait for the `Retry-After` delay,"
+        " then retry with the same Idempotency-Key or retrieve the operation at `Location`. Only"
+        " a 402 response means that the payment was declined. To try another payment method, use"
+        " a new key."
     ),
     "parameters": [key_parameter(required=True), PREFER],
     "request": CompleteInput,
     "examples": sent(examples.COMPLETE),
     "responses": answers(
         ok(
-            "The order; or the operation, where it was cancelled before it was sent.",
+            "The order, or the operation if it was cancelled before submission.",
             OrderDocument | OperationDocument,
             examples.ORDER,
         ),
         ok(
-            "The operation: pending (`waiting_for`, `next_action`) or unknown. Never an error.",
+            "The operation, which is pending (see `waiting_for` and `next_action`) or has an"
+            " unknown outcome. This is not a failure.",
             OperationDocument,
             examples.INDETERMINATE,
             status=202,
@@ -163,30 +165,35 @@ COMPLETE_CHECKOUT: dict[str, Any] = {
         ),
         notes={
             "payment_method_unknown": (
-                "Final for the key, and no decline: correct the token and use a new key. After a"
-                " 400 without an `operation` nothing was begun, and the key is free."
+                "The provider does not recognise the token. This is not a decline, but it is"
+                " final for the idempotency key: correct the token and use a new key. A 400"
+                " response without an `operation` was not processed, so its key can be reused."
             ),
             "payment_method_unusable": (
-                "Final for the key: the token is used, expired or unsupported. Send another one"
-                " with a new key."
+                "The token is already used, expired or unsupported. This result is final for the"
+                " idempotency key: send another token with a new key."
             ),
-            "payment_declined": "Final. `decline_code` has the provider's reason.",
+            "payment_declined": (
+                "The payment was declined. This result is final. See `decline_code` for the reason."
+            ),
             "payment_requires_action": (
-                "Final. With a new key, send `payment.return_url` or another payment method."
+                "The buyer must authenticate. This result is final for the idempotency key: use a"
+                " new key with `payment.return_url` or another payment method."
             ),
             "payment_handler_misconfigured": (
-                "The provider rejected the merchant's key, account or request; nothing was charged."
+                "The provider rejected the merchant's credentials, account or request. Nothing"
+                " was charged."
             ),
         },
     ),
 }
 CANCEL_CHECKOUT: dict[str, Any] = {
     "operation_id": "cancelCheckout",
-    "summary": "Close a checkout session for good",
+    "summary": "Cancel a checkout session",
     "parameters": [key_parameter(required=False)],
     "request": NothingInput,
     "responses": answers(
-        ok("The session.", CheckoutSessionDocument, examples.CANCELED_CHECKOUT),
+        ok("The checkout session.", CheckoutSessionDocument, examples.CANCELED_CHECKOUT),
         codes=(
             "checkout_already_completed",
             "checkout_in_progress",
@@ -199,69 +206,78 @@ CANCEL_CHECKOUT: dict[str, Any] = {
 }
 LIST_OPERATIONS: dict[str, Any] = {
     "operation_id": "listOperations",
-    "summary": "Find operations, newest first",
+    "summary": "List operations",
     "parameters": [
-        query("status", "The operation's status.", schema_of(Operation.Status)),
-        query("order_id", "The order whose money it moves."),
-        query("idempotency_key", "The key that it was asked under."),
+        query("status", "Only return operations with this status.", schema_of(Operation.Status)),
+        query("order_id", "Only return operations for this order."),
+        query("idempotency_key", "Only return operations with this idempotency key."),
         *PAGE,
     ],
     "responses": answers(page("A page of operations.", OperationDocument, examples.INDETERMINATE)),
 }
 READ_OPERATION: dict[str, Any] = {
     "operation_id": "readOperation",
-    "summary": "Read an operation",
+    "summary": "Retrieve an operation",
     "responses": answers(
         ok("The operation.", OperationDocument, examples.INDETERMINATE), notes=LOST
     ),
 }
 CANCEL_OPERATION: dict[str, Any] = {
     "operation_id": "cancelOperation",
-    "summary": "Take back an operation that has not been sent yet",
+    "summary": "Cancel an operation",
     "request": NothingInput,
     "responses": answers(
         ok(
-            "The operation, cancelled; a capture, void or refund with its `order`.",
+            "The cancelled operation. A capture, void or refund includes its `order`.",
             OperationWithOrderDocument | OperationDocument,
             examples.CANCELLED,
         ),
         codes=WITH_A_BODY,
-        notes={"invalid_transition": "It may have been sent, or has ended.", **LOST},
+        notes={
+            "invalid_transition": (
+                "The operation has finished or may already have been submitted."
+            ),
+            **LOST,
+        },
     ),
 }
 LOOK_UP_OPERATION: dict[str, Any] = {
     "operation_id": "lookUpOperation",
-    "summary": "Ask the provider now what became of an operation; never sends",
+    "summary": "Look up an operation at the provider",
     "request": NothingInput,
     "responses": answers(
-        ok("The operation as it then stands.", OperationDocument, examples.INDETERMINATE),
+        ok("The operation after the look-up.", OperationDocument, examples.INDETERMINATE),
         codes=WITH_A_BODY,
         notes=LOST,
     ),
 }
 LIST_MUTATIONS: dict[str, Any] = {
     "operation_id": "listMutations",
-    "summary": "Read the audit log, oldest first",
+    "summary": "List audit log entries",
     "parameters": [
-        query("order_id", "Only about this order."),
-        query("idempotency_key", "Only under this key."),
-        query("mutation_type", "create, capture, confirm, ship, refund, void, transition, …"),
+        query("order_id", "Only return entries for this order."),
+        query("idempotency_key", "Only return entries with this idempotency key."),
+        query(
+            "mutation_type",
+            "Only return entries of this type, such as create, capture, confirm, ship, refund,"
+            " void or transition.",
+        ),
         *PAGE,
     ],
-    "responses": answers(page("A page of mutations.", MutationDocument, examples.MUTATION)),
+    "responses": answers(page("A page of audit log entries.", MutationDocument, examples.MUTATION)),
 }
 RECEIVE_PROVIDER_EVENT: dict[str, Any] = {
     "operation_id": "receiveProviderEvent",
-    "summary": "Take a payment provider's signed event; each event id takes effect once",
+    "summary": "Receive a provider event",
     "request": OpenApiTypes.OBJECT,
     "responses": answers(
         ok(
-            "It was kept, and `effect` says what it did.",
+            "The event was stored. `effect` describes the result.",
             ProviderEventReceivedDocument,
             {"received": True, "effect": "looked up: succeeded"},
         ),
         codes=("payload_too_large",),
-        notes={"invalid_request": "The signature does not fit, or is too old."},
+        notes={"invalid_request": "The signature is invalid or has expired."},
         everywhere=tuple(
             code for code in EVERYWHERE if code not in {"unauthenticated", "forbidden"}
         ),
@@ -270,19 +286,19 @@ RECEIVE_PROVIDER_EVENT: dict[str, Any] = {
 }
 LIST_ANOMALIES: dict[str, Any] = {
     "operation_id": "listAnomalies",
-    "summary": "Find what should not be, newest first",
+    "summary": "List anomalies",
     "parameters": [
-        query("kind", "Only of this kind.", {"type": "string", "enum": [*KINDS]}),
+        query("kind", "Only return anomalies of this kind.", {"type": "string", "enum": [*KINDS]}),
         *PAGE,
     ],
     "responses": answers(page("A page of anomalies.", AnomalyDocument, examples.ANOMALY)),
 }
 READ_KEY: dict[str, Any] = {
     "operation_id": "readIdempotencyKey",
-    "summary": "Find out what became of a request",
+    "summary": "Look up an idempotency key",
     "responses": answers(
         ok(
-            "State, fingerprint, answer's status, order or operation, and every request.",
+            "The key's state, fingerprint, response status, order or operation, and request log.",
             IdempotencyKeyDocument,
             examples.KEY,
         ),

@@ -32,19 +32,17 @@ class Webhook(NamedTuple):
 
 
 WEBHOOKS = {
-    events.ORDER_CREATED: Webhook(
-        "An order came into being", [OrderEventDataDocument], examples.ORDER
-    ),
+    events.ORDER_CREATED: Webhook("An order was created", [OrderEventDataDocument], examples.ORDER),
     events.ORDER_UPDATED: Webhook(
-        "An order has changed", [OrderEventDataDocument], examples.SHIPPED_ORDER
+        "An order was updated", [OrderEventDataDocument], examples.SHIPPED_ORDER
     ),
     events.REFUND_UPDATED: Webhook(
-        "A refund has ended or was turned back, or others have moved money of an order",
+        "A refund finished or was reversed, or an external refund or dispute changed",
         [RefundEventDataDocument, ExternalMovementEventDataDocument],
         examples.REFUNDED,
     ),
     events.OPERATION_INDETERMINATE: Webhook(
-        "Nobody knows yet whether an operation has moved money; it is being looked up",
+        "An operation's outcome is unknown and is being checked with the provider",
         [OperationEventDataDocument],
         examples.INDETERMINATE,
     ),
@@ -83,13 +81,14 @@ def _operation(event_type: str) -> Schema:
     return {
         "summary": WEBHOOKS[event_type].summary,
         "description": (
-            "Signed by Standard Webhooks 1.0: verify the body as it came with `webhook-id`,"
-            " `webhook-timestamp` and `webhook-signature`. The id is the same on every try."
+            "Signed according to Standard Webhooks 1.0. Verify the raw body against the"
+            " `webhook-id`, `webhook-timestamp` and `webhook-signature` headers. Retries have the"
+            " same `webhook-id`."
         ),
         "requestBody": {"required": True, "content": {"application/json": content}},
         "responses": {
-            "2XX": {"description": "Received. Any other answer: it is sent again."},
-            "410": {"description": "Gone: the endpoint is disabled."},
+            "2XX": {"description": "Acknowledges the event. Otherwise the delivery is retried."},
+            "410": {"description": "Disables the endpoint."},
         },
     }
 

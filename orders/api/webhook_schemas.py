@@ -24,12 +24,12 @@ _DELIVERY = ok("The delivery.", WebhookDeliveryDocument, examples.WEBHOOK_DELIVE
 
 CREATE_ENDPOINT: dict[str, Any] = {
     "operation_id": "createWebhookEndpoint",
-    "summary": "Have events sent to a URL",
+    "summary": "Create a webhook endpoint",
     "request": WebhookEndpointInput,
     "examples": sent(examples.CREATE_ENDPOINT),
     "responses": answers(
         ok(
-            "The endpoint with its secret, once.",
+            "The endpoint and its signing secret, which is returned only once.",
             NewWebhookEndpointDocument,
             examples.NEW_WEBHOOK_ENDPOINT,
             status=201,
@@ -39,7 +39,7 @@ CREATE_ENDPOINT: dict[str, Any] = {
 }
 LIST_ENDPOINTS: dict[str, Any] = {
     "operation_id": "listWebhookEndpoints",
-    "summary": "Read the webhook endpoints, newest first",
+    "summary": "List webhook endpoints",
     "parameters": PAGE,
     "responses": answers(
         page(
@@ -51,10 +51,10 @@ LIST_ENDPOINTS: dict[str, Any] = {
 }
 DELETE_ENDPOINT: dict[str, Any] = {
     "operation_id": "deleteWebhookEndpoint",
-    "summary": "Send an endpoint nothing any more",
+    "summary": "Delete a webhook endpoint",
     "responses": answers(
         ok(
-            "The endpoint's id, and `deleted`.",
+            "The id of the deleted endpoint.",
             DeletedWebhookEndpointDocument,
             examples.DELETED_WEBHOOK_ENDPOINT,
         )
@@ -72,34 +72,34 @@ def _verb(name: str, summary: str, success: Success) -> dict[str, Any]:
     }
 
 
-TEST_ENDPOINT = _verb("testWebhookEndpoint", "Send an endpoint a test event", _DELIVERY)
+TEST_ENDPOINT = _verb("testWebhookEndpoint", "Send a test event", _DELIVERY)
 ROTATE_SECRET = _verb(
     "rotateWebhookSecret",
-    "Give an endpoint a new secret; the old one is valid for another day",
+    "Rotate a webhook signing secret",
     ok(
-        "The endpoint with its new secret, once.",
+        "The endpoint and its new signing secret, which is returned only once.",
         NewWebhookEndpointDocument,
         examples.NEW_WEBHOOK_ENDPOINT,
     ),
 )
 ENABLE_ENDPOINT = _verb(
     "enableWebhookEndpoint",
-    "Send to an endpoint again, first of all what it has missed",
+    "Enable a webhook endpoint",
     _ENDPOINT,
 )
 DISABLE_ENDPOINT = _verb(
     "disableWebhookEndpoint",
-    "Send an endpoint nothing until it is enabled again",
+    "Disable a webhook endpoint",
     ok("The endpoint.", WebhookEndpointDocument, examples.DISABLED_WEBHOOK_ENDPOINT),
 )
 REDELIVER_SINCE: dict[str, Any] = {
     "operation_id": "redeliverToWebhookEndpoint",
-    "summary": "Send an endpoint all events again since a time",
+    "summary": "Resend events to a webhook endpoint",
     "request": RedeliverInput,
     "examples": sent(examples.REDELIVER_SINCE),
     "responses": answers(
         ok(
-            "The endpoint's id, the time, and how many events are sent again.",
+            "The endpoint id, the start time and the number of events queued.",
             RedeliveredDocument,
             examples.REDELIVERED,
             status=202,
@@ -107,14 +107,16 @@ REDELIVER_SINCE: dict[str, Any] = {
         codes=WITH_A_BODY,
     ),
 }
-REDELIVER = _verb("redeliverWebhook", "Send an event to its endpoint again, now", _DELIVERY)
+REDELIVER = _verb("redeliverWebhook", "Resend a webhook delivery", _DELIVERY)
 LIST_DELIVERIES: dict[str, Any] = {
     "operation_id": "listWebhookDeliveries",
-    "summary": "Read what was sent, and how endpoints answered, newest first",
+    "summary": "List webhook deliveries",
     "parameters": [
-        query("status", "The delivery's status.", schema_of(WebhookDelivery.Status)),
-        query("webhook_endpoint_id", "Only to this endpoint."),
-        query("event_id", "Only of this event, by its `webhook-id`."),
+        query(
+            "status", "Only return deliveries with this status.", schema_of(WebhookDelivery.Status)
+        ),
+        query("webhook_endpoint_id", "Only return deliveries to this endpoint."),
+        query("event_id", "Only return deliveries of the event with this `webhook-id`."),
         *PAGE,
     ],
     "responses": answers(
@@ -123,7 +125,7 @@ LIST_DELIVERIES: dict[str, Any] = {
 }
 LIST_EVENTS: dict[str, Any] = {
     "operation_id": "listEvents",
-    "summary": "Read the merchant's events of the last 30 days, in their order",
-    "parameters": [query("after", "Only events with a greater `sequence`.", int), *PAGE],
+    "summary": "List events",
+    "parameters": [query("after", "Only return events with a greater `sequence`.", int), *PAGE],
     "responses": answers(page("A page of events.", EventDocument, examples.EVENT)),
 }

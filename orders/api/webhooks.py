@@ -42,7 +42,7 @@ class WebhookEndpoints(Endpoint):
 
     @extend_schema(**schemas.LIST_ENDPOINTS)
     def get(self, request: Request, merchant_id: str) -> Response:
-        """Return the merchant's endpoints, newest first, without their secrets."""
+        """Returns the merchant's webhook endpoints, newest first, without their secrets."""
         endpoints = WebhookEndpoint.objects.filter(merchant=merchant_id, deleted_at=None)
         parameters = request.query_params.dict()
         return Response(
@@ -56,7 +56,7 @@ class WebhookEndpoints(Endpoint):
 
     @extend_schema(**schemas.CREATE_ENDPOINT)
     def post(self, request: Request, merchant_id: str) -> Response:
-        """Create an endpoint, and return it with its secret, once."""
+        """Creates a webhook endpoint. Its signing secret is returned only once."""
         fields = validated(WebhookEndpointInput, self.body)
         endpoint, secret = create_endpoint(
             merchant_id=merchant_id,
@@ -75,7 +75,7 @@ class OneWebhookEndpoint(Endpoint):
 
     @extend_schema(**schemas.DELETE_ENDPOINT)
     def delete(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
-        """Send an endpoint nothing any more."""
+        """Deletes the endpoint and stops all deliveries to it."""
         delete_endpoint(
             merchant_id=merchant_id,
             endpoint_id=endpoint_id,
@@ -92,7 +92,7 @@ class SendTestEvent(Endpoint):
 
     @extend_schema(**schemas.TEST_ENDPOINT)
     def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
-        """Send the endpoint an event that tells of nothing."""
+        """Queues a test event for delivery to the endpoint."""
         validated(NothingInput, self.optional_body)
         delivery = send_test_event(
             merchant_id=merchant_id, endpoint_id=endpoint_id, now=timezone.now()
@@ -107,7 +107,7 @@ class RotateWebhookSecret(Endpoint):
 
     @extend_schema(**schemas.ROTATE_SECRET)
     def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
-        """Return the new secret, once; the old one is valid for a day."""
+        """Creates a new signing secret. The previous secret stays valid for 24 hours."""
         validated(NothingInput, self.optional_body)
         endpoint, secret = rotate_secret(
             merchant_id=merchant_id,
@@ -125,7 +125,7 @@ class EnableWebhookEndpoint(Endpoint):
 
     @extend_schema(**schemas.ENABLE_ENDPOINT)
     def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
-        """Send to the endpoint again, first of all what it has missed."""
+        """Resumes deliveries to the endpoint, starting with the events it missed."""
         validated(NothingInput, self.optional_body)
         endpoint = enable_endpoint(
             merchant_id=merchant_id,
@@ -143,7 +143,7 @@ class DisableWebhookEndpoint(Endpoint):
 
     @extend_schema(**schemas.DISABLE_ENDPOINT)
     def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
-        """Send the endpoint nothing until it is enabled; its events wait for it."""
+        """Pauses deliveries to the endpoint. Events are queued until you enable it again."""
         validated(NothingInput, self.optional_body)
         endpoint = disable_endpoint(
             merchant_id=merchant_id,
@@ -162,7 +162,7 @@ class RedeliverToWebhookEndpoint(Endpoint):
 
     @extend_schema(**schemas.REDELIVER_SINCE)
     def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
-        """Make all deliveries of those events due now, whatever became of them before."""
+        """Resends the endpoint's events from `since` onwards, including delivered events."""
         since = moment_of("since", validated(RedeliverInput, self.body)["since"])
         redelivered = redeliver_since(
             merchant_id=merchant_id,
@@ -185,7 +185,7 @@ class ListWebhookDeliveries(Endpoint):
 
     @extend_schema(**schemas.LIST_DELIVERIES)
     def get(self, request: Request, merchant_id: str) -> Response:
-        """Return deliveries with the log of their attempts, newest first."""
+        """Returns webhook deliveries and their attempts, newest first."""
         parameters = request.query_params.dict()
         deliveries = WebhookDelivery.objects.filter(merchant=merchant_id)
         if status := parameters.get("status"):
@@ -213,7 +213,7 @@ class RedeliverWebhook(Endpoint):
 
     @extend_schema(**schemas.REDELIVER)
     def post(self, request: Request, merchant_id: str, delivery_id: str) -> Response:
-        """Make the delivery due now, whatever became of it before."""
+        """Queues the delivery to be sent again now, regardless of its status."""
         validated(NothingInput, self.optional_body)
         delivery = redeliver(
             merchant_id=merchant_id,
@@ -232,7 +232,7 @@ class ListEvents(Endpoint):
 
     @extend_schema(**schemas.LIST_EVENTS)
     def get(self, request: Request, merchant_id: str) -> Response:
-        """Return the events that come after a number, in their order."""
+        """Returns the merchant's events from the last 30 days, ordered by `sequence`."""
         parameters = request.query_params.dict()
         events = MerchantEvent.objects.filter(
             merchant=merchant_id, sequence__gt=_sequence(parameters.get("after", "0"))
@@ -245,6 +245,6 @@ class ListEvents(Endpoint):
 def _sequence(text: str) -> int:
     """Return the number of an event. Raises `Invalid`."""
     if not (text.isascii() and text.isdigit() and len(text) < 19):
-        message = "Must be the sequence of an event, or 0."
+        message = "Must be an event's sequence number, or 0."
         raise Invalid(f"after: {message}", errors={"after": [message]})
     return int(text)

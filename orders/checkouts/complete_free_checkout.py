@@ -47,7 +47,9 @@ def complete_free_checkout(
         if checkout is None:
             raise NotFound("No such checkout.")
         if checkout.amount_total:
-            raise Invalid("payment: Is required.", errors={"payment": ["Is required."]})
+            raise Invalid(
+                "payment: This field is required.", errors={"payment": ["This field is required."]}
+            )
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
         refuse_other_amount(checkout, expected_amount_total)
         if paid_by := paid_by_another(checkout):

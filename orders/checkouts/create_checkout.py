@@ -68,7 +68,7 @@ def create_checkout(*, claim: Claim, basket: Basket, now: datetime) -> Answer:
     refusal = refusal_for(basket.total, basket.currency) if basket.total else None
     if refusal:
         raise AmountNotChargeable(
-            f"The total cannot be charged. {refusal} This basket comes to {basket.total}.",
+            f"The total cannot be charged. {refusal} The checkout's total is {basket.total}.",
             errors={"amount_total": [refusal]},
         )
     try:

@@ -74,13 +74,13 @@ def _for_a_person(operation: Operation) -> Answer:
     """Return the 409 of what nobody can find out by asking again."""
     is_charge = operation.type == Operation.Type.CHARGE
     code = "checkout_in_progress" if is_charge else "operation_in_progress"
-    nothing = f"This request has {VERBS[operation.type].money} nothing."
+    nothing = f"Nothing was {VERBS[operation.type].money} by this request."
     return Answer(
         status=REFUSALS[code].status,
         body=problem(
             code,
-            f"{nothing} {operation.error_message} The merchant has to find out who has sent that"
-            " request, and to settle this one; no other key can help before.",
+            f"{nothing} {operation.error_message} The merchant must identify the other request and"
+            " resolve this operation. Until then, a new idempotency key will not help.",
             request_id=operation.request_id,
             operation=operation_document(operation),
         ),
@@ -123,10 +123,7 @@ def declined(operation: Operation, outcome: Outcome) -> Answer:
 def why_nothing_was_sent(operation: Operation) -> str:
     """Return in words why nothing happened, and what its caller can do."""
     nothing = f"Nothing was {VERBS[operation.type].money}"
-    return (
-        f"{operation.error_message} {nothing}; send the same request again with the same"
-        " Idempotency-Key."
-    )
+    return f"{operation.error_message} {nothing}. Retry the request with the same Idempotency-Key."
 
 
 def nothing_was_sent(operation: Operation) -> Answer:

@@ -108,7 +108,7 @@ def contradiction_followed(operation: Operation, *, now: datetime) -> MutationAt
 def reversed_refund(operation: Operation, *, now: datetime) -> MutationAttempt:
     """The bank turned back a refund that had been reported as done: its amount is there again."""
     response = {"reference": operation.reference, "result": "reversed"}
-    message = "The provider says that this refund failed after it had been told as done."
+    message = "The provider reported that this refund failed after it had succeeded."
     return _after_its_end(operation, "reversed", now=now, response=response, message=message)
 
 

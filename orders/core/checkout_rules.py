@@ -92,13 +92,13 @@ def refuse_unless_open(seen: CheckoutSeen, *, actor: str, now: datetime) -> None
     status, operation = seen.checkout.status_at(now), seen.operation
     if status == CheckoutSession.Status.COMPLETED:
         raise CheckoutAlreadyCompleted(
-            f"The checkout was completed before; its order is {seen.order_id}.",
+            f"The checkout is already completed. Its order is {seen.order_id}.",
             order_id=seen.order_id,
         )
     if status == CheckoutSession.Status.COMPLETING:
         raise CheckoutInProgress(
-            "Another request is completing the checkout, or its outcome is not known yet."
-            " Nothing new was begun.",
+            "Another request is completing the checkout, or its outcome is not known yet. This"
+            " request was not processed.",
             operation=_as_seen_by(actor, operation) if operation else None,
         )
     if status == CheckoutSession.Status.CANCELED:
@@ -116,18 +116,18 @@ def refuse_second_payment(
     if paid_by is None:
         return
     merchants_order, operation = (
-        f"the merchant's order {checkout.merchant_order_id}",
+        f"merchant order {checkout.merchant_order_id}",
         paid_by.operation,
     )
     if paid_by.checkout.status == CheckoutSession.Status.COMPLETED:
         raise MerchantOrderAlreadyPaid(
-            f"Another checkout was paid for {merchants_order}; its order is {paid_by.order_id}."
-            " Nothing was charged by this request.",
+            f"Another checkout has already paid for {merchants_order}. Its order is"
+            f" {paid_by.order_id}. Nothing was charged by this request.",
             order_id=paid_by.order_id,
         )
     raise CheckoutInProgress(
-        f"Another checkout is being paid for {merchants_order}, or its outcome is not known yet."
-        " Nothing new was begun.",
+        f"Another checkout has a payment for {merchants_order} that is in progress or has an"
+        " unknown outcome. This request was not processed.",
         operation=_as_seen_by(actor, operation) if operation else None,
     )
 
@@ -135,8 +135,8 @@ def refuse_second_payment(
 def paid_and_canceled(payment: str) -> PaidAndCanceled:
     """Return the refusal about a checkout that was canceled, and that money came for after all."""
     return PaidAndCanceled(
-        f"The checkout was canceled, and the provider has made the payment {payment} for it all the"
-        " same. Do not pay for the same in another checkout: the merchant has to look at it.",
+        f"The checkout was canceled, but the provider still created payment {payment} for it. Do"
+        " not pay again in another checkout. The merchant must review this payment.",
         operation=None,
     )
 
@@ -144,8 +144,8 @@ def paid_and_canceled(payment: str) -> PaidAndCanceled:
 def paid_and_lost(payment: str) -> CheckoutInProgress:
     """Return the refusal about a purchase that is not here, and that the provider has money for."""
     return CheckoutInProgress(
-        f"The provider has the payment {payment} for this purchase, and the database has lost it."
-        " Do not pay for the same in another checkout: the merchant has to look at it.",
+        f"The provider has payment {payment} for this purchase, but its record was lost from the"
+        " database. Do not pay again in another checkout. The merchant must review this payment.",
         operation=None,
     )
 

@@ -32,8 +32,8 @@ Currency = Annotated[str, "A lower-case ISO 4217 code."]
 # No choice of a few: a state that is added must not break a client that was made before.
 StatusDetail = Annotated[
     str,
-    "What matters most now, of its money, its goods, refunds and disputes."
-    f" One of {', '.join(Sign)}; others may be added.",
+    "The most significant current state across payment, fulfilment, refunds and disputes. One of"
+    f" {', '.join(Sign)}. New values may be added.",
 ]
 Metadata = dict[str, str]
 # As `orders.api.inputs` takes them.
@@ -43,7 +43,7 @@ Address = Annotated[dict[str, Any], Component("Address")]
 
 
 class PaymentDocument(Document):
-    """The payment of an order, at its provider."""
+    """An order's payment at the provider."""
 
     handler: str = source("payment_handler")
     status: Order.Payment = source("payment_status")
@@ -51,14 +51,14 @@ class PaymentDocument(Document):
 
 
 class ShippingDocument(Document):
-    """How an order travels."""
+    """An order's carrier and tracking details."""
 
     carrier: str | None
     tracking_number: str | None
 
 
 class OrderDocument(Document):
-    """A purchase whose money is taken or reserved."""
+    """A purchase whose payment has been authorised or captured."""
 
     object: Literal["order"]
     order_id: str = source("id")
@@ -85,10 +85,10 @@ class OrderDocument(Document):
     created_at: datetime
     updated_at: datetime
     fraud_warning: Annotated[
-        str, "Not for agents. Check it before shipping. Values: review, early_fraud_warning."
+        str, "Not returned to agents. Check before shipping. Values: review, early_fraud_warning."
     ] = OPTIONAL
     status_detail: StatusDetail = OPTIONAL
-    status_message: Annotated[str, "The same as a sentence that can be read out to the buyer."] = (
+    status_message: Annotated[str, "A description of the state that you can show to the buyer."] = (
         OPTIONAL
     )
 
@@ -99,21 +99,21 @@ def order_document(order: Order, **given: Any) -> dict[str, Any]:
 
 
 class OperationErrorDocument(Document):
-    """Why an operation has moved no money, or why that is not known."""
+    """The reason why an operation failed or has an unknown outcome."""
 
     code: str = source("error_code")
     message: str = source("error_message")
 
 
 class NextActionDocument(Document):
-    """Where the buyer authenticates a payment, and until when."""
+    """The URL where the buyer authenticates the payment, and its expiry time."""
 
     url: str = source("hand_off_url")
     expires_at: datetime = source("action_expires_at")
 
 
 class OperationSummaryDocument(Document):
-    """What another agent may know of an operation: that it is there, and how it stands."""
+    """The limited view of an operation that is returned to other agents."""
 
     object: Literal["operation"]
     id: str
@@ -122,7 +122,7 @@ class OperationSummaryDocument(Document):
 
 
 class OperationDocument(Document):
-    """One movement of money at a provider, or the attempt at one."""
+    """An attempt to charge, capture, void or refund a payment at a provider."""
 
     object: Literal["operation"]
     id: str
@@ -149,16 +149,16 @@ class OperationDocument(Document):
     ] = OPTIONAL
     next_action: NextActionDocument | None = OPTIONAL
     decline_code: Annotated[
-        str, "Only of a decline. Agents get generic_decline for fraud-related reasons."
+        str, "Declines only. Agents get generic_decline for fraud-related reasons."
     ] = OPTIONAL
-    reason: Annotated[str | None, "Only of a refund."] = OPTIONAL
-    reversed_at: Annotated[datetime | None, "Only of a refund: when its money came back."] = (
-        OPTIONAL
-    )
+    reason: Annotated[str | None, "Refunds only."] = OPTIONAL
+    reversed_at: Annotated[
+        datetime | None, "Refunds only. The time when the refund was reversed."
+    ] = OPTIONAL
 
 
 class OperationWithOrderDocument(OperationDocument):
-    """A capture, void or refund, with its order as it stands."""
+    """A capture, void or refund, including its order."""
 
     order: OrderDocument = GIVEN
 
@@ -193,7 +193,7 @@ def operation_and_order_document(operation: Operation, order: Order | None) -> d
 
 
 class ExternalMovementDocument(Document):
-    """A refund or dispute that we did not make."""
+    """A refund or dispute that was created outside Sarvex."""
 
     object: Literal["external_movement"]
     merchant_id: str
@@ -242,7 +242,7 @@ class CompleteAttemptDocument(Document):
 
 
 class CheckoutSessionDocument(Document):
-    """A basket with a price that no longer changes, and how far its purchase has come."""
+    """A set of line items with a fixed total, and the status of its payment."""
 
     object: Literal["checkout_session"]
     id: str
@@ -263,10 +263,12 @@ class CheckoutSessionDocument(Document):
     created_at: datetime
     order_id: str | None = GIVEN
     operation: OperationDocument | None = GIVEN
-    provider_customers: Annotated[dict[str, str], "Not for agents. Only if set."] = OPTIONAL
-    complete_attempts: Annotated[list[CompleteAttemptDocument], "Not for agents. Oldest first."] = (
-        OPTIONAL
-    )
+    provider_customers: Annotated[
+        dict[str, str], "Present only if set. Not returned to agents."
+    ] = OPTIONAL
+    complete_attempts: Annotated[
+        list[CompleteAttemptDocument], "Oldest first. Not returned to agents."
+    ] = OPTIONAL
 
 
 def checkout_document(
@@ -290,33 +292,37 @@ def checkout_document(
 
 
 class PurchaseDocument(Document):
-    """A checkout with what became of it: the state that matters most now, as the pages show it."""
+    """A checkout session with its order and current state, as shown in the UI."""
 
     object: Literal["purchase"]
     merchant_id: str
     checkout_session_id: str = source("id")
     status_detail: StatusDetail = GIVEN
-    status_message: Annotated[str, "The same as a sentence that can be read out."] = GIVEN
-    status_advice: Annotated[str, "What the merchant should do next. Not for the buyer."] = OPTIONAL
+    status_message: Annotated[str, "A description of the state that you can show to the buyer."] = (
+        GIVEN
+    )
+    status_advice: Annotated[str, "The merchant's next step. Do not show it to the buyer."] = (
+        OPTIONAL
+    )
     order: OrderDocument | None = GIVEN
 
 
 class ProviderEventReceivedDocument(Document):
-    """What a provider's event did."""
+    """The result of processing a provider event."""
 
     received: Literal[True]
     effect: str = GIVEN
 
 
 class PreconditionDocument(Document):
-    """What had to be true for an attempt, and whether it was."""
+    """A precondition of an action, and whether it was met."""
 
     name: str
     passed: bool
 
 
 class MutationDocument(Document):
-    """An attempt to change something, as the audit log has it."""
+    """An audit log entry for an attempted change."""
 
     object: Literal["mutation"]
     mutation_id: str

@@ -50,7 +50,7 @@ class OperationInProgress(OrderRefusal):
 
 
 class BeingRefunded(OperationInProgress):
-    """All of the order's money is on its way back to the buyer, or may be."""
+    """The order's entire remaining amount is being refunded, or may have been."""
 
 
 class AmountRefundedChanged(OrderRefusal):
@@ -73,10 +73,10 @@ def refuse_other_disputed(order: Order, expected: int | None) -> None:
         format_amount(amount, order.currency) for amount in (order.amount_disputed, expected)
     )
     raise AmountDisputedChanged(
-        f"The buyer's bank disputes {money} of the order, not {other}. Nothing was done.",
+        f"The order's disputed amount is {money}, not {other}. The order was not changed.",
         order=order,
         preconditions=[{"name": "dispute_as_expected", "passed": False}],
-        violations=[f"The buyer's bank disputes {money} of the order, not {other}."],
+        violations=[f"The order's disputed amount is {money}, not {other}."],
     )
 
 
@@ -87,9 +87,9 @@ def refuse_while_refunded(order: Order, *, despite_refund: bool) -> None:
     """
     if despite_refund or not order.is_being_refunded:
         return
-    violation = "All of the order's money is on its way back to the buyer, or may be."
+    violation = "The order's entire remaining amount is being refunded, or may have been."
     raise BeingRefunded(
-        f"{violation} Nothing was done.",
+        f"{violation} The order was not changed.",
         order=order,
         preconditions=[{"name": "not_being_refunded", "passed": False}],
         violations=[violation],
@@ -101,7 +101,7 @@ def refuse_if_charged_back(order: Order) -> None:
     if not order.amount_disputed or order.amount_undisputed:
         return
     disputed = format_amount(order.amount_disputed, order.currency)
-    violation = f"A dispute over {disputed} leaves nothing of the payment."
+    violation = f"A dispute of {disputed} covers the entire remaining payment."
     raise InvalidTransition(
         f"The order cannot be shipped. {violation} To ship anyway, set despite_dispute to true.",
         order=order,
@@ -132,7 +132,7 @@ def refuse_while_settling(order: Order) -> None:
     operation = settling(order)
     if operation is not None:
         raise OperationInProgress(
-            f"A {operation.type} of the order is under way. Nothing new was begun.",
+            f"A {operation.type} is in progress for this order. This request was not processed.",
             order=order,
             preconditions=[{"name": "nothing_under_way", "passed": False}],
             violations=[f"A {operation.type} of the order is {operation.status}."],
@@ -179,10 +179,10 @@ def refuse_other_refunded(
     if expected is not None and expected_pending is None and order.amount_refund_pending:
         _refuse_while_unknown(order)
     if expected is not None and expected != order.amount_refunded:
-        stated, actual, description = expected, order.amount_refunded, "of the order are refunded"
+        stated, actual, description = expected, order.amount_refunded, "has been refunded"
     elif expected_pending is not None and expected_pending != order.amount_refund_pending:
         stated, actual = expected_pending, order.amount_refund_pending
-        description = "are held by refunds under way"
+        description = "is held by pending refunds"
     else:
         return
     money, other = (format_amount(amount, order.currency) for amount in (actual, stated))
@@ -199,9 +199,9 @@ def refuse_other_refunded(
 def _refuse_while_unknown(order: Order) -> None:
     operation = _under_way(order, Operation.Type.REFUND)
     money = format_amount(order.amount_refund_pending, order.currency)
-    violation = f"{money} are held by a refund under way"
+    violation = f"{money} is held by a pending refund"
     raise OperationInProgress(
-        f"{violation}, so it is not known how much is refunded. Nothing new was begun.",
+        f"{violation}, so the refunded amount is not known yet. This request was not processed.",
         order=order,
         preconditions=[{"name": "amount_as_expected", "passed": False}],
         violations=[f"{violation}."],
@@ -218,11 +218,11 @@ def refuse_if_perhaps_made(order: Order, amount: int) -> None:
     if movement is None:
         return
     violation = (
-        f"The provider has refunded this amount as {movement.reference}, and the database has lost"
-        " who asked for it."
+        f"The provider has already refunded this amount as {movement.reference}, but the original"
+        " request was lost from the database."
     )
     raise InvalidTransition(
-        f"{violation} If another refund is meant, make it at the provider.",
+        f"{violation} To issue an additional refund, use the provider's dashboard.",
         order=order,
         preconditions=[{"name": "not_refunded_before", "passed": False}],
         violations=[violation],
@@ -250,7 +250,7 @@ def amount_to_refund(order: Order, amount: int | None) -> int:
     operation = _under_way(order, Operation.Type.REFUND) if amount is None else None
     if operation is not None:
         raise OperationInProgress(
-            "All that is left is held by a refund that is under way. Nothing new was begun.",
+            "The remaining amount is held by a pending refund. This request was not processed.",
             order=order,
             preconditions=[{"name": "nothing_under_way", "passed": False}],
             violations=obstacles(order, "refund"),
@@ -280,8 +280,8 @@ def _too_much(order: Order, requested_amount: int) -> str:
     disputed = format_amount(order.amount_disputed, order.currency)
     dispute = f", {disputed} disputed" if order.amount_disputed else ""
     return (
-        f"{requested} is more than the {refundable} that are left: {captured} captured,"
-        f" {refunded} refunded, {held} held by refunds that are under way{dispute}."
+        f"{requested} exceeds the refundable amount of {refundable}: {captured} captured,"
+        f" {refunded} refunded, {held} held by pending refunds{dispute}."
     )
 
 

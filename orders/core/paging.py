@@ -79,7 +79,7 @@ def own_cursors_only() -> Iterator[None]:
         yield
     except (ValueError, TypeError, ValidationError) as error:
         raise Invalid(
-            "The cursor is not one that this list gave out.", errors={"cursor": ["Not a cursor."]}
+            "The cursor is not valid for this list.", errors={"cursor": ["Invalid cursor."]}
         ) from error
 
 

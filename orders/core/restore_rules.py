@@ -16,8 +16,8 @@ def refuse_after_restore(merchant: Merchant) -> None:
     """Raise `ClosedAfterRestore` until the provider's list of the lost time has been compared."""
     if merchant.restored_since is not None:
         raise ClosedAfterRestore(
-            "The database was restored, and the payments of the time that it lost are still being"
-            " compared with the provider's. Nothing was begun. Send the same request again with the"
-            " same Idempotency-Key.",
+            "The database was restored, and payments are still being reconciled with the"
+            " provider. This request was not processed. Retry the request with the same"
+            " Idempotency-Key.",
             retry_after=RETRY_AFTER,
         )

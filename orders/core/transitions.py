@@ -25,10 +25,10 @@ REACHED_FROM: dict[str, list[str]] = {
 }
 
 WORDS = {
-    "captured": "its money has not been captured",
-    "stock": "the merchant says that the goods are not in stock",
-    "nothing_captured": "its money has been captured; refund it instead",
-    "all_captured_money_back": "not all of its captured money has been refunded",
+    "captured": "the payment has not been captured",
+    "stock": "the merchant reported that the items are not in stock",
+    "nothing_captured": "the payment has been captured; refund it instead",
+    "all_captured_money_back": "the captured amount has not been fully refunded",
 }
 
 # Where a verb leads; refunding leads there only once all the money is back.
@@ -57,19 +57,19 @@ def _has_money_left(order: Order) -> bool:
 
 
 def _unless_created(order: Order) -> str:
-    return f"Money is captured or released while an order is created; this one is {order.status}."
+    return f"The order's status must be created to capture or void it, but it is {order.status}."
 
 
 def _unless_authorized(order: Order) -> str:
     if order.amount_captured:
-        return "The money has been captured; what is captured can only be refunded."
-    return f"No money is reserved: the payment is {order.payment_status}."
+        return "The payment has already been captured and can only be refunded."
+    return f"There is no active authorisation: the payment is {order.payment_status}."
 
 
 def _unless_captured(order: Order) -> str:
     if order.payment_status == Order.Payment.AUTHORIZED:
-        return "Nothing has been captured, so there is nothing to send back; void the order."
-    return f"Nothing was captured, so there is nothing to send back: it is {order.payment_status}."
+        return "The payment has not been captured. Void the order instead."
+    return f"There is no captured amount to refund: the payment is {order.payment_status}."
 
 
 def _is_undisputed(order: Order) -> bool:
@@ -79,22 +79,22 @@ def _is_undisputed(order: Order) -> bool:
 def _unless_undisputed(order: Order) -> str:
     return (
         "The buyer's bank disputes the payment and holds"
-        f" {format_amount(order.amount_disputed, order.currency)} of it. Until the dispute is won,"
-        " the provider refunds none of it."
+        f" {format_amount(order.amount_disputed, order.currency)} of it. The provider does not"
+        " allow refunds until the dispute is won."
     )
 
 
 def _unless_money_left(order: Order) -> str:
     parts = [
-        (order.amount_refunded, "sent back"),
-        (order.amount_refund_pending, "held by refunds that are under way"),
+        (order.amount_refunded, "refunded"),
+        (order.amount_refund_pending, "held by pending refunds"),
         (order.amount_disputed, "disputed"),
     ]
     amounts = ", ".join(
         f"{format_amount(amount, order.currency)} {state}" for amount, state in parts if amount
     )
     captured = format_amount(order.amount_captured, order.currency)
-    return f"Nothing is left to send back: of {captured} captured, {amounts}."
+    return f"Nothing is left to refund: {captured} captured, {amounts}."
 
 
 Rule = tuple[str, Callable[[Order], bool], Callable[[Order], str]]
@@ -128,9 +128,11 @@ def can_transition(order: Order, to: str) -> list[str]:
     violations = []
     if order.status not in REACHED_FROM[to]:
         sources = " or ".join(REACHED_FROM[to])
-        violations.append(f"An order becomes {to} from {sources}; this one is {order.status}.")
+        violations.append(
+            f"The order's status must be {sources} to change to {to}, but it is {order.status}."
+        )
     violations += [
-        f"The order cannot become {to}: {WORDS[name]}."
+        f"The order's status cannot change to {to}: {WORDS[name]}."
         for name, holds in PRECONDITIONS[to]
         if not holds(order)
     ]

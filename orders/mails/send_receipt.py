@@ -20,8 +20,8 @@ from orders.payments import keys
 from orders.payments.keys import Change
 from orders.payments.modify import order_of
 
-NOT_SET_UP = "Mail is not set up here."
-NOT_PAID = "There is a receipt only for money that is known to be captured."
+NOT_SET_UP = "Email is not configured."
+NOT_PAID = "A receipt is available only after the payment is captured."
 
 
 class NothingPaid(Refusal):
@@ -50,7 +50,7 @@ def send_receipt(*, recipient: str, claim: Claim, now: datetime) -> Answer:
     try:
         validate_email(recipient)
     except ValidationError as error:
-        message = "This is no e-mail address."
+        message = "Enter a valid email address."
         raise Invalid(message, errors={"recipient": [message]}) from error
 
     def send(key: ClaimedKey | None) -> Change:

@@ -130,7 +130,7 @@ class _Cell:
         }
         response = self._call("POST", "/checkout", self.stack.merchant_key, checkout)
         if response is None or response.status_code != 201:
-            raise NotAtRest(f"no checkout could be opened: {response and response.text}")
+            raise NotAtRest(f"could not create a checkout: {response and response.text}")
         return str(response.json()["id"])
 
     def _complete_with_fault(self) -> None:

@@ -44,7 +44,7 @@ def end_access(*, username: str, keep_keys: bool, actor: str, now: datetime) -> 
     username = User.normalize_username(username)
     user = User.objects.select_for_update().filter(username=username).first()
     if user is None:
-        raise NoSuchPerson(f"there is no person {username}")
+        raise NoSuchPerson(f"user {username} does not exist")
     user.is_active = False
     user.set_unusable_password()
     user.save(update_fields=["is_active", "password"])

@@ -67,11 +67,11 @@ def create_merchant(
     )
     check_settings(merchant)
     if Merchant.objects.filter(id=merchant_id).exists():
-        raise AlreadyThere(f"there is a merchant {merchant_id} already")
+        raise AlreadyThere(f"merchant {merchant_id} already exists")
     try:
         merchant.save(force_insert=True)
     except IntegrityError as error:
-        raise AlreadyThere(f"there is a merchant {merchant_id} already") from error
+        raise AlreadyThere(f"merchant {merchant_id} already exists") from error
     return {
         role: _new_key(merchant, role, name="default", created_by="system:command")[0]
         for role in ("merchant", "agent", "operator")
@@ -86,9 +86,11 @@ def check_settings(merchant: Merchant) -> None:
     """
     merchant.clean_fields()
     if not is_one_line(merchant.name):
-        raise ValidationError({"name": "Must be text in one line."})
+        raise ValidationError({"name": "Must be a single line of text."})
     if not is_currency(merchant.currency):
-        raise ValidationError({"currency": "Must be a lower-case ISO 4217 currency, as usd."})
+        raise ValidationError(
+            {"currency": ("Must be a lower-case ISO 4217 currency code, such as usd.")}
+        )
 
 
 @transaction.atomic(durable=True)
@@ -106,7 +108,7 @@ def create_api_key(
     """
     merchant = locks.merchant(merchant_id)
     if merchant is None:
-        raise NoSuchMerchant(f"there is no merchant {merchant_id}")
+        raise NoSuchMerchant(f"merchant {merchant_id} does not exist")
     if name and (reason := _refusal_of_name(name)):
         in_use = merchant.api_keys.filter(role=role, name=name, revoked_at=None)
         if not is_one_line(name) or not in_use.exists():
@@ -123,9 +125,9 @@ def create_api_key(
 def _refusal_of_name(name: str) -> str:
     """Return why no new client can have the name, or nothing."""
     if reads_as_person(name):
-        return f"names that end in {PEOPLE}, or look like it, are those of people"
+        return f"names that end in {PEOPLE} or a lookalike are reserved for users"
     if len(name) > LONGEST_NAME or not is_one_line(name) or has_unseen(name):
-        return f"a key's name is one line of at most {LONGEST_NAME} characters that can be seen"
+        return f"the key name must be one line of at most {LONGEST_NAME} printable characters"
     return ""
 
 
@@ -157,7 +159,7 @@ def revoke_api_key(*, prefix: str, actor: str, now: datetime, merchant_id: str =
     keys = ApiKey.objects.select_for_update().filter(prefix=prefix, revoked_at=None)
     key = (keys.filter(merchant_id=merchant_id) if merchant_id else keys).first()
     if key is None:
-        raise NoSuchKey(f"there is no key {prefix} that could be revoked")
+        raise NoSuchKey(f"no active API key has the prefix {prefix}")
     revoke_locked(key, actor=actor, now=now)
     return key
 

@@ -39,7 +39,7 @@ class MayBeAnotherAccount(Exception):
     """The next key opens another account than the present one, or one of the two is not known."""
 
     def __init__(self, accounts: Accounts) -> None:
-        super().__init__("this key may open another account than the present one")
+        super().__init__("this key may belong to a different account than the current key")
         self.accounts = accounts
 
 
@@ -85,7 +85,7 @@ def set_merchant(
         check_limit(currency, amount)
     merchant = Merchant.objects.filter(id=merchant_id).first()
     if merchant is None:
-        raise NoSuchMerchant(f"there is no merchant {merchant_id}")
+        raise NoSuchMerchant(f"merchant {merchant_id} does not exist")
     present_key, accounts = merchant.stripe_secret_key_sealed, None
     present = handler_for("stripe", merchant)
     _apply(merchant, changes)
@@ -102,9 +102,9 @@ def set_merchant(
     with transaction.atomic(durable=True):
         merchant = locks.merchant(merchant_id)
         if merchant is None:
-            raise NoSuchMerchant(f"there is no merchant {merchant_id}")
+            raise NoSuchMerchant(f"merchant {merchant_id} does not exist")
         if accounts and merchant.stripe_secret_key_sealed != present_key:
-            raise KeyReplacedMeanwhile("somebody else has set another key meanwhile: try again")
+            raise KeyReplacedMeanwhile("the key was changed by another user; try again")
         facts = _apply(merchant, changes)
         limit_facts = [
             {"before": change_limit(merchant, currency, amount), "after": amount}
@@ -148,5 +148,5 @@ def _check_secret(name: str, secret: str) -> None:
     """Demand what can be such a secret. Raises `ValidationError`, which does not quote it."""
     is_plain = secret.isascii() and secret.isprintable() and " " not in secret
     if not (is_plain and secret.startswith(BEGINNINGS[name])):
-        message = f"Must be one word that begins with {' or '.join(BEGINNINGS[name])}."
+        message = f"Must start with {' or '.join(BEGINNINGS[name])} and contain no spaces."
         raise ValidationError({name: message})

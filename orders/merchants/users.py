@@ -18,7 +18,7 @@ from orders.core.audit_lines import noted
 from orders.merchants.merchants import NoSuchMerchant
 from orders.models import Member, Merchant
 
-WHAT_USERNAMES_HAVE = "a username has 1 to 150 characters: letters, digits and any of @ . + - _"
+WHAT_USERNAMES_HAVE = "a username must be 1 to 150 characters: letters, digits and any of @ . + - _"
 STAFF_GROUPS = ["support", "finance", "auditor"]
 
 
@@ -41,7 +41,7 @@ def create_member(
     """
     merchant = Merchant.objects.filter(id=merchant_id).first()
     if merchant is None:
-        raise NoSuchMerchant(f"there is no merchant {merchant_id}")
+        raise NoSuchMerchant(f"merchant {merchant_id} does not exist")
     user, password = _new_user(username, password, email, is_staff=False)
     with transaction.atomic(durable=True):
         user.save()
@@ -122,7 +122,7 @@ def _new_user(username: str, password: str, email: str, *, is_staff: bool) -> tu
     if has_unseen(username):
         raise UsernameUnusable(WHAT_USERNAMES_HAVE)
     if User.objects.filter(username=username).exists():
-        raise UsernameTaken(f"there is a user {username} already")
+        raise UsernameTaken(f"user {username} already exists")
     if email:
         validate_email(email)
     new_password = password or secrets.token_urlsafe(16)

@@ -28,7 +28,7 @@ def known_time_zone(name: str) -> None:
         ZoneInfo(name)
     except (ValueError, ZoneInfoNotFoundError, OSError) as error:
         raise ValidationError(
-            f"{name!r} is no time zone; use a name such as Europe/Berlin."
+            f"{name!r} is not a valid time zone; use a name such as Europe/Berlin."
         ) from error
 
 

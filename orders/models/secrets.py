@@ -43,8 +43,8 @@ def _opened(sealed: str, keys: tuple[Fernet, ...]) -> str:
         return MultiFernet(keys).decrypt(sealed.encode()).decode()
     except InvalidToken as error:
         raise SecretUnreadable(
-            "no configured key opens this secret: put the key that was taken out back into"
-            " SARVEX_ENCRYPTION_KEYS or SECRET_KEY_FALLBACKS, and run rotate_secrets"
+            "no configured key can decrypt this secret: restore the old key in"
+            " SARVEX_ENCRYPTION_KEYS or SECRET_KEY_FALLBACKS, then run rotate_secrets"
         ) from error
 
 

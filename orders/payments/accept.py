@@ -71,7 +71,8 @@ def move_money(
         if answer is not None:
             return keys.cache_answer(claim, answer, now=now)
     raise keys.RequestInProgress(
-        "Equal requests keep finding that nothing was sent. Ask again with the same key."
+        "Concurrent attempts at this request could not be sent to the provider. Retry the request"
+        " with the same Idempotency-Key."
     )
 
 
@@ -184,8 +185,8 @@ def _read_again(operation_id: str, *, begun_at: Stopwatch) -> Intent:
     except (Operation.DoesNotExist, OperationalError, InterfaceError) as error:
         # What cannot be found may still be committed: the server can be at work on it yet.
         raise ServiceUnavailable(
-            "The database went out of reach while the request was being written down, so it is not"
-            " known whether it was begun. Send it again with the same Idempotency-Key."
+            "The database connection was lost while saving the request, so it is not known"
+            " whether it was accepted. Retry the request with the same Idempotency-Key."
         ) from error
     handler = handler_for(operation.handler, operation.merchant)
     return Intent(operation=operation, handler=handler, begun_at=begun_at)

@@ -65,12 +65,12 @@ def _cancel(operation_id: str, claim: Claim, *, now: datetime) -> Answer:
     if operation.status != Operation.Status.ACCEPTED:
         raise AlreadySent(
             "Only an operation that has not been sent can be cancelled.",
-            violations=[f"An operation is cancelled from accepted; this is {operation.status}."],
+            violations=[f"The operation's status must be accepted, but it is {operation.status}."],
         )
     if operation.reference:
         raise AlreadySent(
-            f"The provider has made {operation.reference} for it already; it is being taken up.",
-            violations=["The money has moved: the operation only takes it up."],
+            f"The provider has already created {operation.reference}, which is being recovered.",
+            violations=["The operation is recovering a transaction that has already happened."],
         )
     refuse_after_restore(operation.merchant)
     operation.cancel()

@@ -69,7 +69,7 @@ def _of_operation(
         return answer
     arrivals.remember(claim, "in_progress", now=now)
     raise keys.RequestInProgress(
-        "The same request is still being worked on. Ask again with the same Idempotency-Key."
+        "The original request is still in progress. Retry with the same Idempotency-Key."
     )
 
 

@@ -66,7 +66,7 @@ def complete_without_key(
         if answer.status < FIRST_REFUSAL or not _is_of_a_lost_try(key, claim):
             return answer
     raise keys.RequestInProgress(
-        "Other requests to complete this checkout are being worked on. Send this one again."
+        "Other requests to complete this checkout are in progress. Retry the request."
     )
 
 

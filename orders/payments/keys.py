@@ -64,14 +64,14 @@ def refuse_other_meaning(claim: Claim, key: ClaimedKey) -> None:
     """
     if key.fingerprint == claim.fingerprint:
         return
-    message = "This Idempotency-Key already stands for another request"
+    message = "This idempotency key was used for a different request"
     if claim.actor.startswith("merchant:"):
         key_record = IdempotencyRecord.objects.get(id=key.record_id)
         subject = key_record.subject or key_record.result_id
-        of_subject = f" of {subject}" if subject else ""
+        of_subject = f" for {subject}" if subject else ""
         message += f": {key_record.route}{of_subject}, by {key_record.actor}"
     raise KeyReused(
-        f"{message}. Reuse a key only to repeat the same request; a new purchase needs a new key."
+        f"{message}. Reuse a key only to retry the same request. Use a new key for a new purchase."
     )
 
 

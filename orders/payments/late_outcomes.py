@@ -126,7 +126,8 @@ def _keep_hold(operation: Operation, outcome: Outcome, *, actor: str, now: datet
     if not had_moved:
         operation.error_code = "contradicted"
         operation.error_message = (
-            f"The provider made {outcome.reference} although this had been taken for not sent."
+            f"The provider created {outcome.reference}, although this operation was recorded as"
+            " not sent."
         )
     line = audit_lines.contradicted(
         operation, response=response_for_audit(outcome, operation, actor), now=now

@@ -44,10 +44,11 @@ MOST_READ = 2_000
 NOT_HERE = Outcome(
     result=Result.NOT_SENT,
     code="absent",
-    message="The provider has no payment that was made by this request's key.",
+    message="The provider has no payment for this request's idempotency key.",
 )
 TAKEN_ELSEWHERE = (
-    "The provider has another request under the key of this one, and no payment by it for the same."
+    "The provider received a different request with the same idempotency key. No payment made"
+    " with that key matches this request."
 )
 
 
@@ -131,7 +132,7 @@ def _lost_charge(operation: Operation, handler: Handler, *, now: datetime) -> Lo
     payments = handler.payments_made(now - WINDOWS_BACK * handler.key_window, now + AHEAD)
     for number, payment in enumerate(payments):
         if number == MOST_READ:
-            raise ProviderUnreadable("The provider's list is too long to be read in one look.")
+            raise ProviderUnreadable("The provider has too many payments to search in one look-up.")
         is_own = payment.request_digits == digits
         is_paid_by_another = payment.checkout_id == operation.checkout_id
         if not (is_own or is_paid_by_another) or not _is_lost(operation, payment):
@@ -165,7 +166,7 @@ def _lost_refund(operation: Operation, handler: Handler) -> LostRequest | None:
     """Find a refund of the same payment; one from before digits were sent, by its amount."""
     payment = handler.read_payment(operation.handler_request["payment"])
     if payment is None:
-        raise ProviderUnreadable("The provider cannot say now what became of the payment.")
+        raise ProviderUnreadable("The payment's status is currently unavailable from the provider.")
     digits = digits_of(operation)
     lost_refunds = [
         reversal

@@ -9,12 +9,12 @@ from orders.payments.lost_requests import digits_of
 PAID_FOR = Outcome(
     result=Result.NOT_SENT,
     code="paid_for",
-    message="The provider has a payment that may be for the same, so it was not sent.",
+    message="Not sent: the provider has a payment that may be for the same purchase.",
 )
 REFUNDED = Outcome(
     result=Result.NOT_SENT,
     code="refunded",
-    message="The same amount went back at the provider meanwhile, so it was not sent.",
+    message="Not sent: the same amount has since been refunded at the provider.",
 )
 
 

@@ -29,7 +29,7 @@ from orders.payments.plans import Turn
 
 
 class OrphanNotHeld(Refusal):
-    """The charge has its order, or was released before."""
+    """The charge already has an order or has been released."""
 
     code = "invalid_transition"
 
@@ -98,8 +98,8 @@ def lost_charge(
         raise paid_and_lost(orphan.reference)
     if orphan.released_at or is_for_another:
         raise keys.KeyReused(
-            "This Idempotency-Key has paid for another checkout, or for a purchase that was given"
-            " up. A new purchase needs a new key."
+            "This idempotency key paid for a different checkout or for an abandoned purchase. Use"
+            " a new key for a new purchase."
         )
     if (orphan.amount, orphan.currency) != (checkout.amount_total, checkout.currency):
         _refuse_held(orphan)
@@ -142,7 +142,7 @@ def orphan_to_take_up(*, merchant_id: str, orphan_id: int) -> OrphanCharge:
     if orphan is None:
         raise NotFound("No such charge.")
     if not orphan.is_held:
-        raise OrphanNotHeld("The charge has its order, or was released before.")
+        raise OrphanNotHeld("The charge already has an order or has been released.")
     return orphan
 
 
@@ -159,15 +159,17 @@ def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) 
         NotFound, KeyReused
     """
     if not reason.strip():
-        raise Invalid("A reason is needed.", errors={"reason": ["Say what became of the money."]})
+        raise Invalid(
+            "A reason is required.", errors={"reason": [("Describe what happened to the payment.")]}
+        )
     orphans = OrphanCharge.held().select_related("merchant").exclude(checkout_session_id="")
     orphan = orphans.filter(id=orphan_id, merchant_id=claim.merchant).first()
     if orphan is not None:
         payment = handler_for(orphan.handler, orphan.merchant).read_payment(orphan.reference)
         if payment is not None and payment.is_kept:
             raise MoneyStillThere(
-                f"The provider still has money of {orphan.reference}. Send it back there first, or"
-                " the buyer may be charged twice."
+                f"The provider still holds funds for {orphan.reference}. Refund or void the"
+                " payment there first, or the buyer may be charged twice."
             )
     release = partial(_release, orphan_id, claim, reason, now=now)
     return keys.change_once(claim, release, now=now)
@@ -182,7 +184,7 @@ def _release(
         raise NotFound("No such charge.")
     checkout = checkout_of(orphan.merchant, orphan.checkout_session_id)
     if not OrphanCharge.held().filter(id=orphan.id).update(released_at=now):
-        raise OrphanNotHeld("The charge has its order, or was released before.")
+        raise OrphanNotHeld("The charge already has an order or has been released.")
     orphan.released_at = now
     if checkout is not None:
         reopen_unless_held(checkout)
@@ -210,7 +212,8 @@ def _is_lost(checkout_id: str) -> bool:
 def _refuse_held(orphan: OrphanCharge | None) -> None:
     if orphan is not None:
         raise CheckoutInProgress(
-            f"The provider has the payment {orphan.reference}, which may be for this checkout and"
-            " whose order was lost. Nothing new was begun; the merchant has to look at it.",
+            f"The provider has payment {orphan.reference}, which may be for this checkout and"
+            " whose order was lost. This request was not processed. The merchant must review the"
+            " payment.",
             operation=None,
         )

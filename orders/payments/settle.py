@@ -65,7 +65,7 @@ def settle(operation_id: str, outcome: Outcome, *, actor: str, now: datetime) ->
                 raise
             break
     log.error("reference_taken", operation=operation_id, reference=outcome.reference)
-    message = f"The provider names {outcome.reference}, which another operation has made."
+    message = f"The provider returned {outcome.reference}, which belongs to another operation."
     unknown = Outcome(result=Result.UNKNOWN, code=REFERENCE_TAKEN, message=message)
     return settle(operation_id, unknown, actor=actor, now=now)
 

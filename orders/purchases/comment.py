@@ -29,7 +29,7 @@ def comment(
         Invalid: nothing was written.
     """
     if not text.strip():
-        raise Invalid("A comment needs a text.", errors={"text": ["Write something."]})
+        raise Invalid("A comment cannot be empty.", errors={"text": ["Enter a comment."]})
     written, is_new = Comment.objects.get_or_create(
         id=comment_id,
         defaults={

@@ -23,7 +23,7 @@ def _subject(record: IdempotencyRecord) -> str | None:
 
 
 class EarlierGenerationDocument(Document):
-    """A meaning that a key keeps for requests about the same subject."""
+    """An earlier use of the key, which still applies to requests for the same resource."""
 
     generation: int
     route: str
@@ -34,7 +34,7 @@ class EarlierGenerationDocument(Document):
 
 
 class ArrivalDocument(Document):
-    """A request that arrived."""
+    """A logged request that used the key."""
 
     time: datetime = source("arrived_at")
     actor: str
@@ -43,7 +43,7 @@ class ArrivalDocument(Document):
 
 
 class IdempotencyKeyDocument(Document):
-    """What a key means, and every request that came with it."""
+    """An idempotency key, its outcome and the requests that used it."""
 
     object: Literal["idempotency_key"]
     merchant_id: str = source("merchant")
@@ -125,23 +125,23 @@ def _nothing(principal: Principal, key: str) -> str:
     charge = OrphanCharge.objects.filter(**filters).first()
     if charge is not None and charge.is_held:
         return (
-            "The provider has a payment that was made under this key, and the database has lost"
-            " its request. Send the same request again with this key: it charges nothing."
+            "The provider has a payment for this key, but the request was lost from the database."
+            " Retry the original request unchanged. The buyer will not be charged again."
         )
     if charge is not None:
         return (
-            "A payment was made under this key, and the database has lost its request. The merchant"
-            " has made its order since, or has given it up: read the checkout. A new purchase needs"
-            " a new key."
+            "A payment was made with this key, but the request was lost from the database. The"
+            " merchant has since recovered or abandoned the order. Retrieve the checkout for its"
+            " status. Use a new key for a new purchase."
         )
     refunds = ExternalMovement.objects.filter(**filters, operation=None)
     if refunds.exclude(status=ExternalMovement.Status.FAILED).exists():
         return (
-            "The provider has a refund that was made under this key, and the database has lost its"
-            " request. Send the same request again with this key: it refunds nothing more."
+            "The provider has a refund for this key, but the request was lost from the database."
+            " Retry the request with the same key. It will not create a second refund."
         )
-    owner = " of yours" if principal.is_agent else ""
-    return f"No request{owner} with this key has begun anything."
+    owner = " from this agent" if principal.is_agent else ""
+    return f"No request{owner} with this idempotency key has been processed."
 
 
 def _arrivals(principal: Principal, records: list[IdempotencyRecord]) -> list[dict[str, Any]]:

@@ -22,7 +22,7 @@ from orders.search.lookups import checkouts_of_buyer, named_by
 
 NOT_FOUND = "Nothing here has this key, id or address."
 IF_IT_IS_A_KEY = (
-    "If this is an idempotency key, no request with it has begun anything: the same request can be"
+    "If this is an idempotency key, no request with it has been processed: the same request can be"
     " sent again with the same key."
 )
 LOOK_FURTHER = (

@@ -46,11 +46,11 @@ PERHAPS_SENT = Outcome(
     result=Result.UNKNOWN,
     code="restored",
     message=(
-        "The database was restored, and has lost whether this was sent or taken back. The provider"
-        " is being asked."
+        "After a database restore, it is not known whether this operation was submitted or"
+        " cancelled. The outcome is being checked with the provider."
     ),
 )
-CLOSED_ANEW = "It was closed anew meanwhile."
+CLOSED_ANEW = "Another run of after_restore has closed the merchant again."
 # More events than one merchant has in a second.
 MOST_EVENTS = 1_000
 
@@ -190,7 +190,7 @@ def _compare_slice(
         except ProviderUnreadable as error:
             raise NotComparable(str(error)) from error
     if uncompared := [finding.reference for finding in findings if finding.kind == NOT_COMPARED]:
-        raise NotComparable(f"These payments could not be compared: {', '.join(uncompared)}.")
+        raise NotComparable(f"These payments could not be reconciled: {', '.join(uncompared)}.")
     return Progress(until=until, read=counts.read, findings=findings)
 
 
@@ -220,8 +220,8 @@ def _check_account(merchant: Merchant, handler: str) -> None:
     reference = references.first()
     if reference and handler_for(handler, merchant).read_payment(reference) is None:
         raise NotComparable(
-            f"The provider cannot tell of {reference}, which it has made: is the merchant's key one"
-            " of another account, or the provider out of reach?"
+            f"Could not retrieve {reference} from the provider. Check that the provider is"
+            " reachable and that the merchant's key does not belong to another account."
         )
 
 

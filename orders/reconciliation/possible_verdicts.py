@@ -12,7 +12,7 @@ from orders.payments import absences, reconcile
 from orders.payments.absences import NOT_SEEN_YET
 
 SUCCEEDED, FAILED = "succeeded", "failed"
-BACK_FIRST = "Send all of it back at the provider's desk, and settle it here as not moved."
+BACK_FIRST = "Refund it in full in the provider's dashboard, then settle it here as not moved."
 # What the provider says of it, for the verdict that says the same.
 SAME = {Result.SUCCEEDED: SUCCEEDED, Result.DECLINED: FAILED, Result.NOT_SENT: FAILED}
 
@@ -50,21 +50,21 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
     """Return why a verdict is not taken beside what the provider says; None where it is."""
     if outcome.result is Result.UNKNOWN and outcome.reference:
         return ProviderSaysOtherwise(
-            f"The provider has {outcome.reference} for it, which has not ended ({outcome.code}). It"
-            " is looked up until it has; what is to end at once is ended at the provider's desk.",
-            violations=["The provider says that it has not ended."],
+            f"{outcome.reference} is still pending at the provider ({outcome.code}). Sarvex keeps"
+            " checking until it finishes. To end it now, use the provider's dashboard.",
+            violations=["The provider reports that it is still pending."],
         )
     if reason := _why_to_wait(operation, verdict, outcome):
         return ProviderSaysOtherwise(
-            f"Nobody can say so yet: {reason}. Wait a minute.",
+            f"The outcome cannot be confirmed yet: {reason}. Wait a minute.",
             violations=[f"{reason.capitalize()}."],
         )
     was_made = outcome.result is Result.SUCCEEDED
     differs = _is_of_another_amount(operation, outcome)
     if differs and not (verdict == FAILED and _may_be_given_up(operation, outcome)):
         return ProviderSaysOtherwise(
-            f"{outcome.reference} is of {format_amount(outcome.amount or 0, outcome.currency)}, and"
-            f" the operation of {format_amount(operation.amount, operation.currency)}."
+            f"{outcome.reference} is for {format_amount(outcome.amount or 0, outcome.currency)},"
+            f" but the operation is for {format_amount(operation.amount, operation.currency)}."
             f" {_advice(operation)}",
             violations=["The amounts differ."],
         )
@@ -76,13 +76,14 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
         return ProviderSaysOtherwise(
             f"Another operation was settled with {outcome.reference}, which was made for this one."
             f" {_advice(operation)}",
-            violations=["What was made for it was taken for another operation's."],
+            violations=["The provider's transaction is assigned to another operation."],
         )
     if not differs and SAME.get(outcome.result, verdict) != verdict:
         mention = f" ({outcome.reference})" if outcome.reference else ""
         state = "done" if was_made else "not done"
         return ProviderSaysOtherwise(
-            f"The provider says that it was {state}{mention}. Look it up, and that is settled.",
+            f"The provider says that it was {state}{mention}. Look up the operation to record that"
+            " outcome.",
             violations=[f"The provider says that it was {state}."],
         )
     return None
@@ -97,7 +98,10 @@ def _why_to_wait(operation: Operation, verdict: str, outcome: Outcome) -> str:
         return "the request may still arrive at the provider"
     is_heard_out = outcome.code in (NO_SUCH_ID, *absences.OTHER_ACCOUNTS)
     if is_silent and not is_heard_out and absences.is_event_waiting(operation):
-        return "the provider has sent an event about it, which takes effect once it can be asked"
+        return (
+            "the provider has sent an event about it, which will be applied when the provider is"
+            " reachable"
+        )
     return ""
 
 
@@ -108,7 +112,7 @@ def _may_be_given_up(operation: Operation, outcome: Outcome) -> bool:
 
 def _advice(operation: Operation) -> str:
     if operation.type == Operation.Type.REFUND:
-        return "Settle it here as not moved: what went back is counted as the provider tells it."
+        return "Settle it here as not moved. The refunded amount is synced from the provider."
     return BACK_FIRST
 
 

@@ -96,7 +96,7 @@ def noted(
         difference = Difference(
             kind=NOT_COMPARED,
             reference=reference,
-            detail="It could not be compared; the log tells why.",
+            detail="The payment could not be reconciled. See the log for details.",
         )
     if difference is not None:
         log.warning(
@@ -131,6 +131,8 @@ def _missing(
                 reference=operation.reference,
                 operation_id=operation.id,
                 order_id=operation.order_id or "",
-                detail="The provider's list does not have this payment: is the merchant's key one"
-                " of another account?",
+                detail=(
+                    "The provider does not list this payment. Check whether the merchant's key"
+                    " belongs to another account."
+                ),
             )

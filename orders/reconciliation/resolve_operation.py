@@ -133,10 +133,12 @@ def resolve_operation(
 def _check(verdict: str, reason: str) -> None:
     if verdict not in (SUCCEEDED, FAILED):
         raise Invalid(
-            "The verdict is not one.", errors={"verdict": [f"Must be {SUCCEEDED} or {FAILED}."]}
+            "The verdict is invalid.", errors={"verdict": [f"Must be {SUCCEEDED} or {FAILED}."]}
         )
     if not reason.strip():
-        raise Invalid("A reason is needed.", errors={"reason": ["Say what you saw, and where."]})
+        raise Invalid(
+            "A reason is required.", errors={"reason": [("Describe what you found and where.")]}
+        )
 
 
 def _is_unconfirmed_release(operation: Operation, verdict: str, outcome: Outcome | None) -> bool:
@@ -179,12 +181,12 @@ def _check_reference(operation: Operation, reference: str) -> None:
     begins = handler.id_prefixes[operation.type]
     if not (reference or operation.reference):
         raise Invalid(
-            "A success needs the provider's id for it.",
+            "The provider's id is required to mark an operation as succeeded.",
             errors={"reference": [f"Give the provider's id, such as {begins[0]}…."]},
         )
     if reference and not reference.startswith(begins):
         raise Invalid(
-            "That is not the provider's id of such a movement.",
+            "The provider's id does not match this type of operation.",
             errors={"reference": [f"The id of a {operation.type} begins with {begins[0]}."]},
         )
 
@@ -203,7 +205,8 @@ def _resolve(
     operation = locks.operation(operation_id)
     if operation.is_final or provider_outcome is None:
         raise NotIndeterminate(
-            f"Only an operation of unknown outcome is settled by hand; this is {operation.status}.",
+            "Only an operation with an unknown outcome can be resolved manually. Its status is"
+            f" {operation.status}.",
             violations=[f"The operation is {operation.status}."],
         )
     facts: dict[str, Any] = {
@@ -246,14 +249,17 @@ def _outcome(operation: Operation, verdict: str, reference: str, outcome: Outcom
     """Return the verdict as if the provider had said it, marked as a person's."""
     response = {BY_HAND: True}
     if verdict == FAILED:
-        message = "A person found that nothing moved."
+        message = "A staff member determined that no funds moved."
         if operation.may_complete_late:
             message = RELEASED_UNCONFIRMED
         elif was_other_refund(operation, outcome):
             money = format_amount(outcome.amount or 0, outcome.currency)
-            message = f"The provider sent {money} back instead."
+            message = f"The provider refunded {money} instead."
         elif outcome.result is Result.SUCCEEDED and operation.type == Operation.Type.REFUND:
-            message = f"{outcome.reference}, which was made for it, is counted as another refund."
+            message = (
+                f"{outcome.reference} was created for this operation but is recorded as a separate"
+                " refund."
+            )
         return Outcome(
             result=Result.DECLINED,
             code=BY_HAND,

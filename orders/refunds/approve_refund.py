@@ -75,7 +75,7 @@ def _hold(
     request = locks.refund_request(request_id)
     if request.asked_by == claim.actor:
         raise OwnRequest(
-            "Who asked for a refund cannot approve it; a second person must.",
+            "You cannot approve your own refund request. A second person must approve it.",
             order=order,
             preconditions=[{"name": "second_person", "passed": False}],
         )

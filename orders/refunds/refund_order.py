@@ -102,11 +102,11 @@ def _refuse_if_made_elsewhere(order: Order, earlier: Operation) -> None:
     if movement is None:
         return
     violation = (
-        f"{format_amount(movement.amount, movement.currency)} went back at the provider as"
-        f" {movement.reference}, which was not known when this refund was first asked for."
+        f"{format_amount(movement.amount, movement.currency)} was refunded at the provider as"
+        f" {movement.reference}, which was not known when this refund was first requested."
     )
     raise InvalidTransition(
-        f"{violation} Nothing more was refunded. If another refund is meant, it needs a new key.",
+        f"{violation} Nothing more was refunded. Use a new key for an additional refund.",
         order=order,
         preconditions=[{"name": "not_refunded_meanwhile", "passed": False}],
         violations=[violation],
@@ -116,6 +116,6 @@ def _refuse_if_made_elsewhere(order: Order, earlier: Operation) -> None:
 def _refuse_other_amount(earlier: Operation, amount: int | None) -> None:
     if amount not in (None, earlier.amount):
         raise KeyReused(
-            f"This Idempotency-Key has sent {format_amount(earlier.amount, earlier.currency)} back"
-            " before, which is another refund. A new one needs a new key."
+            "This idempotency key was used for a different refund of"
+            f" {format_amount(earlier.amount, earlier.currency)}. Use a new key for a new refund."
         )

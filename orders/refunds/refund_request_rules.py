@@ -27,8 +27,8 @@ def refuse_decided(request: RefundRequest) -> None:
     if request.status == RefundRequest.Status.WAITING:
         return
     raise AlreadyDecided(
-        f"{request.decided_by.removeprefix('staff:')} has {request.status} this request."
-        " Nothing was sent now.",
+        f"{request.decided_by.removeprefix('staff:')} has {request.status} this request. No new"
+        " refund was submitted.",
         order=request.order,
         preconditions=[{"name": "waiting", "passed": False}],
     )

@@ -92,7 +92,7 @@ def _repeated(earlier: RefundRequest, claim: Claim, amount: int | None) -> Refun
     """Return the request that the key stands for already, if it is this one."""
     is_same = earlier.asked_by == claim.actor and earlier.order_id == claim.subject
     if not is_same or amount not in {None, earlier.amount}:
-        raise KeyReused("This form was sent before, with something else in it.")
+        raise KeyReused("This form was already submitted with different values.")
     refuse_decided(earlier)
     return earlier
 
@@ -101,8 +101,8 @@ def _refuse_second(order: Order) -> None:
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting is not None:
         raise AlreadyRequested(
-            f"{waiting.asked_by.removeprefix('staff:')} has asked for a refund of this order"
-            " already, and it waits for a second person. Nothing new was asked.",
+            f"{waiting.asked_by.removeprefix('staff:')} has already requested a refund for this"
+            " order, which is awaiting approval. No new request was created.",
             order=order,
             preconditions=[{"name": "nothing_requested", "passed": False}],
         )

@@ -45,11 +45,11 @@ def set_refund_limit(
 def check_limit(currency: str, amount: int) -> None:
     """Raise `Invalid` for what can be no limit."""
     if not is_currency(currency):
-        message = "Must be a lower-case ISO 4217 currency, as usd."
+        message = "Must be a lower-case ISO 4217 currency code, such as usd."
         raise Invalid(message, errors={"currency": [message]})
     if not 0 <= amount <= TABLE[currency].most:
         most = format_amount(TABLE[currency].most, currency)
-        message = f"No checkout comes to more than {most}, and so can no limit."
+        message = f"The limit must not exceed the maximum checkout total of {most}."
         raise Invalid(message, errors={"amount": [message]})
 
 

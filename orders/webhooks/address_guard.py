@@ -35,15 +35,15 @@ def checked_url(url: str) -> Url:
     try:
         parts = parse_url(url)
     except LocationParseError as error:
-        raise AddressRefused("This is not a URL.") from error
+        raise AddressRefused("Must be a valid URL.") from error
     if not parts.host or parts.auth or parts.fragment or not url.isascii() or " " in url:
         raise AddressRefused("Must be a URL with a host, and without credentials or a fragment.")
     if settings.SARVEX_WEBHOOK_ALLOW_PRIVATE and parts.scheme in {"http", "https"}:
         return parts
     if parts.scheme != "https" or port_of(parts) not in PORTS:
-        raise AddressRefused("Must begin with https://, and have port 443 or 8443.")
+        raise AddressRefused("Must start with https:// and use port 443 or 8443.")
     if host_of(parts) == "localhost" or host_of(parts).endswith(".localhost"):
-        raise AddressRefused("Must not lead into a private network.")
+        raise AddressRefused("Must not point to a private network.")
     with suppress(socket.gaierror):  # a name, which is looked up whenever something is sent
         addresses_of(parts, flags=socket.AI_NUMERICHOST)
     return parts
@@ -59,10 +59,10 @@ def addresses_of(url: Url, *, flags: int = 0) -> list[str]:
     try:
         found = socket.getaddrinfo(host_of(url), port_of(url), type=socket.SOCK_STREAM, flags=flags)
     except UnicodeError as error:  # part of the name is empty, or longer than 63 characters
-        raise AddressRefused("No host can have this name.") from error
+        raise AddressRefused("The hostname is invalid.") from error
     addresses = list(dict.fromkeys(str(place[0]) for *_, place in found))
     if not settings.SARVEX_WEBHOOK_ALLOW_PRIVATE and not all(map(is_public, addresses)):
-        raise AddressRefused("Must not lead into a private network.")
+        raise AddressRefused("Must not point to a private network.")
     return addresses
 
 

@@ -104,13 +104,17 @@ def _tls() -> ssl.SSLContext:
 def _reason(failure: Exception) -> str:
     """Say to a merchant why there was no answer."""
     if isinstance(failure, AddressRefused):
-        return f"The URL is refused. {failure}"
+        return f"The URL is not allowed. {failure}"
     if isinstance(failure, socket.gaierror):
-        return "The host's name has no address."
+        return "The hostname could not be resolved."
     if isinstance(failure, SSLError):
         return f"TLS failed: {failure}"[:200]
     if isinstance(failure, TimeoutError | urllib3.exceptions.TimeoutError):
         # A refused connection counts as one that timed out, to urllib3.
         is_refused = isinstance(failure, NewConnectionError)
-        return "No connection." if is_refused else f"No whole answer within {TIMEOUT:g} s."
-    return "The connection broke off, or the answer's headers have no end."
+        return (
+            "The connection failed."
+            if is_refused
+            else f"No complete response within {TIMEOUT:g} s."
+        )
+    return "The connection was interrupted, or the response headers were too large."

@@ -87,4 +87,4 @@ def parked_events(topic: str = "") -> QuerySet[OutboxEvent]:
 
 def _make_due(event_id: str) -> None:
     if not (redeliver(event_id) or redeliver_webhooks(event_id)):
-        raise NotFound(f"There is no event {event_id}.")
+        raise NotFound(f"Event {event_id} does not exist.")

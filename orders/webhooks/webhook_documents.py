@@ -20,27 +20,29 @@ from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 class Numbers(Document):
     """The places of an event among its merchant's, and among those about its order."""
 
-    sequence: Annotated[int, "Counts the merchant's events, from 1 and without a gap."] = GIVEN
+    sequence: Annotated[
+        int, "The event's position among the merchant's events. Starts at 1 and has no gaps."
+    ] = GIVEN
     order_sequence: Annotated[
         int | None,
-        "Counts the events about the order; null where it is about none.",
+        "The event's position among the order's events. Null if there is no order.",
     ] = GIVEN
 
 
 class OrderEventDataDocument(OrderDocument, Numbers):
-    """An order as it stood after the event."""
+    """A snapshot of the order after the event."""
 
 
 class OperationEventDataDocument(OperationDocument, Numbers):
-    """An operation as it stood after the event."""
+    """A snapshot of the operation after the event."""
 
 
 class RefundEventDataDocument(OperationWithOrderDocument, Numbers):
-    """A refund that has ended or was turned back."""
+    """A refund that finished or was reversed."""
 
 
 class ExternalMovementEventDataDocument(ExternalMovementWithOrderDocument, Numbers):
-    """A refund or dispute that we did not make."""
+    """A refund or dispute that was created outside Sarvex."""
 
 
 EventData = (
@@ -52,7 +54,7 @@ EventData = (
 
 
 class EventDocument(Document):
-    """An event as webhooks say it, with what they say in their headers."""
+    """An event's webhook payload, with its id and sequence number."""
 
     object: Literal["event"]
     id: str = source("event_id")
@@ -68,13 +70,15 @@ def event_document(event: MerchantEvent) -> dict[str, Any]:
 
 
 class WebhookEndpointDocument(Document):
-    """A URL that a merchant's events are sent to."""
+    """A URL that receives a merchant's events."""
 
     object: Literal["webhook_endpoint"]
     id: str
     merchant_id: str
     url: str
-    events: Annotated[list[str], "Empty: all of them."] = source("event_types")
+    events: Annotated[list[str], "The event types to deliver. An empty list means all types."] = (
+        source("event_types")
+    )
     status: Literal["enabled", "disabled"] = source(
         lambda endpoint: "disabled" if endpoint.disabled_at else "enabled"
     )
@@ -86,13 +90,13 @@ class WebhookEndpointDocument(Document):
 
 
 class NewWebhookEndpointDocument(WebhookEndpointDocument):
-    """An endpoint with its new secret, which is shown once."""
+    """A webhook endpoint with its new signing secret, which is returned only once."""
 
     secret: str = GIVEN
 
 
 class DeletedWebhookEndpointDocument(Document):
-    """An endpoint that is sent nothing any more."""
+    """A deleted webhook endpoint."""
 
     object: Literal["webhook_endpoint"]
     id: str = GIVEN
@@ -100,7 +104,7 @@ class DeletedWebhookEndpointDocument(Document):
 
 
 class RedeliveredDocument(Document):
-    """How many events an endpoint is sent again."""
+    """The number of events queued for redelivery to an endpoint."""
 
     object: Literal["webhook_endpoint"]
     id: str = GIVEN
@@ -109,7 +113,7 @@ class RedeliveredDocument(Document):
 
 
 class WebhookAttemptDocument(Document):
-    """One try of a delivery: what the endpoint answered, or why there was no answer."""
+    """A delivery attempt, with the endpoint's response or the connection error."""
 
     attempted_at: datetime
     duration_ms: int
@@ -125,7 +129,7 @@ def _next_attempt_at(delivery: WebhookDelivery) -> datetime | None:
 
 
 class WebhookDeliveryDocument(Document):
-    """One event on its way to one endpoint, with the log of its attempts, oldest first."""
+    """The delivery of one event to one endpoint, with its attempts, oldest first."""
 
     object: Literal["webhook_delivery"]
     id: str

@@ -58,7 +58,7 @@ def create_endpoint(
             raise NotFound("No such webhook endpoint.")
         return created, decrypt(created.secret_sealed)
     if merchant.webhook_endpoints.filter(deleted_at=None).count() >= MOST_ENDPOINTS:
-        raise Invalid(f"A merchant has {MOST_ENDPOINTS} webhook endpoints at the most.")
+        raise Invalid(f"A merchant can have at most {MOST_ENDPOINTS} webhook endpoints.")
     secret = new_webhook_secret()
     endpoint = WebhookEndpoint(
         id=endpoint_id or new_endpoint_id(),

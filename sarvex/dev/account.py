@@ -59,7 +59,7 @@ def server_account(data: Path) -> Account:
     try:
         entry = pwd.getpwnam(name)
     except KeyError:
-        raise Refused(f"SARVEX_SERVER_ACCOUNT: there is no user {name!r} here") from None
+        raise Refused(f"SARVEX_SERVER_ACCOUNT: user {name!r} does not exist") from None
     if entry.pw_uid == 0:
         raise Refused("SARVEX_SERVER_ACCOUNT must not be root: PostgreSQL refuses it")
     return Account(name, entry.pw_uid, entry.pw_gid)

@@ -76,7 +76,7 @@ def _far_place(home: Path, near: Path, account: Account) -> Path:
     with new data, as it would if the data had been inside.
     """
     if (near / "postgres").exists():
-        raise Refused(f"{account.name} cannot reach {near}: its folder was closed after first use")
+        raise Refused(f"{account.name} cannot access {near}: the folder's permissions have changed")
     mark = near / "mark"
     if not mark.exists():
         write_private(mark, secrets.token_hex(8))
@@ -92,7 +92,7 @@ def _far_place(home: Path, near: Path, account: Account) -> Path:
             (folder / name / "home").write_text(f"{home}\n", encoding="utf-8")
             return folder / name
     candidates = " nor ".join(map(str, (home, *FAR_PLACES)))
-    raise Refused(f"{account.name}, who runs the servers for root, can reach neither {candidates}")
+    raise Refused(f"the server account {account.name} can access neither {candidates}")
 
 
 def _clear_left(far: Path) -> None:
@@ -115,7 +115,9 @@ def _make_trusted(folder: Path) -> None:
         folder.mkdir(mode=0o755)
     status = folder.lstat()
     if not stat.S_ISDIR(status.st_mode) or status.st_uid != os.geteuid() or status.st_mode & 0o022:
-        raise Refused(f"{folder} is not ours alone: remove it, or set SARVEX_HOME elsewhere")
+        raise Refused(
+            f"{folder} is not private to this user: remove it, or set SARVEX_HOME elsewhere"
+        )
     folder.chmod(0o755)
 
 

@@ -72,7 +72,7 @@ def start(places: Places, *, tethered: bool) -> RunningPostgres:
     deadline = time.monotonic() + START_PATIENCE
     while not _is_ready(places, programs, server):
         if time.monotonic() > deadline or not liveness.lives(server.pid):
-            raise Refused(f"PostgreSQL does not answer: see {_log(places)}")
+            raise Refused(f"PostgreSQL is not responding: see {_log(places)}")
         time.sleep(0.02)
     _make_role_and_database(places, server)
     return server
@@ -151,11 +151,11 @@ def _start_postmaster(places: Places, programs: Path, *, tethered: bool) -> Runn
             if _is_ready(places, programs, server) and running(places) == server:
                 return server
             if time.monotonic() > deadline:
-                raise Refused(f"PostgreSQL does not become ready: see {_log(places)}")
+                raise Refused(f"PostgreSQL did not become ready: see {_log(places)}")
             time.sleep(0.02)
         log_text = _log(places).read_bytes()[log_size:].decode("utf-8", "replace")
         if not _may_pass(log_text) or time.monotonic() > deadline:
-            raise Refused(f"PostgreSQL does not start: {_reason(log_text)} (see {_log(places)})")
+            raise Refused(f"PostgreSQL failed to start: {_reason(log_text)} (see {_log(places)})")
         time.sleep(0.2)
 
 
@@ -175,7 +175,9 @@ def _clear_stale_pid_file(places: Places, deadline: float) -> None:
         return
     while left := liveness.workers_of(places.postgres_data):
         if time.monotonic() > deadline:
-            raise Refused(f"processes {left} of an earlier PostgreSQL do not end: end them by hand")
+            raise Refused(
+                f"processes {left} of an earlier PostgreSQL are still running: stop them manually"
+            )
         time.sleep(0.1)
     (places.postgres_data / "postmaster.pid").unlink(missing_ok=True)
 

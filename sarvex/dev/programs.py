@@ -46,8 +46,8 @@ def _reachable(name: str, program: Path, places: Places, *, instead: str) -> Pat
     copy = _copied(package, places.root) / name / program
     if not _runs(copy, places.account):
         raise Refused(
-            f"{copy} does not run as {places.account.name}"
-            f" (no execution allowed there, or made for another kind of machine): set {instead}"
+            f"{copy} cannot run as {places.account.name} (execution is not permitted, or it was"
+            f" built for another platform): set {instead}"
         )
     return copy
 

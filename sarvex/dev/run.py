@@ -126,7 +126,7 @@ class Stack:
     def _check(self) -> None:
         say("checking the settings")
         manage = [sys.executable, "-m", "sarvex", "check"]
-        self.supervisor.ask(manage, purpose="the settings' check")
+        self.supervisor.ask(manage, purpose="the settings check")
 
     def _clear(self) -> None:
         """End what a supervisor that was killed left running; its lock is ours now."""
@@ -189,7 +189,7 @@ class Stack:
             return
         self._start_shop()
         if not self.wants_sandbox:
-            say("STRIPE_API_BASE is set: no demonstration, it would charge there without a key")
+            say("STRIPE_API_BASE is set: skipping the demo, which has no key for that server")
         else:
             code = self.supervisor.run([sys.executable, "-m", "sarvex.dev.burst"])
             if code != 0 and not self.ending.is_set():
@@ -239,7 +239,7 @@ class Stack:
         while not self.ending.wait(0.05) and not _answers(port, path):
             self.supervisor.tend()
             if self.supervisor.crashes() >= HOPELESS:
-                raise Refused("a process does not stay up: see the lines above")
+                raise Refused("a process keeps exiting: see the lines above")
             if time.monotonic() > deadline:
                 raise Refused(
                     f"{name} is not ready after {READY_PATIENCE:g} s: see {self.home}/logs"

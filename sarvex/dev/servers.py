@@ -68,8 +68,8 @@ def where_the_data_lies(places: Places) -> str | None:
     if not places.is_far:
         return None
     return (
-        f"{places.account.name}, who runs the servers for root, cannot reach {places.home}:"
-        f" their data is in {places.root}"
+        f"the server account {places.account.name} cannot access {places.home}: server data is in"
+        f" {places.root}"
     )
 
 

@@ -69,7 +69,7 @@ def start(places: Places, *, tethered: bool) -> RunningValkey:
                 return server
             time.sleep(0.02)
         time.sleep(0.1)  # it ended, most likely since another took the port: try the next one
-    raise Refused(f"Valkey does not start: see {_log(places)}")
+    raise Refused(f"Valkey failed to start: see {_log(places)}")
 
 
 def stop(places: Places) -> None:

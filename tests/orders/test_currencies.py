@@ -184,5 +184,5 @@ class TestARefusal:
             "Must be from 0.50 USD to 999,999.99 USD, not 0.49 USD."
         )
         assert refusal_for(12345, "kwd") == (
-            "Must be in steps of 0.010 KWD, not 12.345 KWD: cards take nothing finer."
+            "Must be a multiple of 0.010 KWD for card payments, not 12.345 KWD."
         )

@@ -59,7 +59,7 @@ class TestAChunkedBody:
             head["Content-Type"] = "text/plain"
             plain = line.send(request("POST", path, b"{}", chunked=True, headers=head)).reply()
 
-        assert problem(unknown, "invalid_request")["errors"] == {"a": ["Unknown member."]}
+        assert problem(unknown, "invalid_request")["errors"] == {"a": ["Unknown field."]}
         problem(bad, "malformed_json")
         problem(plain, "unsupported_media_type")
 

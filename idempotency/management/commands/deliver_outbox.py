@@ -16,11 +16,13 @@ PAUSE = 1.0  # seconds between two looks at an empty outbox
 class Command(BaseCommand):
     """Deliver due events: all that are due now with --once, else until it is stopped."""
 
-    help = "Deliver due outbox events until stopped; with --once those that are due now."
+    help = "Deliver due outbox events until stopped."
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take --once."""
-        parser.add_argument("--once", action="store_true")
+        parser.add_argument(
+            "--once", action="store_true", help="deliver everything that is due, then exit"
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Deliver, saying what was done."""

@@ -28,19 +28,21 @@ class Command(BaseCommand):
     """Close every merchant, compare each one's payments, and open it again."""
 
     help = (
-        "After the database was restored to an earlier state, or has failed over and lost commits:"
-        " answers charges, captures, refunds and voids with 503 for every merchant until the"
-        " payments that its provider has made since then are compared with ours. Charges whose"
-        " operation is lost hold their checkouts. Called again without --since, it goes on where it"
-        " was."
+        "Reconcile with the payment providers after a database restore or a failover that lost"
+        " commits. Charges, captures, refunds and voids return 503 for each merchant until its"
+        " payments are reconciled. A charge whose operation was lost blocks its checkout. Run the"
+        " command again without --since to resume."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take the time from which on commits may be lost."""
         parser.add_argument(
             "--since",
-            help="from when on commits may be lost, as 2026-01-31T14:05Z; UTC where it names no"
-            " zone. Left out, the merchants that are still closed are compared",
+            help=(
+                "the earliest time from which commits may be lost, such as 2026-01-31T14:05Z (UTC"
+                " if no offset is given); omit it to resume with the merchants that are still"
+                " closed"
+            ),
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -50,9 +52,14 @@ class Command(BaseCommand):
             count = close_merchants(since, actor=ACTOR, now=timezone.now())
             self.stdout.write(f"{count} merchants move no money until they are compared")
             if not replay_cache.forget_all():
-                self.stdout.write("Redis did not answer: empty it, it may replay lost answers")
+                self.stdout.write(
+                    "Redis did not respond: flush it, or it may replay responses that the"
+                    " database lost"
+                )
         elif not closed_merchants().exists():
-            raise CommandError("no merchant is closed; --since says from when on commits are lost")
+            raise CommandError(
+                "no merchant is closed; use --since to give the time from which commits were lost"
+            )
         if left := time_to_wait().total_seconds():
             self.stdout.write(f"waiting {left:.0f} s for requests that are still on their way")
             time.sleep(left)
@@ -67,7 +74,7 @@ class Command(BaseCommand):
             f" {differences.total()} differences in all"
         )
         if stay_closed:
-            raise CommandError(f"still closed: {', '.join(stay_closed)}. Call after_restore again")
+            raise CommandError(f"still closed: {', '.join(stay_closed)}. Run after_restore again")
 
     def _compare(self, merchant: Merchant, differences: Counter[str]) -> bool:
         """Compare one merchant; whether it may move money again."""
@@ -92,7 +99,7 @@ def _time(text: str) -> datetime:
     except ValueError:
         moment = None
     if moment is None:
-        raise CommandError(f"--since {text}: write it as 2026-01-31T14:05Z")
+        raise CommandError(f"--since {text}: use the format 2026-01-31T14:05Z")
     moment = moment if moment.tzinfo else moment.replace(tzinfo=UTC)
     if moment > timezone.now():
         raise CommandError(f"--since {text} is in the future")

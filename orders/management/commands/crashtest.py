@@ -19,22 +19,30 @@ class Command(BaseCommand):
     """Hurt a staging stack at every step that can be told apart from outside, and print a table."""
 
     help = (
-        "Rehearse lost answers and killed processes against a running stack that charges through"
-        " the sandbox. Never against a stack that moves money."
+        "Test lost responses and killed processes against a running installation that uses the"
+        " sandbox. Never run this against an installation that processes real payments."
     )
     requires_system_checks: list[str] = []
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take where the stack is, who acts at it, and how its processes are killed."""
-        parser.add_argument("url", metavar="URL")
-        parser.add_argument("--merchant", default="demo")
-        parser.add_argument("--merchant-key", required=True)
-        parser.add_argument("--agent-key", required=True)
-        parser.add_argument("--sandbox", default=settings.STRIPE_API_BASE)
+        parser.add_argument("url", metavar="URL", help="base URL of the Sarvex API")
+        parser.add_argument("--merchant", default="demo", help="merchant id (default: demo)")
+        parser.add_argument("--merchant-key", required=True, help="API key with the merchant role")
+        parser.add_argument("--agent-key", required=True, help="API key with the agent role")
+        parser.add_argument(
+            "--sandbox",
+            default=settings.STRIPE_API_BASE,
+            help="sandbox URL (default: STRIPE_API_BASE)",
+        )
         parser.add_argument("--kill-web", default="", help="a command that kills web processes")
         parser.add_argument("--kill-worker", default="", help="a command that kills the workers")
-        parser.add_argument("--only", default="", help="only steps whose words contain this")
-        parser.add_argument("--patience", type=float, default=120.0, help="seconds for each cell")
+        parser.add_argument(
+            "--only", default="", help=("run only the scenarios whose name contains this text")
+        )
+        parser.add_argument(
+            "--patience", type=float, default=120.0, help=("timeout for each test case, in seconds")
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Run the matrix; fail when a cell does not hold."""
@@ -46,17 +54,17 @@ class Command(BaseCommand):
             broken += not run.held
             self.stdout.write(_row(run))
         if broken:
-            raise CommandError(f"{broken} of {total} cells do not hold")
+            raise CommandError(f"{broken} of {total} test cases failed")
         self.stdout.write(f"all {total} cells hold")
 
     def _stack(self, options: dict[str, Any]) -> Stack:
         if not options["sandbox"]:
-            raise CommandError("name the sandbox with --sandbox URL or STRIPE_API_BASE")
+            raise CommandError("set the sandbox URL with --sandbox or STRIPE_API_BASE")
         for url in (f"{options['url']}/readyz", f"{options['sandbox']}/healthz"):
             try:
                 requests.get(url, timeout=10).raise_for_status()
             except requests.RequestException as error:
-                raise CommandError(f"{url} does not answer") from error
+                raise CommandError(f"{url} is not responding") from error
         return Stack(
             url=options["url"].rstrip("/"),
             sandbox=options["sandbox"],

@@ -15,16 +15,23 @@ class Command(BaseCommand):
     """Create an API key and show it, once."""
 
     help = (
-        "Create an API key. Keys of one name are one actor: give a replacement the old key's name,"
-        " and another client a name of its own (the default)."
+        "Create an API key. Keys with the same name act as the same client. To replace a key,"
+        " reuse its name. By default, each key gets a unique name."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take what the contract names."""
-        parser.add_argument("merchant_id", metavar="MERCHANT")
-        parser.add_argument("--role", choices=["agent", "merchant", "operator"], required=True)
-        parser.add_argument("--name", default="")
-        parser.add_argument("--json", action="store_true", dest="as_json")
+        parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
+        parser.add_argument(
+            "--role",
+            choices=["agent", "merchant", "operator"],
+            required=True,
+            help="the key's role",
+        )
+        parser.add_argument("--name", default="", help="client name, shown in the audit log")
+        parser.add_argument(
+            "--json", action="store_true", dest="as_json", help="print the result as JSON"
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Create the key, or say in one line why not."""

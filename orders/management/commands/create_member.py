@@ -14,15 +14,20 @@ from orders.merchants.users import UsernameTaken, UsernameUnusable, create_membe
 class Command(BaseCommand):
     """Create a person who may use a merchant's order pages."""
 
-    help = "Create a person who may use one merchant's order pages."
+    help = "Create a user for a merchant's order pages."
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take what the contract names."""
-        parser.add_argument("merchant_id", metavar="MERCHANT")
-        parser.add_argument("username", metavar="USERNAME")
-        parser.add_argument("--password", default="")
-        parser.add_argument("--email", default="", help="where the person gets mails")
-        parser.add_argument("--role", choices=["viewer", "manager"], default="viewer")
+        parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
+        parser.add_argument("username", metavar="USERNAME", help="sign-in name")
+        parser.add_argument("--password", default="", help="generated and shown once if omitted")
+        parser.add_argument("--email", default="", help="email address for notifications")
+        parser.add_argument(
+            "--role",
+            choices=["viewer", "manager"],
+            default="viewer",
+            help="managers can change orders (default: viewer)",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Create the member, or say in one line why not."""

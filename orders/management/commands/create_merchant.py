@@ -19,24 +19,46 @@ class Command(BaseCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take what the contract names."""
-        parser.add_argument("merchant_id", metavar="ID")
-        parser.add_argument("--name", required=True)
-        parser.add_argument("--currency", required=True)
-        parser.add_argument("--stripe-secret-key", default="")
-        parser.add_argument("--stripe-webhook-secret", default="")
+        parser.add_argument("merchant_id", metavar="ID", help="merchant id, such as acme")
+        parser.add_argument("--name", required=True, help="display name")
+        parser.add_argument(
+            "--currency", required=True, help="lower-case ISO 4217 code, such as usd"
+        )
+        parser.add_argument(
+            "--stripe-secret-key", default="", help="Stripe secret or restricted key"
+        )
+        parser.add_argument(
+            "--stripe-webhook-secret", default="", help="Stripe webhook signing secret"
+        )
         parser.add_argument(
             "--skip-key-check", action="store_true", help="do not check the secret key at Stripe"
         )
-        parser.add_argument("--confirm", choices=["automatic", "manual"], default="automatic")
-        parser.add_argument("--idempotency", choices=["required", "optional"], default="required")
+        parser.add_argument(
+            "--confirm",
+            choices=["automatic", "manual"],
+            default="automatic",
+            help="whether paid orders are confirmed automatically or by the merchant",
+        )
+        parser.add_argument(
+            "--idempotency",
+            choices=["required", "optional"],
+            default="required",
+            help="whether completing a checkout requires an Idempotency-Key",
+        )
         parser.add_argument(
             "--order-payments",
             choices=["one", "many"],
             default="one",
-            help="how many checkouts may be paid for one metadata.merchant_order_id",
+            help="how many checkouts can be paid for the same metadata.merchant_order_id",
         )
-        parser.add_argument("--time-zone", default="UTC", help="where its days begin and end")
-        parser.add_argument("--json", action="store_true", dest="as_json")
+        parser.add_argument(
+            "--time-zone",
+            default="UTC",
+            help=("time zone for dates and daily totals, such as Europe/Berlin"),
+        )
+        parser.add_argument(
+            "--json", action="store_true", dest="as_json", help="print the result as JSON"
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Create the merchant, or say in one line why not."""

@@ -11,16 +11,16 @@ from orders.merchants.users import STAFF_GROUPS, UsernameTaken, UsernameUnusable
 
 
 class Command(BaseCommand):
-    """Create a person for the back office."""
+    """Create a staff user for the back office."""
 
-    help = "Create a person for the back office."
+    help = "Create a staff user for the back office."
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take what the contract names."""
-        parser.add_argument("username", metavar="USERNAME")
-        parser.add_argument("--password", default="")
-        parser.add_argument("--email", default="", help="where the person gets mails")
-        parser.add_argument("--group", choices=STAFF_GROUPS, required=True)
+        parser.add_argument("username", metavar="USERNAME", help="sign-in name")
+        parser.add_argument("--password", default="", help="generated and shown once if omitted")
+        parser.add_argument("--email", default="", help="email address for notifications")
+        parser.add_argument("--group", choices=STAFF_GROUPS, required=True, help="permission group")
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Create the person, or say in one line why not."""

@@ -17,11 +17,13 @@ from orders.webhooks.send import Sender
 class Command(BaseCommand):
     """Send what is due: all that is due now with --once, else until it is stopped."""
 
-    help = "Send webhooks and mails until stopped; with --once those that are due now."
+    help = "Deliver webhooks and email until stopped."
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take --once."""
-        parser.add_argument("--once", action="store_true")
+        parser.add_argument(
+            "--once", action="store_true", help="deliver everything that is due, then exit"
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Send; when asked to stop, finish what is answered soon."""

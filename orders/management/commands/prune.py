@@ -12,7 +12,10 @@ from orders.tasks import prune_what_is_old
 class Command(BaseCommand):
     """Delete trail lines, arrivals, delivered events and keys that are old enough."""
 
-    help = "Delete what is older than SARVEX_AUDIT_RETENTION. Money and unfinished things stay."
+    help = (
+        "Delete records older than SARVEX_AUDIT_RETENTION. Payment records and unfinished work"
+        " are kept."
+    )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Prune, and print how much was deleted.

@@ -19,7 +19,10 @@ A_DAY = timedelta(days=1)
 class Command(BaseCommand):
     """Look up operations whose outcome is not known. Never sends."""
 
-    help = "Look up operations of unknown outcome at their providers and settle them; never sends."
+    help = (
+        "Resolve operations with an unknown outcome by checking with their providers. Never"
+        " resubmits an operation."
+    )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Look each one up, and print its status."""

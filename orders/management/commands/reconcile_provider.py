@@ -22,22 +22,27 @@ class Command(BaseCommand):
     """Tell and mend what differs; ends with an error while something needs a person."""
 
     help = (
-        "Compare the payments that a merchant's provider made on a day (UTC; yesterday) with ours,"
-        " take over what we did not know, and tell what a person must look at. Never sends. After a"
-        " kill it goes on where it was."
+        "Reconcile one day of a merchant's payments with its provider. Syncs changes made at the"
+        " provider and reports discrepancies that need review. Never submits a payment. An"
+        " interrupted run resumes where it stopped."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take the merchant and the day."""
-        parser.add_argument("merchant")
-        parser.add_argument("--date", help="YYYY-MM-DD, in UTC; yesterday when it is left out")
-        parser.add_argument("--handler", default="stripe", choices=known_handlers())
+        parser.add_argument("merchant", help="merchant id, such as acme")
+        parser.add_argument("--date", help="YYYY-MM-DD, in UTC (default: yesterday)")
+        parser.add_argument(
+            "--handler",
+            default="stripe",
+            choices=known_handlers(),
+            help="payment handler (default: stripe)",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Print each finding and the counts."""
         merchant = Merchant.objects.filter(id=options["merchant"]).first()
         if merchant is None:
-            raise CommandError(f"there is no merchant {options['merchant']}")
+            raise CommandError(f"merchant {options['merchant']} does not exist")
         begin = datetime.combine(_day(options["date"]), time(), UTC)
         run = run_of(merchant=merchant, handler=options["handler"], begin=begin)
         if run.compared_until > begin:
@@ -49,14 +54,14 @@ class Command(BaseCommand):
                 else:
                     self.stderr.write(f"until {run.compared_until:%F %H:%M}: {run.read:,} payments")
         except ProviderUnreadable as error:
-            raise CommandError(f"{error}; read {run.read} payments until then") from error
+            raise CommandError(f"{error}; stopped after reading {run.read} payments") from error
         watch_anomalies()
         self.stdout.write(
             f"{run.read} payments read, {run.ours} of them made through Sarvex;"
             f" {run.for_a_person} for a person to look at"
         )
         if run.for_a_person:
-            raise CommandError(f"{run.for_a_person} differences need a person")
+            raise CommandError(f"{run.for_a_person} discrepancies need review")
 
 
 def _day(text: str | None) -> date:
@@ -65,4 +70,4 @@ def _day(text: str | None) -> date:
     try:
         return date.fromisoformat(text)
     except ValueError as error:
-        raise CommandError(f"--date {text}: write it as 2026-01-31") from error
+        raise CommandError(f"--date {text}: use the format 2026-01-31") from error

@@ -24,7 +24,7 @@ def a_time(text: str) -> datetime:
     """Return a time that names its offset. Raises `ValueError`."""
     moment = parse_datetime(text)
     if moment is None or moment.tzinfo is None:
-        raise ValueError("no time with its offset")
+        raise ValueError("expected a timestamp with an offset")
     return moment
 
 
@@ -32,21 +32,28 @@ class Command(BaseCommand):
     """Make events due again that could not be delivered."""
 
     help = (
-        "Have events delivered again: those that are named, or the parked ones, which could not be"
-        " delivered for three days. Their ids stay the same."
+        "Redeliver events by id, or redeliver dead-lettered (parked) events, whose delivery"
+        " failed for three days. Event ids stay the same."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take which events."""
-        parser.add_argument("event_ids", metavar="EVENT", nargs="*", help="an id, as evt_…")
-        parser.add_argument("--topic", default="", help="parked events of this topic")
-        parser.add_argument("--all", action="store_true", help="every parked event")
-        parser.add_argument("--endpoint", default="", help="a webhook endpoint, as we_…")
+        parser.add_argument("event_ids", metavar="EVENT", nargs="*", help="an event id (evt_…)")
         parser.add_argument(
-            "--since", type=a_time, metavar="TIME", help="with --endpoint, as 2026-01-31T12:00:00Z"
+            "--topic", default="", help=("redeliver dead-lettered events of this topic")
+        )
+        parser.add_argument("--all", action="store_true", help="redeliver all dead-lettered events")
+        parser.add_argument("--endpoint", default="", help="a webhook endpoint id (we_…)")
+        parser.add_argument(
+            "--since",
+            type=a_time,
+            metavar="TIME",
+            help=("start time for --endpoint, such as 2026-01-31T12:00:00Z"),
         )
         parser.add_argument(
-            "--list", action="store_true", help="only show the parked events and their last errors"
+            "--list",
+            action="store_true",
+            help=("list dead-lettered events and their last errors without redelivering them"),
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -62,7 +69,7 @@ class Command(BaseCommand):
             or bool(endpoint_id) != bool(since)
         ):
             raise CommandError(
-                "name events, or say --topic TOPIC, --all, --list or --endpoint ID --since TIME"
+                "specify event ids, --topic TOPIC, --all, --list or --endpoint ID --since TIME"
             )
         elif endpoint_id:
             self._redeliver_since(endpoint_id, since)
@@ -90,14 +97,14 @@ class Command(BaseCommand):
 
     def _redeliver_parked(self, topic: str) -> None:
         if topic and not parked_events(topic).exists():
-            raise CommandError(f"no event of the topic {topic} is parked")
+            raise CommandError(f"topic {topic} has no dead-lettered events")
         count = sum(redeliver_parked(topic=topic, actor=ACTOR, now=timezone.now()))
         self.stdout.write(f"{count} due again")
 
     def _redeliver_since(self, endpoint_id: str, since: datetime) -> None:
         endpoint = WebhookEndpoint.objects.filter(id=endpoint_id, deleted_at=None).first()
         if endpoint is None:
-            raise CommandError(f"there is no webhook endpoint {endpoint_id}")
+            raise CommandError(f"webhook endpoint {endpoint_id} does not exist")
         count = redeliver_since(
             merchant_id=endpoint.merchant_id,
             endpoint_id=endpoint_id,

@@ -11,11 +11,11 @@ from orders.merchants.merchants import NoSuchKey, revoke_api_key
 
 
 class Command(BaseCommand):
-    help = "Revoke an API key by its prefix (svx_ROLE_XXXXXXXX); refused everywhere within 5 s."
+    help = "Revoke an API key. All processes reject the key within 5 seconds."
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take the prefix."""
-        parser.add_argument("prefix", metavar="PREFIX")
+        parser.add_argument("prefix", metavar="PREFIX", help="the key's prefix (svx_ROLE_XXXXXXXX)")
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Revoke the key, or say in one line why not."""

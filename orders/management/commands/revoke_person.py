@@ -14,14 +14,18 @@ class Command(BaseCommand):
     """End what a person may do, at once."""
 
     help = (
-        "End a person's access at once: sign-ins, password, second factor, and the API keys that"
-        " the person created."
+        "Revoke a user's access immediately: sessions, password, second factor and the API keys"
+        " that the user created."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take the name under which the person signs in."""
-        parser.add_argument("username", metavar="USERNAME")
-        parser.add_argument("--keep-api-keys", action="store_true")
+        parser.add_argument("username", metavar="USERNAME", help="sign-in name")
+        parser.add_argument(
+            "--keep-api-keys",
+            action="store_true",
+            help="do not revoke API keys that the user created",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """End it, and name the keys that may need somebody."""

@@ -16,8 +16,8 @@ class Command(BaseCommand):
     """Seal everything anew; ends with an error while something still needs a former key."""
 
     help = (
-        "Seal merchants' secrets with the newest key, sign the audit trail with the"
-        " present SECRET_KEY, and tell whether the former keys can be taken out. Run it once every"
+        "Re-encrypt merchants' secrets with the newest key, sign the audit log with the current"
+        " SECRET_KEY, and report whether the old keys can be removed. Run this after every"
         " process has the new keys."
     )
 
@@ -26,9 +26,13 @@ class Command(BaseCommand):
         rotation = rotate_secrets(actor=ACTOR, now=timezone.now())
         self.stdout.write(f"secrets of {rotation.merchants} merchants sealed with the newest key")
         for name in rotation.unreadable:
-            self.stdout.write(f"UNREADABLE {name}: no configured key opens it; put its key back")
+            self.stdout.write(
+                f"UNREADABLE {name}: no configured key can decrypt it; restore the old key"
+            )
         if rotation.trail_needs_former_key:
-            self.stdout.write("the audit trail is not signed with SECRET_KEY yet; run this again")
+            self.stdout.write(
+                "the audit log is not signed with SECRET_KEY yet; run this command again"
+            )
         if rotation.sign_ins:
             self.stdout.write(
                 f"{rotation.sign_ins} people are signed in by a former SECRET_KEY until"
@@ -36,7 +40,7 @@ class Command(BaseCommand):
                 " sign in again"
             )
         if not rotation.is_complete:
-            raise CommandError("keep the former keys for now")
+            raise CommandError("the old keys are still needed; do not remove them yet")
         self.stdout.write(
             "nothing needs a former key: SECRET_KEY_FALLBACKS and all but the first of"
             " SARVEX_ENCRYPTION_KEYS can be taken out"

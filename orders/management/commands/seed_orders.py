@@ -36,23 +36,29 @@ class Command(BaseCommand):
     """Write invented purchases with their keys, operations, orders, trail and events."""
 
     help = (
-        "Write N invented purchases, most of which became orders, spread over the past. No provider"
-        " is called, and nothing is left for a worker to do. The rows cannot be deleted."
+        "Generate N sample purchases with past dates, most of them with orders. Calls no provider"
+        " and queues no background work. The rows cannot be deleted."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take how many, whose, and over how long a time."""
-        parser.add_argument("count", metavar="N", type=number)
-        parser.add_argument("--merchant", default=SEEDED, help=f"default: {SEEDED}, made if absent")
-        parser.add_argument("--days", type=int, default=365, help="spread over so many (365)")
-        parser.add_argument("--yes", action="store_true", help="needed where DATABASE_URL is set")
+        parser.add_argument("count", metavar="N", type=number, help="number of purchases")
+        parser.add_argument(
+            "--merchant",
+            default=SEEDED,
+            help=(f"merchant id (default: {SEEDED}, created if missing)"),
+        )
+        parser.add_argument(
+            "--days", type=int, default=365, help=("number of past days to cover (default: 365)")
+        )
+        parser.add_argument("--yes", action="store_true", help="required if DATABASE_URL is set")
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Write them, showing how far it has come, or say in one line why not."""
         if settings.DATABASE_URL_IS_GIVEN and not options["yes"]:
             raise CommandError(
-                "DATABASE_URL is set, so this may be a real database, and seeded orders cannot be"
-                " deleted: say --yes if you mean it"
+                "DATABASE_URL is set, so this may be a production database. Seeded orders cannot"
+                " be deleted. Pass --yes to continue"
             )
         if options["days"] < 1:
             raise CommandError("--days must be 1 or more")
@@ -87,7 +93,9 @@ class Command(BaseCommand):
             )
             merchant = Merchant.objects.get(id=SEEDED)
         if merchant is None:
-            raise CommandError(f"there is no merchant {merchant_id}; create_merchant makes one")
+            raise CommandError(
+                f"merchant {merchant_id} does not exist; create it with create_merchant"
+            )
         return merchant
 
     def _show(self, written: int, count: int, *, took: float) -> None:

@@ -29,53 +29,71 @@ from orders.merchants.set_merchant import (
 
 PROMPTS = {SECRET_KEY: "Stripe secret key: ", WEBHOOK_SECRET: "Stripe webhook signing secret: "}
 WARNING = """\
-{merchant} charges through {present}. The new key opens {next}.
-With the key of another account, earlier payments cannot be captured, released or refunded here, and
-charges of unknown outcome stay unknown, until a key of their account is back. Events of another
-account are signed with another secret: --stripe-webhook-secret sets it."""
+{merchant} charges through {present}. The new key belongs to {next}.
+If you switch accounts, earlier payments cannot be captured, voided or refunded through Sarvex, and
+unknown outcomes stay unresolved, until you restore a key for their account. A different account
+also has a different webhook signing secret. Set it with --stripe-webhook-secret."""
 
 
 class Command(BaseCommand):
     """Change what a merchant was created with."""
 
     help = (
-        "Change a merchant's settings and its secrets at the provider: all that is named, or"
-        " nothing. Secrets are asked for, or read from standard input, one a line."
+        "Update a merchant's settings and provider credentials. Applies all changes or none."
+        " Prompts for secrets, or reads them from standard input, one per line."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take what create_merchant takes, but no secret."""
-        parser.add_argument("merchant_id", metavar="MERCHANT")
-        parser.add_argument("--name")
-        parser.add_argument("--currency")
+        parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
+        parser.add_argument("--name", help="display name")
+        parser.add_argument("--currency", help="lower-case ISO 4217 code, such as usd")
         parser.add_argument(
             "--refund-limit",
             action="append",
             default=[],
             metavar="usd=25.00",
-            help="what support may refund of one order alone, in a currency; may be repeated",
+            help=(
+                "the most that support staff can refund per order without approval; repeat for"
+                " each currency"
+            ),
         )
-        parser.add_argument("--confirm", choices=["automatic", "manual"])
-        parser.add_argument("--idempotency", choices=["required", "optional"])
+        parser.add_argument(
+            "--confirm",
+            choices=["automatic", "manual"],
+            help="whether paid orders are confirmed automatically or by the merchant",
+        )
+        parser.add_argument(
+            "--idempotency",
+            choices=["required", "optional"],
+            help="whether completing a checkout requires an Idempotency-Key",
+        )
         parser.add_argument(
             "--order-payments",
             choices=["one", "many"],
-            help="how many checkouts may be paid for one metadata.merchant_order_id; what was paid"
-            " before counts",
+            help=(
+                "how many checkouts can be paid for the same metadata.merchant_order_id,"
+                " including those already paid"
+            ),
         )
-        parser.add_argument("--time-zone", help="where its days begin and end")
         parser.add_argument(
-            "--stripe-secret-key", action="store_true", help="ask for the key that it charges with"
+            "--time-zone", help=("time zone for dates and daily totals, such as Europe/Berlin")
+        )
+        parser.add_argument(
+            "--stripe-secret-key", action="store_true", help="prompt for the Stripe secret key"
         )
         parser.add_argument(
             "--stripe-webhook-secret",
             action="store_true",
-            help="ask for the secret that Stripe signs its events with",
+            help="prompt for the Stripe webhook signing secret",
         )
         parser.add_argument(
             "--yes",
             action="store_true",
-            help="set a key of another provider account, or one that cannot charge, without asking",
+            help=(
+                "skip confirmation if the key belongs to a different provider account or cannot"
+                " create charges"
+            ),
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -85,7 +103,7 @@ class Command(BaseCommand):
         changes |= {name: _read(prompt) for name, prompt in PROMPTS.items() if options[name]}
         limits = dict(map(_limit, options["refund_limit"]))
         if not changes and not limits:
-            raise CommandError("say what to change: --help lists it")
+            raise CommandError("specify at least one setting to change; see --help")
         try:
             accounts = self._set(merchant_id, changes, limits, is_sure=options["yes"])
         except ValidationError as error:
@@ -113,7 +131,7 @@ class Command(BaseCommand):
             accounts = change(requires_usable_key=True)
         except MayBeAnotherAccount as doubt:
             present, following = (
-                account or "an account that it does not tell"
+                account or "an unknown account"
                 for account in (doubt.accounts.present, doubt.accounts.next)
             )
             self.stdout.write(WARNING.format(merchant=merchant_id, present=present, next=following))
@@ -124,7 +142,7 @@ class Command(BaseCommand):
             self._warn(accounts)
             return accounts
         if not is_sure and not _agrees():
-            raise CommandError("nothing was changed; --yes sets the key all the same")
+            raise CommandError("nothing was changed; pass --yes to set the key anyway")
         return change(takes_other_account=True)
 
     def _warn(self, accounts: Accounts | None) -> None:
@@ -147,7 +165,7 @@ def _read(prompt: str) -> str:
 
 
 def _agrees() -> bool:
-    return sys.stdin.isatty() and input("Set it all the same? [y/N] ").lower() in {"y", "yes"}
+    return sys.stdin.isatty() and input("Set the key anyway? [y/N] ").lower() in {"y", "yes"}
 
 
 def _words(name: str) -> str:

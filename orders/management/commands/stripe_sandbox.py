@@ -17,20 +17,24 @@ from orders.sandbox.webhooks import Endpoint
 class Command(BaseCommand):
     """Serves until it is told to end; needs neither database nor Redis."""
 
-    help = "Serve a Stripe that moves no money and misbehaves on request (docs/sandbox.md)."
+    help = "Run a Stripe simulator with fault injection. See docs/sandbox.md."
     requires_system_checks = []
 
     def add_arguments(self, parser: ArgumentParser) -> None:
-        parser.add_argument("--port", type=int, required=True)
-        parser.add_argument("--host", default="127.0.0.1")
-        parser.add_argument("--state", type=Path, help="journal that a restart reads again")
-        parser.add_argument("--webhook-url", help="where the events of every account go")
-        parser.add_argument("--webhook-secret", help="what they are signed with")
+        parser.add_argument("--port", type=int, required=True, help="port to listen on")
+        parser.add_argument(
+            "--host", default="127.0.0.1", help="IP to listen on (default: 127.0.0.1)"
+        )
+        parser.add_argument(
+            "--state", type=Path, help=("journal file that keeps state across restarts")
+        )
+        parser.add_argument("--webhook-url", help="URL that receives the events of all accounts")
+        parser.add_argument("--webhook-secret", help="signing secret for those events")
 
     def handle(self, *args: Any, **options: Any) -> None:
         url, secret = options["webhook_url"], options["webhook_secret"]
         if bool(url) != bool(secret):
-            raise CommandError("--webhook-url and --webhook-secret go together")
+            raise CommandError("--webhook-url and --webhook-secret must be used together")
         endpoint = Endpoint(url=url, secret=secret) if url else None
         host, port, state = options["host"], options["port"], options["state"]
         try:

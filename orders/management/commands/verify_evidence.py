@@ -17,21 +17,20 @@ class Command(BaseCommand):
     """Verify the signature, and the proof of every line of the trail."""
 
     help = (
-        "Verify the evidence of a purchase: that no byte of the file was changed since it was"
-        " signed, and that its lines of the audit trail are those that were sealed. Needs no"
-        " database."
+        "Verify a purchase's evidence archive: check its signature and the proofs for its audit"
+        " log entries. Does not require a database."
     )
     requires_system_checks = ()
 
     def add_arguments(self, parser: CommandParser) -> None:
         """Take the file, and what is known from elsewhere."""
-        parser.add_argument("file", type=Path)
-        parser.add_argument("--key", help="the public key with which it must be signed")
+        parser.add_argument("file", type=Path, help="path to the evidence archive")
+        parser.add_argument("--key", help="the public key that must have signed the archive")
         parser.add_argument(
             "--digests",
             type=Path,
             metavar="FILE",
-            help="digests that were handed over (SARVEX_DIGESTS_TO); they must have its links",
+            help="exported digests (SARVEX_DIGESTS_TO) that must contain the archive's chain links",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -41,9 +40,11 @@ class Command(BaseCommand):
         except OSError as error:
             raise CommandError(f"{options['file']} cannot be read: {error.strerror}") from error
         except NotSealed as error:
-            raise CommandError(f"{options['file']} is no evidence: {error}") from error
+            raise CommandError(
+                f"{options['file']} is not a valid evidence archive: {error}"
+            ) from error
         if options["key"] and options["key"] != sealed.key:
-            raise CommandError(f"it is signed with another key, {sealed.key}")
+            raise CommandError(f"it is signed with a different key, {sealed.key}")
         evidence = orjson.loads(sealed.members["evidence.json"])
         if broken := list(problems(evidence["trail"])):
             raise CommandError("; ".join(broken))
@@ -67,7 +68,7 @@ class Command(BaseCommand):
             raise CommandError(str(error)) from error
         if wanted:
             numbers = ", ".join(str(number) for number, _ in sorted(wanted))
-            raise CommandError(f"{file} does not have these links as they stand here: {numbers}")
+            raise CommandError(f"these chain links are missing or different in {file}: {numbers}")
 
     def _whose(self, key: str, options: dict[str, Any]) -> str:
         """Say whether that is a key that somebody knows: anybody can sign with one of his own."""
@@ -75,4 +76,4 @@ class Command(BaseCommand):
             return ", as it must be."
         if key in own_keys():
             return ", which is this installation's."
-        return ". Ask the merchant whether it is his: this installation has another one."
+        return ". This installation has a different key, so confirm the key with the merchant."

@@ -62,7 +62,7 @@ class TestEveryOtherVerb:
 
         assert page(order_id, "void") not in finance.see(page(order_id))
         page_text = finance.see(page(order_id, "void"))
-        assert "Money is captured or released while an order is created" in page_text
+        assert "status must be created to capture or void it" in page_text
         assert '<form method="post" class="card' not in page_text
         sent = finance.send(page(order_id, "void"), {"intent": "0" * 32})
         assert sent.status_code == 409

@@ -65,7 +65,7 @@ class TestARefundAboveTheLimit:
 
         page_text = other.do(page(order_id, "refund"), amount="10.00", reason="Late")
 
-        assert "has asked for a refund of this order already" in page_text
+        assert "has already requested a refund for this order" in page_text
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
     def test_keeps_the_goods_from_being_sent_meanwhile(
@@ -162,7 +162,7 @@ class TestARefundAboveTheLimit:
         response = support.send(page(order_id, "refund"), form)
 
         assert response.status_code == 409
-        assert "has refused this request. Nothing was sent now." in response.text
+        assert "has refused this request. No new refund was submitted." in response.text
         assert stripe.summary(acme.account).refunds == 0
 
     def test_that_was_approved_is_told_so_to_who_sends_its_form_again(
@@ -175,7 +175,7 @@ class TestARefundAboveTheLimit:
 
         response = support.send(page(order_id, "refund"), form)
 
-        assert "has approved this request. Nothing was sent now." in response.text
+        assert "has approved this request. No new refund was submitted." in response.text
         assert stripe.summary(acme.account).refunds == 1
 
     def test_that_waits_is_not_sent_by_its_own_form_when_the_limit_has_grown(

@@ -146,7 +146,7 @@ class TestARefund:
             ("usd", "1.2345", "at most 2 decimals"),
             ("jpy", "1.5", "no decimals"),
             ("bhd", "1.2345", "at most 3 decimals"),
-            ("bhd", "1.234", "in steps of 0.010 BHD"),
+            ("bhd", "1.234", "a multiple of 0.010 BHD"),
             ("usd", "1,00,0", "in digits"),
             ("usd", "5 EUR", "not in EUR"),
             ("usd", "-1", "in digits"),

@@ -137,7 +137,7 @@ class TestAVerdict:
         path = settle_page(operation)
         page = finance.see(path)
         assert "it is of " in page
-        assert "Send all of it back at the provider&#x27;s desk" in page
+        assert "Refund it in full in the provider&#x27;s dashboard" in page
         assert 'name="verdict"' not in page
 
         def not_moved() -> int:

@@ -150,7 +150,7 @@ class TestWhatWasSettledWrongly:
         late = finance.do(path, verdict="failed", reference="", reason=FINDING)
 
         assert (known["id"], known["error"]["code"]) == (second["id"], "reference_taken")
-        assert "Send all of it back" in early.text
+        assert "Refund it in full" in early.text
         assert "settled by your word: failed" in late
         assert acme.complete(checkouts[1], new_key()).status == 200
 
@@ -208,7 +208,7 @@ class TestARefundWhoseIdWasTakenForAnothers:
         assert "Settle it here as not moved" in refused.text
         assert "settled by your word: failed" in page
         answer = acme.ask(order_id, "refund", {"amount": 1000}, key=mine["idempotency_key"])
-        assert f"{made}, which was made for it" in answer.json()["detail"]
+        assert f"{made} was created for this operation" in answer.json()["detail"]
         order = acme.order(order_id)
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (refunded, 0)
 

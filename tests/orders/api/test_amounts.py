@@ -78,7 +78,7 @@ class TestATotal:
 
         assert "amount_total" in found["errors"]
         if total is not None:
-            assert f"comes to {total}." in found["detail"]
+            assert f"total is {total}." in found["detail"]
 
     def test_in_range_is_charged_to_the_last_unit(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout(shipping_amount=99_996_999)
@@ -115,7 +115,7 @@ class TestATotal:
         response = create(quiet, basket)
 
         [said] = problem(response, "invalid_request")["errors"]["amount_total"]
-        assert said.startswith(f"Must be in steps of {step}, not ")
+        assert said.startswith(f"Must be a multiple of {step} for card payments, not ")
 
     @pytest.mark.parametrize(
         ("currency", "total"), [("jpy", 9_899), ("kwd", 12_340), ("isk", 3_500), ("mga", 51)]

@@ -36,7 +36,7 @@ class TestAnUnknownMember:
 
         response = create(quiet, raw=with_member(body, path, "1"))
 
-        assert problem(response, "invalid_request")["errors"] == {named: ["Unknown member."]}
+        assert problem(response, "invalid_request")["errors"] == {named: ["Unknown field."]}
 
     @pytest.mark.parametrize(
         "path",
@@ -54,14 +54,14 @@ class TestAnUnknownMember:
 
         response = complete_raw(quiet, quiet.checkout(), raw=with_member(body, path, "1"))
 
-        assert problem(response, "invalid_request")["errors"] == {path: ["Unknown member."]}
+        assert problem(response, "invalid_request")["errors"] == {path: ["Unknown field."]}
 
     def test_is_refused_where_no_member_is_known(self, quiet: Shop) -> None:
         checkout = quiet.checkout()
 
         response = quiet.call("POST", f"/checkout/{checkout}/cancel", {"reason": "none"})
 
-        assert problem(response, "invalid_request")["errors"] == {"reason": ["Unknown member."]}
+        assert problem(response, "invalid_request")["errors"] == {"reason": ["Unknown field."]}
         assert quiet.call("GET", f"/checkout/{checkout}").json()["status"] == "open"
 
 
@@ -143,8 +143,8 @@ WHAT_IT_MUST_BE = [
     ("expires_in", "'1 day'", "Must be an integer, in seconds."),
     ("capture", "'later'", "Must be one of: automatic, manual."),
     ("currency", "'dollar'", "Must be a lower-case ISO 4217 code, such as usd."),
-    ("buyer.email", "'nobody'", "Must be an e-mail address, such as ada@example.com."),
-    ("buyer.name", "'" + "n" * 201 + "'", "May have 200 characters at the most."),
+    ("buyer.email", "'nobody'", "Must be an email address, such as ada@example.com."),
+    ("buyer.name", "'" + "n" * 201 + "'", "Must be at most 200 characters."),
 ]
 
 

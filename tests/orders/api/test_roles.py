@@ -178,7 +178,7 @@ class TestARole:
                 assert foreign.status == expected, (route, role, foreign.content)
                 if not may:
                     roles = " or ".join(sorted(route.allowed))
-                    assert f"needs a key of the role {roles};" in own.json()["detail"]
+                    assert f"requires an API key with the {roles} role." in own.json()["detail"]
                     problem(own, "forbidden")
                 assert order.encode() not in foreign.content
                 if route.method == "GET":

@@ -29,5 +29,5 @@ class TestACanceledCheckoutThatWasPaidFor:
         answers = [acme.complete(checkout, one) for one in (key, new_key())]
 
         assert [one.json()["code"] for one in answers] == ["checkout_in_progress"] * 2
-        assert "Do not pay for the same in another checkout" in answers[0].json()["detail"]
+        assert "Do not pay again in another checkout" in answers[0].json()["detail"]
         assert stripe.summary(acme.account).charges == 1

@@ -24,7 +24,7 @@ class TestARefusalBeforeAnythingBegan:
 
         assert (bad.status, bad.json()["errors"]) == (
             400,
-            {"payment.token": ["Is required."]},
+            {"payment.token": ["This field is required."]},
         )
         assert "payment.handler" in unknown.json()["errors"]
         assert good.status == 200

@@ -77,5 +77,8 @@ class TestZeroTotal:
 
         response = acme.call("POST", f"/checkout/{checkout}/complete", {}, key=key)
 
-        assert (response.status, response.json()["errors"]) == (400, {"payment": ["Is required."]})
+        assert (response.status, response.json()["errors"]) == (
+            400,
+            {"payment": ["This field is required."]},
+        )
         assert acme.complete(checkout, key).status == 200

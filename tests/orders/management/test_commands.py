@@ -45,7 +45,7 @@ class TestAUsername:
             ("create_member", acme.id, username),
             ("create_staff", username, "--group", "support"),
         ):
-            assert "a username has 1 to 150 characters" in refusal(*words)
+            assert "a username must be 1 to 150 characters" in refusal(*words)
 
     def test_may_hold_an_address_and_any_script(self, acme: Shop) -> None:
         for username in (f"{new_key()}@example.com", f"{new_key()}-žofie"):
@@ -59,13 +59,15 @@ class TestAKeysName:
     def test_that_cannot_be_shown_in_a_line_is_refused(self, acme: Shop, name: str) -> None:
         words = ("create_api_key", acme.id, "--role", "agent", "--name", name)
 
-        assert "a key's name is one line of at most 100 characters" in refusal(*words)
+        assert "the key name must be one line of at most 100 printable characters" in refusal(
+            *words
+        )
 
     @pytest.mark.parametrize("name", LIKE_PEOPLE.values(), ids=LIKE_PEOPLE)
     def test_that_reads_like_a_persons_is_refused(self, acme: Shop, name: str) -> None:
         words = ("create_api_key", acme.id, "--role", "merchant", "--name", name)
 
-        assert "are those of people" in refusal(*words)
+        assert "are reserved for users" in refusal(*words)
 
     @pytest.mark.parametrize("name", ["kasse@köln", "büro 2", "大阪", "❤️", "pages", "a@page"])
     def test_may_be_in_any_script(self, acme: Shop, name: str) -> None:

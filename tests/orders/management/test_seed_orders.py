@@ -156,7 +156,7 @@ class TestSeedOrders:
             call_command("seed_orders", number, "--yes")
 
     def test_refuses_a_merchant_that_is_not_there(self) -> None:
-        with pytest.raises(CommandError, match="there is no merchant nobody"):
+        with pytest.raises(CommandError, match="merchant nobody does not exist"):
             call_command("seed_orders", "5", "--merchant=nobody", "--yes")
 
 

@@ -115,7 +115,7 @@ class TestANewSecretKey:
         assert acme.complete(acme.checkout(), new_key()).status == 502
         said = rotated()
         assert f"UNREADABLE {acme.id} (stripe_secret_key)" in said
-        assert said.endswith("keep the former keys for now")
+        assert said.endswith("the old keys are still needed; do not remove them yet")
 
 
 class TestTheEnvironment:

@@ -64,15 +64,15 @@ class TestSettings:
     @pytest.mark.parametrize(
         ("words", "why"),
         [
-            ((), "say what to change"),
+            ((), "specify at least one setting"),
             (("--refund-limit=usd=a",), "--refund-limit usd=a: Write the amount in USD"),
             (("--refund-limit=xxx=1",), "Must be a lower-case ISO 4217 currency"),
             (("--name=",), "name: "),
-            (("--name=an\nna",), "name: Must be text in one line."),
+            (("--name=an\nna",), "name: Must be a single line of text."),
             (("--currency=EUR",), "currency: Must be a lower-case ISO 4217 currency"),
-            (("--time-zone=Mars",), "time_zone: 'Mars' is no time zone"),
-            (("--stripe-secret-key",), "stripe_secret_key: Must be one word that begins with sk_"),
-            (("--stripe-webhook-secret",), "stripe_webhook_secret: Must be one word that begins"),
+            (("--time-zone=Mars",), "time_zone: 'Mars' is not a valid time zone"),
+            (("--stripe-secret-key",), "stripe_secret_key: Must start with sk_"),
+            (("--stripe-webhook-secret",), "stripe_webhook_secret: Must start"),
         ],
     )
     def test_that_are_wrong_change_nothing(
@@ -89,7 +89,7 @@ class TestSettings:
     def test_need_a_merchant(self) -> None:
         assert (
             told("nobody", "--name=N")
-            == "refused: there is no merchant nobody; nothing was changed"
+            == "refused: merchant nobody does not exist; nothing was changed"
         )
 
 
@@ -114,18 +114,18 @@ class TestAProviderKey:
         words = ("--stripe-secret-key", "--name=Rival")
 
         refusal = told(acme.id, *words, given=f"{rival.account}\n")
-        assert "With the key of another account" in refusal
-        assert refusal.endswith("refused: nothing was changed; --yes sets the key all the same")
+        assert "If you switch accounts" in refusal
+        assert refusal.endswith("refused: nothing was changed; pass --yes to set the key anyway")
         assert (stored(acme).stripe_secret_key, stored(acme).name) == (acme.account, "Acme")
 
         output = told(acme.id, *words, "--yes", given=f"{rival.account}\n")
-        assert "With the key of another account" in output
+        assert "If you switch accounts" in output
         assert (stored(acme).stripe_secret_key, stored(acme).name) == (rival.account, "Rival")
 
     def test_whose_account_is_not_known_may_be_another_ones(self, acme: Shop) -> None:
         refusal = told(acme.id, "--stripe-secret-key", given="rk_test_restricted\n")
 
-        assert "The new key opens an account that it does not tell" in refusal
+        assert "The new key belongs to an unknown account" in refusal
         assert stored(acme).stripe_secret_key == acme.account
 
     def test_that_the_provider_refuses_is_not_set(self, acme: Shop) -> None:
@@ -148,7 +148,7 @@ class TestAProviderKey:
             stripe.open_gate(gate)
             refusal = slow.result(PATIENCE)
 
-        assert refusal.startswith("refused: somebody else has set another key meanwhile")
+        assert refusal.startswith("refused: the key was changed by another user")
         assert stored(acme).stripe_secret_key == other
 
     def test_is_the_first_of_a_merchant_without_a_question(self, acme: Shop) -> None:
@@ -186,7 +186,7 @@ class TestAtATerminal:
 
         seen = read_until(ours, "Stripe secret key: ")
         os.write(ours, f"{rival.account}\n".encode())
-        seen += read_until(ours, "Set it all the same? [y/N] ")
+        seen += read_until(ours, "Set the key anyway? [y/N] ")
         os.write(ours, b"y\n")
         seen += read_until(ours, "has a new stripe secret key")
 

@@ -227,26 +227,29 @@ class TestCanTransition:
         order = an_unwritten_order("shipped", **ALL_BACK)
 
         assert can_transition(order, "refunded") == [
-            "An order becomes refunded from created or confirmed; this one is shipped."
+            (
+                "The order's status must be created or confirmed to change to refunded,"
+                " but it is shipped."
+            )
         ]
 
     @pytest.mark.parametrize(
         ("to", "facts", "words"),
         [
-            ("confirmed", UNCAPTURED, "its money has not been captured"),
+            ("confirmed", UNCAPTURED, "the payment has not been captured"),
             (
                 "confirmed",
                 {**CAPTURED, "stock_available": False},
-                "the merchant says that the goods are not in stock",
+                "the merchant reported that the items are not in stock",
             ),
-            ("cancelled", CAPTURED, "its money has been captured; refund it instead"),
-            ("refunded", CAPTURED, "not all of its captured money has been refunded"),
+            ("cancelled", CAPTURED, "the payment has been captured; refund it instead"),
+            ("refunded", CAPTURED, "the captured amount has not been fully refunded"),
         ],
     )
     def test_says_what_stands_in_the_way(self, to: str, facts: dict[str, Any], words: str) -> None:
         order = an_unwritten_order("created", **facts)
 
-        assert can_transition(order, to) == [f"The order cannot become {to}: {words}."]
+        assert can_transition(order, to) == [f"The order's status cannot change to {to}: {words}."]
 
     def test_names_everything_that_stands_in_the_way(self) -> None:
         order = an_unwritten_order("refunded", amount_captured=0, stock_available=False)

@@ -86,7 +86,7 @@ class TestANewEndpoint:
         monkeypatch.setattr(settings, "SARVEX_WEBHOOK_ALLOW_PRIVATE", False)
         form = {"url": "https://10.0.0.1/", "events": ALL, "endpoint_id": new_endpoint_id()}
 
-        assert "Must not lead into a private network." in post(manager, "/new", **form)
+        assert "Must not point to a private network." in post(manager, "/new", **form)
         assert not WebhookEndpoint.objects.filter(merchant=acme.id).exists()
 
 

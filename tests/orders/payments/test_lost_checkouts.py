@@ -91,7 +91,7 @@ class TestALostCheckout:
         ):
             assert (response.status, response.json()["code"]) == (409, "checkout_in_progress")
             assert order["payment"]["reference"] in response.json()["detail"]
-        assert "charges nothing" in acme.get(f"{{m}}/idempotency-keys/{key}").json()["detail"]
+        assert "not be charged again" in acme.get(f"{{m}}/idempotency-keys/{key}").json()["detail"]
         for unknown in (acme.complete(NOBODYS, new_key()), acme.get(f"/checkout/{NOBODYS}")):
             assert unknown.status == 404
 
@@ -107,7 +107,7 @@ class TestALostCheckout:
         second = acme.complete(anew, key)
 
         assert (first.status, second.status) == (202, 409)
-        assert "no payment made by it" not in second.json()["detail"]
+        assert "has no payment" not in second.json()["detail"]
         details = [one["detail"] for one in acme.get("{m}/anomalies").json()["data"]]
         assert any(order["payment"]["reference"] in one for one in details)
         assert stripe.summary(acme.account).charges == 1

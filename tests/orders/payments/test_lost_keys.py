@@ -52,7 +52,7 @@ class TestAKeyWhoseOrderAPersonHasMade:
 
         told = told_of_key(acme, key)
 
-        assert "has begun anything" not in told
+        assert "has been processed" not in told
         assert f"for order {order['order_id']}" in told
 
     def test_does_not_let_its_agent_think_that_the_order_is_gone(
@@ -81,7 +81,7 @@ class TestAKeyWhoseOrderAPersonHasMade:
         again = acme.complete(checkout, key)
 
         assert (again.status, again.json().get("code")) == (409, "idempotency_key_reused")
-        assert "has begun anything" not in told_of_key(acme, key)
+        assert "has been processed" not in told_of_key(acme, key)
         assert acme.complete(checkout, new_key()).status == 200
 
     def test_buys_nothing_more_when_the_money_was_released_before_that(
@@ -120,7 +120,7 @@ class TestAKeyOfALostRefund:
 
         told = told_of_key(acme, key)
 
-        assert "has begun anything" not in told
+        assert "has been processed" not in told
         assert "10.00 USD was refunded" in told
 
 

@@ -168,7 +168,7 @@ class TestALostPurchaseThatNobodyAsksForAgain:
         finance = staff_of("finance")
         checkout, key, order, page = self.orphan(acme)
         early = finance.do(f"{page}release/", reason="It will be sent back.")
-        assert "The provider still has money of" in early
+        assert "The provider still holds funds for" in early
         stripe.dashboard_refund(order["payment"]["reference"], account=acme.account)
 
         shown = finance.do(f"{page}release/", reason="Sent back at the provider.")
@@ -200,7 +200,7 @@ class TestAKeyThatTheProviderKnowsFromElsewhere:
         assert (first.status, first.json()["error"]["code"]) == (202, "key_taken")
         for response in (second, third):
             assert (response.status, response.json()["code"]) == (409, "checkout_in_progress")
-            assert "charged nothing" in response.json()["detail"]
+            assert "Nothing was charged" in response.json()["detail"]
         assert reads_of(stripe, acme) == asked_so_far
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"
 

@@ -37,9 +37,9 @@ class TestALostRefundOfAllThatWasLeft:
         )
 
         order, told = acme.order(order_id), acme.ask(order_id, "refund", {}, key=rest)
-        assert "Send all of it back" not in shown
+        assert "Refund it in full" not in shown
         assert (order["amount_refunded"], order["amount_refund_pending"]) == (3500, 0)
-        assert (told.status, "25.00 USD back instead" in told.json()["detail"]) == (402, True)
+        assert (told.status, "refunded 25.00 USD instead" in told.json()["detail"]) == (402, True)
         assert stripe.summary(acme.account).refunds == 2
 
 

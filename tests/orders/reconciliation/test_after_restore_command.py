@@ -89,7 +89,7 @@ class TestAfterARestore:
         ("since", "message"),
         [
             ("", "no merchant is closed"),
-            ("yesterday", "write it as"),
+            ("yesterday", "use the format"),
             ("2999-01-01T00:00Z", "future"),
         ],
     )

@@ -305,13 +305,13 @@ class TestReconcilingWithTheProvider:
         said, look = reconciled(acme)
 
         assert look
-        assert said == "Stripe's list could not be read: 500; read 0 payments until then"
+        assert said == "Stripe's list could not be read: 500; stopped after reading 0 payments"
 
     @pytest.mark.parametrize(
         ("arguments", "said"),
         [
-            (("nobody",), "there is no merchant nobody"),
-            (("acme", "--date", "1.2.2026"), "--date 1.2.2026: write it as 2026-01-31"),
+            (("nobody",), "merchant nobody does not exist"),
+            (("acme", "--date", "1.2.2026"), "--date 1.2.2026: use the format 2026-01-31"),
         ],
     )
     def test_refuses_what_it_cannot_understand(

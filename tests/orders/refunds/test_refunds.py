@@ -32,7 +32,7 @@ class TestARefund:
         assert responses[1].json()["amount_refundable"] == 1
         [why] = responses[1].json()["violations"]
         assert why.startswith(
-            "0.02 USD is more than the 0.01 USD that are left: 35.00 USD captured"
+            "0.02 USD exceeds the refundable amount of 0.01 USD: 35.00 USD captured"
         )
         assert state(acme, order_id) == ("refunded", "refunded")
         assert stripe.summary(acme.account).amount_refunded == 3500
@@ -63,7 +63,7 @@ class TestARefund:
         assert responses[1].json()["code"] == "amount_changed"
         assert responses[1].json()["amount_refunded"] == 1000
         [why] = responses[1].json()["violations"]
-        assert why == "10.00 USD of the order are refunded, not 0.00 USD."
+        assert why == "10.00 USD has been refunded, not 0.00 USD."
         assert stripe.summary(acme.account).amount_refunded == 1000
 
     @pytest.mark.parametrize(

@@ -143,7 +143,7 @@ class TestTheEvidence:
 
         assert result.returncode == 0, result.stderr
         assert f"Unchanged: order {order_id} of {acme.id}" in result.stdout
-        assert f"{own_keys()[0]}. Ask the merchant" in result.stdout
+        assert f"{own_keys()[0]}. This installation has a different key" in result.stdout
 
     def test_does_not_verify_after_one_changed_byte(
         self, acme: Shop, order_id: str, tmp_path: Path
@@ -157,11 +157,11 @@ class TestTheEvidence:
                 changed = bytearray(content)
                 changed[place] ^= change
                 file.write_bytes(changed)
-                with pytest.raises(CommandError, match="is no evidence"):
+                with pytest.raises(CommandError, match="is not a valid evidence archive"):
                     verified(file)
         for cut in (content[:-1], content + b"\n", b"", b"\0" + content):
             file.write_bytes(cut)
-            with pytest.raises(CommandError, match="is no evidence"):
+            with pytest.raises(CommandError, match="is not a valid evidence archive"):
                 verified(file)
 
     def test_tells_a_false_line_though_the_file_is_signed(
@@ -184,7 +184,7 @@ class TestTheEvidence:
         file.write_bytes(taken(acme, order_id))
 
         assert "as it must be" in verified(file, key=own_keys()[0])
-        with pytest.raises(CommandError, match="signed with another key"):
+        with pytest.raises(CommandError, match="signed with a different key"):
             verified(file, key="0" * 64)
 
     def test_can_be_taken_by_staff_who_may_and_by_the_shops_people(

@@ -121,7 +121,7 @@ class TestAName:
         outcome = post(url, b"{}", {})
 
         assert outcome.status is None
-        assert outcome.error == "The URL is refused. Must not lead into a private network."
+        assert outcome.error == "The URL is not allowed. Must not point to a private network."
 
     def test_that_has_a_public_and_a_private_address_is_refused(
         self, monkeypatch: pytest.MonkeyPatch

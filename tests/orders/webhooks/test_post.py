@@ -42,7 +42,7 @@ class TestAnEndpoint:
             outcome = post(shop.url, b"{}", {})
 
         assert outcome.status is None
-        assert outcome.error == "No whole answer within 0.4 s."
+        assert outcome.error == "No complete response within 0.4 s."
         assert SHORT * 900 <= outcome.duration_ms < 10_000
 
     @pytest.mark.parametrize("headers", [{}, {"Content-Length": "900"}])
@@ -99,8 +99,8 @@ class TestAnEndpoint:
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
 
-        assert post(f"http://127.0.0.1:{port}/", b"{}", {}).error == "No connection."
-        assert "no address" in post("http://shop.invalid/", b"{}", {}).error
+        assert post(f"http://127.0.0.1:{port}/", b"{}", {}).error == "The connection failed."
+        assert "could not be resolved" in post("http://shop.invalid/", b"{}", {}).error
 
     def test_is_reached_without_the_environments_proxies(
         self, monkeypatch: pytest.MonkeyPatch

@@ -91,7 +91,7 @@ class TestWhatIsWrong:
 
         refusal = told(event.event_id, "evt_none")
 
-        assert refusal == "refused: There is no event evt_none. Nothing was changed."
+        assert refusal == "refused: Event evt_none does not exist. Nothing was changed."
         assert not is_due(event)
         assert acme.mutations() == []
 
@@ -110,7 +110,7 @@ class TestWhatIsWrong:
     def test_is_said_in_a_line(self, words: tuple[str, ...]) -> None:
         ways = "--topic TOPIC, --all, --list or --endpoint ID --since TIME"
 
-        assert told(*words) == f"refused: name events, or say {ways}"
+        assert told(*words) == f"refused: specify event ids, {ways}"
 
     def test_is_a_time_without_its_offset(self) -> None:
         assert "invalid a_time value" in told("--endpoint=we_1", "--since=2026-01-31T12:00:00")
@@ -118,7 +118,7 @@ class TestWhatIsWrong:
     def test_is_an_endpoint_that_is_not_there(self) -> None:
         words = ("--endpoint=we_1", "--since=2026-01-31T12:00:00Z")
 
-        assert told(*words) == "refused: there is no webhook endpoint we_1"
+        assert told(*words) == "refused: webhook endpoint we_1 does not exist"
 
     def test_is_a_topic_of_which_nothing_is_parked(self) -> None:
-        assert told("--topic=none") == "refused: no event of the topic none is parked"
+        assert told("--topic=none") == "refused: topic none has no dead-lettered events"

@@ -42,7 +42,7 @@ class TestAReceipt:
         order, receipt = pages(person, order_id)
 
         assert "receipt" not in person.see(order)
-        assert "Mail is not set up here." in person.see(receipt)
+        assert "Email is not configured." in person.see(receipt)
         assert not Mail.objects.filter(merchant=acme.id).exists()
 
     def test_is_not_sent_by_who_only_looks(self, acme: Shop, mails: MailServer, face: Face) -> None:

@@ -118,7 +118,7 @@ class TestARefund:
         sent_before = desk.person.see(f"{path}?intent={form.fields['intent']}")
         assert "its outcome is being checked" in sent_before
         assert "<button" not in sent_before.partition("<main")[2].partition("</main>")[0]
-        assert "Nothing is left to send back" in desk.person.see(path)
+        assert "Nothing is left to refund" in desk.person.see(path)
 
     def test_that_the_provider_refuses_says_so(
         self, acme: Shop, stripe: SandboxControl, desk: Desk
