@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from base64 import urlsafe_b64encode
+from datetime import UTC, datetime
 from functools import lru_cache
 
 from cryptography.fernet import Fernet, InvalidToken, MultiFernet
@@ -27,6 +28,14 @@ def decrypt(sealed: str) -> str:
         SecretUnreadable: none of them opens it.
     """
     return _opened(sealed, _keys()) if sealed else ""
+
+
+def encrypted_at(sealed: str) -> datetime | None:
+    """Return when a secret was last encrypted, in whole seconds, or None if it is unreadable."""
+    try:
+        return datetime.fromtimestamp(MultiFernet(_keys()).extract_timestamp(sealed), UTC)
+    except InvalidToken:
+        return None
 
 
 def needs_former_key(sealed: str) -> bool:

@@ -1,8 +1,8 @@
-"""What it proves that a provider shows no trace of a movement.
+"""Decide whether an empty look-up proves that an operation had no effect.
 
-Nothing, unless the search could have found it: at the same account, from the time of sending on by
-the provider's own clock, and so late that the request can no longer arrive. The database's clock
-and ours may stand wrong; that can delay a proof, and never make one.
+It does only if the search could have found the operation: in the same account, from the send time
+by the provider's clock, and after the request can no longer arrive. `untimed.py` has the bounds
+for operations without a provider timestamp.
 """
 
 from __future__ import annotations
@@ -13,22 +13,26 @@ from datetime import datetime, timedelta
 from django.conf import settings
 from django.db.models import Min, QuerySet
 
-from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
+from orders.handlers.base import KEY_TAKEN, NOT_CONFIRMED, Handler, Outcome, Result
+from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import CLOCK_SLACK, LATEST_ARRIVAL, Span, joined
 from orders.models import Operation, ProviderEvent
+from orders.payments import untimed
 from orders.payments.accounts import account_of, known_account
 
 NOT_SEEN_YET = "not_seen_yet"
 PROVIDER_ERROR = "provider_error"
+TIME_UNKNOWN = "time_unknown"
 OTHER_ACCOUNTS = ("account_unknown", "other_account")
 # Why an absence proves nothing.
 DOUBTS = {
     NOT_SEEN_YET: "the request may still arrive",
     PROVIDER_ERROR: "it reported an internal error and may still complete the request",
-    "time_unknown": "it is not known when it was sent by the provider's clock",
-    "event_seen": "it has sent an event about it",
-    "account_unknown": "it is not known whether that is the account it was sent to",
-    "other_account": "the merchant's key opens another account than it was sent to",
+    TIME_UNKNOWN: "the send time by the provider's clock is unknown",
+    KEY_TAKEN: "it received a different request with the same idempotency key",
+    "event_seen": "it sent an event about the operation",
+    "account_unknown": "the request may have gone to a different account",
+    "other_account": "the merchant's key now belongs to a different account",
 }
 
 
@@ -38,7 +42,9 @@ def proven(outcome: Outcome, operation: Operation, *, handler: Handler, age: tim
     `age` is how long ago the operation was sent by the database's clock. The provider may be asked
     which account it is, so no transaction may be open.
     """
-    if outcome.code == NOT_CONFIRMED and not _has_passed(
+    # Without a clock the wait below would never end, so such a handler's decline stands.
+    is_half_created = outcome.code == NOT_CONFIRMED and implements(handler, "ask_time")
+    if is_half_created and not _has_passed(
         handler.key_window, operation, age=age, provider_now=handler.clock.now()
     ):
         # A half-created payment shows an internal error, even where its response was lost.
@@ -55,18 +61,27 @@ def proven(outcome: Outcome, operation: Operation, *, handler: Handler, age: tim
     doubt = _doubt(outcome.absent_at, operation, handler=handler, age=age)
     if not doubt:
         return outcome
-    message = f"The provider shows no trace of it, but {DOUBTS[doubt]}."
-    return replace(outcome, result=Result.UNKNOWN, code=doubt, message=message)
+    message = f"The provider has no record of this operation, but {DOUBTS[doubt]}."
+    return replace(
+        outcome,
+        result=Result.UNKNOWN,
+        code=doubt,
+        message=message,
+        may_complete_late=doubt == PROVIDER_ERROR,
+    )
 
 
 def _doubt(
     absent_at: datetime | None, operation: Operation, *, handler: Handler, age: timedelta
 ) -> str:
     """Return why an absence proves nothing, or nothing when it does."""
-    if operation.provider_sent_at is None or absent_at is None:
-        return "time_unknown"
+    is_untimed = operation.provider_sent_at is None
+    if absent_at is None:
+        return TIME_UNKNOWN
     if not _has_passed(settings.SARVEX_STALE_AFTER, operation, age=age, provider_now=absent_at):
-        return NOT_SEEN_YET
+        return TIME_UNKNOWN if is_untimed else NOT_SEEN_YET
+    if is_untimed and untimed.had_key_conflict(operation):
+        return KEY_TAKEN
     # Whoever was shown the payment of a capture, void or refund has looked at its account.
     is_charge = operation.type == Operation.Type.CHARGE
     if is_charge and (doubt := _doubt_of_account(operation, handler)):
@@ -74,20 +89,23 @@ def _doubt(
     if _events_about(operation).exists():
         return "event_seen"
     is_key_expired = _has_passed(handler.key_window, operation, age=age, provider_now=absent_at)
-    return PROVIDER_ERROR if operation.may_complete_late and not is_key_expired else ""
+    had_error = operation.may_complete_late or (is_untimed and untimed.had_server_error(operation))
+    return PROVIDER_ERROR if had_error and not is_key_expired else ""
 
 
 def _has_passed(
     duration: timedelta, operation: Operation, *, age: timedelta, provider_now: datetime | None
 ) -> bool:
     """Whether the database's clock and the provider's both say that it was sent so long ago."""
-    return provider_now is not None and min(age, provider_now - _sent_at(operation)) >= duration
+    is_timed = operation.provider_sent_at is not None
+    sent_at = _sent_at(operation) if is_timed else untimed.latest_sent_at(operation)
+    return provider_now is not None and min(age, provider_now - sent_at) >= duration
 
 
 def has_waited_out_error(operation: Operation) -> bool:
     """Whether the previous attempt got a provider error and was held for the whole key window."""
     earlier = _tries(operation).filter(retry_count__lt=operation.retry_count)
-    previous = earlier.exclude(provider_sent_at=None).order_by("retry_count").last()
+    previous = next(filter(_may_have_arrived, earlier.order_by("-retry_count")), None)
     return previous is not None and previous.may_complete_late
 
 
@@ -104,7 +122,9 @@ def _events_about(operation: Operation) -> QuerySet[ProviderEvent]:
 
 def _doubt_of_account(operation: Operation, handler: Handler) -> str:
     current_account = account_of(handler)
-    is_same_key = operation.credentials == handler.credentials
+    is_same_key = operation.credentials == handler.credentials or untimed.used_current_key(
+        operation
+    )
     operation_account = current_account if is_same_key else known_account(operation.credentials)
     if not (current_account and operation_account):
         return "account_unknown"
@@ -120,9 +140,7 @@ def spans_of(operation: Operation, *, with_itself: bool = True) -> tuple[Span, .
     tries = [operation] if with_itself else []
     if operation.retry_count:
         earlier = _tries(operation).filter(retry_count__lt=operation.retry_count)
-        tries += [
-            attempt for attempt in earlier.exclude(submitted_at=None) if _may_have_arrived(attempt)
-        ]
+        tries += filter(_may_have_arrived, earlier)
     spans = joined(map(_span, tries))
     if any(attempt.may_complete_late for attempt in tries):
         # The provider can create the payment at any later time.
@@ -147,8 +165,13 @@ def _tries(operation: Operation) -> QuerySet[Operation]:
 
 
 def _may_have_arrived(operation: Operation) -> bool:
-    """Whether an earlier try can have reached the provider. Old rows do not say, so they count."""
-    return operation.provider_sent_at is not None or not operation.credentials
+    """Whether an earlier attempt can have reached the provider.
+
+    Without a timestamp it cannot if the handler reported it as not sent, before any look-up.
+    """
+    if operation.submitted_at is None:
+        return False
+    return bool(operation.provider_sent_at or operation.looks or operation.error_code != "not_sent")
 
 
 def _span(operation: Operation) -> Span:

@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime, timedelta
+from functools import partial
 
 import structlog
 from django.conf import settings
@@ -25,7 +26,7 @@ from orders.handlers.calls import provider_call
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.payments import absences, hand_offs, lost_requests
+from orders.payments import absences, hand_offs, lost_requests, untimed
 from orders.payments.movements import MOVEMENTS
 from orders.payments.settle import pause_before_look, settle, settle_locked
 
@@ -68,6 +69,12 @@ def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = ""
     if outcome.result is not Result.SUCCEEDED and not is_gone:
         # Whoever is still sending it may have more to come: only what is done is done.
         return _leave_to_sender(operation_id)
+    if outcome.code == absences.TIME_UNKNOWN and outcome.absent_at:
+        # This look-up bounds the send time, so the next one can decide: skip the backoff.
+        due_at = now + settings.SARVEX_STALE_AFTER + LOOK_MARGIN
+        Operation.objects.filter(id=operation_id, next_look_at__gt=due_at).update(
+            next_look_at=due_at
+        )
     return settle(operation_id, outcome, actor=actor, now=now)
 
 
@@ -187,12 +194,14 @@ def _proven_answer(operation: Operation, request: LookUpRequest, *, now: datetim
     `now` is the database's time from before the question.
     """
     assert operation.submitted_at is not None, "only what was sent is looked up"
-    return absences.proven(
-        query_provider(operation, request),
-        operation,
-        handler=handler_for(operation.handler, operation.merchant),
-        age=now - operation.submitted_at,
-    )
+    handler, age = handler_for(operation.handler, operation.merchant), now - operation.submitted_at
+    prove = partial(absences.proven, operation=operation, handler=handler, age=age)
+    outcome = prove(query_provider(operation, request))
+    if outcome.result is Result.NOT_SENT and operation.provider_sent_at is None:
+        # The wider search can be long, so it runs only as the last step of the proof.
+        connection.close()
+        return prove(query_provider(operation, untimed.widen(request)))
+    return outcome
 
 
 def _outcome_for(operation: Operation, request: LookUpRequest, *, now: datetime) -> Outcome:

@@ -10,12 +10,20 @@ from django.conf import settings
 from django.core.management.base import CommandError
 from django.core.management.commands import migrate
 from django.db import OperationalError, connections
+from django.db.migrations.executor import MigrationExecutor
 from psycopg.errors import LockNotAvailable
+
+from orders.payments import untimed
 
 # Whoever wants a table waits behind a migration that waits for it. A little over a second, since
 # PostgreSQL needs that second to stop an autovacuum that is in the way.
 LOCK_TIMEOUT = "SET lock_timeout = '1200ms'"
 PATIENCE, PAUSE = 120.0, 2.0  # seconds: in all, and between two tries
+UNTIMED_NOTICE = """
+These operations have an unknown outcome and no provider timestamp. The worker settles those that
+it finds at the provider, and releases the automatic ones once their absence is proven. For any
+that stay unknown, check the provider's dashboard and settle them at /admin/orders/operation/.
+"""
 
 
 class Command(migrate.Command):
@@ -39,6 +47,23 @@ class Command(migrate.Command):
         migrate_all = super().handle
         with connection.execute_wrapper(self._execute):
             self._try_again(lambda: migrate_all(*args, **options))
+        if options["verbosity"] and not (
+            options["plan"] or options["check_unapplied"] or options["fake"]
+        ):
+            executor = MigrationExecutor(connection)
+            # The models only match a fully migrated database.
+            if not executor.migration_plan(executor.loader.graph.leaf_nodes()):
+                self._list_untimed_operations()
+
+    def _list_untimed_operations(self) -> None:
+        operations = list(untimed.unresolved())
+        if operations:
+            self.stdout.write(UNTIMED_NOTICE)
+        for operation, reason in operations:
+            action = f"needs staff: {reason}" if reason else "automatic"
+            self.stdout.write(
+                f"  {operation.id} ({operation.merchant_id}, {operation.type}) {action}"
+            )
 
     def _execute(
         self, execute: Any, sql: str, parameters: Any, many: bool, context: dict[str, Any]

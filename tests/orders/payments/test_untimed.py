@@ -1,0 +1,154 @@
+"""Unknown operations without a provider timestamp, as 0.1.0 leaves them."""
+
+from datetime import timedelta
+from io import StringIO
+
+import pytest
+import time_machine
+from django.core.management import call_command
+from django.db import connection
+from django.utils import timezone
+
+from orders.models import Merchant, Operation
+from orders.models.secrets import encrypt
+from tests.orders.api.intents import make_intent
+from tests.orders.api.problems import why
+from tests.orders.handlers.test_released_handlers import prepare
+
+HOUR, DAY = 3600, 86_400
+
+
+@pytest.fixture
+def lose(acme, stripe):
+    def lose(action="charge", fault="drop_before", **options):
+        send = prepare(acme, action)
+        stripe.fault(fault, account=acme.account, method="POST", **options)
+        operation = Operation.objects.filter(id=send().json()["id"])
+        operation.update(
+            credentials="",
+            provider_sent_at=None,
+            provider_missed_at=None,
+            may_complete_late=False,
+            error_code="no_answer",
+        )
+        return send, operation.get()
+
+    return lose
+
+
+@pytest.fixture
+def wait(acme, stripe):
+    def wait(seconds):
+        stripe.shift_clock(seconds)
+        acme.let_time_pass(seconds)
+
+    return wait
+
+
+def store_key(shop, key, *, seconds_from_now):
+    with time_machine.travel(timezone.now() + timedelta(seconds=seconds_from_now)):
+        sealed = encrypt(key)
+    Merchant.objects.filter(id=shop.id).update(stripe_secret_key_sealed=sealed)
+
+
+def migrate_line(operation):
+    output = StringIO()
+    call_command("migrate", stdout=output)
+    connection.cursor().execute("RESET ALL")
+    return next((line for line in output.getvalue().splitlines() if operation.id in line), None)
+
+
+@pytest.mark.parametrize("action", ["charge", "capture", "void", "refund"])
+def test_a_lost_request_is_released_a_minute_after_the_first_look_up(lose, wait, action):
+    send, operation = lose(action)
+    wait(HOUR)
+
+    assert why(send()) == "time_unknown"
+    operation.refresh_from_db()
+    assert operation.next_look_at < timezone.now() + timedelta(minutes=2)
+    wait(63)
+    assert send().status == 200
+
+
+def test_an_old_one_is_released_at_once(lose, acme):
+    send, operation = lose()
+    acme.let_time_pass(2 * DAY)
+
+    assert migrate_line(operation).endswith("automatic")
+    assert send().status == 200
+    assert migrate_line(operation) is None
+
+
+def test_the_database_clock_alone_does_not_end_the_wait(lose, acme):
+    send, _ = lose()
+    send()
+    acme.let_time_pass(12 * HOUR)
+
+    assert why(send()) == "time_unknown"
+
+
+def test_a_charge_is_found_although_the_database_clock_was_fast(lose, acme, stripe, wait):
+    stripe.shift_clock(-14 * HOUR)
+    send, _ = lose(fault="drop_after")
+    stripe.right_clock()
+    assert why(send()) == "time_unknown"
+    wait(63)
+
+    assert send().status == 200
+    assert len(stripe.requests(account=acme.account, method="POST")) == 1
+
+
+def test_a_server_error_is_held_for_the_key_window(lose, wait):
+    send, _ = lose(fault="error_before")
+    send()
+    wait(HOUR)
+    assert why(send()) == "provider_error"
+    wait(DAY)
+
+    assert send().status == 200
+
+
+def test_a_half_created_payment_is_declined_in_the_end(lose, acme, stripe, wait):
+    send, operation = lose()
+    make_intent(stripe, acme, operation.id, confirm=False)
+    wait(HOUR)
+    assert why(send()) == "provider_error"
+    wait(2 * DAY)
+
+    assert send().status == 402
+
+
+def test_a_key_that_another_request_used_is_left_for_staff(lose, wait):
+    send, operation = lose(fault="error_before", status=400, type="idempotency_error")
+    wait(3 * DAY)
+
+    assert why(send()).startswith("key_taken")
+    assert "needs staff" in migrate_line(operation)
+
+
+def test_a_charge_is_left_for_staff_after_a_key_change(lose, acme, wait):
+    send, operation = lose(fault="drop_after")
+    store_key(acme, f"{acme.account}another", seconds_from_now=2)
+    wait(3 * DAY)
+
+    assert why(send()) == "account_unknown"
+    assert "needs staff" in migrate_line(operation)
+
+
+def test_a_key_change_long_before_the_charge_does_not_matter(lose, acme):
+    Merchant.objects.filter(id=acme.id).update(created_at=timezone.now() - timedelta(days=30))
+    store_key(acme, acme.account, seconds_from_now=-10 * DAY)
+    send, _ = lose()
+    acme.let_time_pass(2 * DAY)
+
+    assert send().status == 200
+
+
+@pytest.mark.parametrize(
+    "handlers", [{}, {"stripe": "tests.orders.handlers.examplepay.v0_1.ExamplePay"}]
+)
+def test_a_missing_or_clockless_handler_needs_staff(lose, settings, handlers):
+    _, operation = lose("refund")
+    settings.PAYMENT_HANDLERS = handlers
+
+    assert "needs staff" in migrate_line(operation)
