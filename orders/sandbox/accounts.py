@@ -132,7 +132,7 @@ class Account:
         self.deferred: Shelf[DeferredRequest] = self.shelves[DeferredRequest]
         self.events: Shelf[Event] = Shelf()
         self.refunds_of: dict[str, list[str]] = {}
-        self.requests = 0
+        self.requests = self.replays = self.conflicts = 0
         self.changed: dict[str, Record] = {}
         self.happened: list[Event] = []
 
@@ -162,17 +162,8 @@ class Account:
     ) -> None:
         """Record an event that carries the object as it is now."""
         now = self.clock.now()
-        event: Document = {
-            "id": new_id("evt"),
-            "object": "event",
-            "api_version": API_VERSION,
-            "created": now,
-            "data": {"object": render(record)},
-            "livemode": False,
-            "pending_webhooks": 1,
-            "request": {"id": request_id, "idempotency_key": idempotency_key},
-            "type": event_type,
-        }
+        event = event_document(event_type, render(record), now)
+        event["request"].update(id=request_id, idempotency_key=idempotency_key)
         self.happened.append(Event(event["id"], now, event_type, encoded(event)))
         self.put_event(self.happened[-1])
 
@@ -192,6 +183,20 @@ class Account:
     def charge_of(self, intent: PaymentIntent) -> Charge | None:
         """Return the intent's latest charge, if it has any."""
         return self.charges.get(intent.latest_charge or "")
+
+
+def event_document(event_type: str, subject: Document, now: int) -> Document:
+    return {
+        "id": new_id("evt"),
+        "object": "event",
+        "api_version": API_VERSION,
+        "created": now,
+        "data": {"object": subject},
+        "livemode": False,
+        "pending_webhooks": 1,
+        "request": {"id": None, "idempotency_key": None},
+        "type": event_type,
+    }
 
 
 class Clock:

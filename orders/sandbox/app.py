@@ -72,6 +72,8 @@ class Sandbox:
             reply = spoiled.reply
         except Refused as refused:
             reply = refusal(refused)
+            if reply.status == 409 and arrival.account is not None:
+                self.world.accounts.of(arrival.account).conflicts += 1
         arrival.state, arrival.status = "answered", reply.status
         return _response(request, request_id, reply, self.world.clock.now())
 
@@ -101,7 +103,8 @@ class Sandbox:
         exchange.origin = f"http://{request.host}"
         if self.world.faults.set:
             metadata = _metadata(account, arrival, object_id)
-            exchange.faults = self.world.faults.meeting(arrival, metadata)
+            card = _card_name(account, arrival, object_id)
+            exchange.faults = self.world.faults.meeting(arrival, metadata, card)
         confirms = arrival.params.get("confirm") == "true" or arrival.path.endswith("/confirm")
         if confirms and arrival.idempotency_key not in account.keys.kept:
             # A test payment method misbehaves only until the key has a result to replay.
@@ -118,8 +121,8 @@ def _text(body: bytes) -> str:
 
 
 def _card_name(account: Account, arrival: Arrival, object_id: str) -> str:
-    """Return the name of the test card behind the payment method that a request charges."""
-    intent = account.intents.get(object_id)
+    """Return the name of the test card behind a request or its payment intent."""
+    intent = account.intents.get(object_id or str(arrival.params.get("payment_intent")))
     token = payment_token(arrival) or (intent.payment_method if intent else None) or ""
     stored = account.payment_methods.get(token) or account.shared_tokens.get(token)
     return stored.card if stored else token

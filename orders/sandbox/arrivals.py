@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from dataclasses import dataclass, field
+from itertools import count
 from typing import Any
 
 from .accounts import API_VERSION
@@ -29,6 +30,7 @@ class Arrival:
     replayed: bool = False
     faults: list[str] = field(default_factory=list)
     version: str = API_VERSION
+    number: int = field(default_factory=count(1).__next__)
 
 
 class Arrivals:

@@ -168,6 +168,18 @@ _CARDS = [
     *(Card(name) for name in REHEARSALS),
 ]
 _BY_NAME = {card.name: card for card in _CARDS}
+NUMBERS = {
+    "4242424242424242": "pm_card_visa",
+    "4000056655665556": "pm_card_visa_debit",
+    "5555555555554444": "pm_card_mastercard",
+    "378282246310005": "pm_card_amex",
+    "4000000000000002": "pm_card_chargeDeclined",
+    "4000000000009995": "pm_card_chargeDeclinedInsufficientFunds",
+    "4000000000000069": "pm_card_chargeDeclinedExpiredCard",
+    "4000000000000127": "pm_card_chargeDeclinedIncorrectCvc",
+    "4000000000000119": "pm_card_chargeDeclinedProcessingError",
+    "4000002760003184": "pm_card_authenticationRequired",
+}
 
 
 def card_named(name: str) -> Card | None:

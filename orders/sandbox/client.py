@@ -19,8 +19,20 @@ class SandboxRefused(Exception):
 class SandboxControl:
     """Controls one running sandbox. `account` is always a secret key, `sk_test_…`."""
 
-    def __init__(self, base_url: str) -> None:
+    def __init__(self, base_url: str, *, timeout: float = PATIENCE) -> None:
         self.base_url = base_url.rstrip("/")
+        self._timeout = timeout
+
+    def call(
+        self,
+        method: str,
+        path: str,
+        body: dict[str, Any] | None = None,
+        query: dict[str, Any] | None = None,
+    ) -> Any:
+        """Call any route below `/_sandbox/`, omitting fields that are None; return its JSON."""
+        fields = body and {name: value for name, value in body.items() if value is not None}
+        return self._call(method, path, fields, query)
 
     def _call(
         self, method: str, path: str, body: Any = None, query: dict[str, Any] | None = None
@@ -34,7 +46,7 @@ class SandboxControl:
             f"{self.base_url}/_sandbox/{path}",
             json=body,
             params=query,
-            timeout=PATIENCE,
+            timeout=self._timeout,
         )
         if response.status_code != 200:
             raise SandboxRefused(f"{method} {path}: {response.status_code} {response.text}")
@@ -100,8 +112,12 @@ class SandboxControl:
         """Put the sandbox's clock back to the machine's."""
         self._call("POST", "clock", {"offset_s": 0})
 
+    def default_delay(self, ms: int) -> None:
+        """Delay every API request."""
+        self._call("POST", "default_delay", {"ms": ms})
+
     def settings(self, **values: int | None) -> dict[str, Any]:
-        """Change default_delay_ms or refund_settles_after_ms (None: never)."""
+        """Change default_delay_ms, idempotency_keep_s or refund_settles_after_ms (None: never)."""
         return dict(self._call("POST", "settings", values))
 
     def configure_account(self, account: str, **options: bool) -> dict[str, bool]:
@@ -237,13 +253,23 @@ class SandboxControl:
         self._call("POST", "webhooks/hold")
 
     def release_webhooks(self, *, order: str = "as_made", copies: int = 1) -> int:
-        """Send what was held: as_made or reversed, each `copies` times; 0 loses it."""
+        """Send what was held: as_made, reversed or shuffled, each `copies` times; 0 loses it."""
         body = {"order": order, "copies": copies}
         return int(self._call("POST", "webhooks/release", body)["released"])
 
-    def resend_event(self, event: str, *, account: str | None = None) -> list[dict[str, Any]]:
-        """Send an event once more, and return its deliveries."""
-        body = {"event": event, "account": account}
+    def lose_held_webhooks(self) -> int:
+        """Drop the held events and stop holding; return how many were dropped."""
+        return int(self._call("POST", "webhooks/forget")["lost"])
+
+    def forge_event(self, **settings: Any) -> int:
+        """Send a made-up or wrongly signed event; return the receiver's HTTP status."""
+        return int(self.call("POST", "webhooks/forge", settings)["status"])
+
+    def resend_event(
+        self, event: str, *, times: int = 1, parallel: bool = False, account: str | None = None
+    ) -> list[dict[str, Any]]:
+        """Send an event again, and return its deliveries."""
+        body = {"event": event, "times": times, "parallel": parallel, "account": account}
         return list(self._call("POST", "webhooks/resend", body)["deliveries"])
 
     def events(self, account: str | None = None) -> list[dict[str, Any]]:

@@ -69,20 +69,30 @@ async def show_gate(command: Command) -> Any:
     if "at_least" in command.query:
         timeout = int(command.query.get("timeout_ms", "5000")) / 1000
         await gate.at_least(int(command.query["at_least"]), timeout)
-    return {"open": gate.is_open, "waiting": gate.waiting}
+    return _gate_status(command)
+
+
+def _gate_status(command: Command) -> dict[str, Any]:
+    gate = command.world.gates[command.id]
+    return {
+        "name": command.id,
+        "open": gate.is_open,
+        "waiting": gate.waiting,
+        "passed": gate.passed,
+    }
 
 
 async def open_gate(command: Command) -> Any:
     """Let `count` waiting requests through, or all from now on."""
     count = command.body.get("count")
     gate = command.world.gates[command.id]
-    return {"released": gate.open(None if count is None else int(count))}
+    return {"released": gate.open(None if count is None else int(count)), **_gate_status(command)}
 
 
 async def close_gate(command: Command) -> Any:
     """Hold requests from now on."""
     command.world.gates[command.id].is_open = False
-    return {"open": False}
+    return _gate_status(command)
 
 
 async def show_requests(command: Command) -> Any:
@@ -116,12 +126,19 @@ async def move_clock(command: Command) -> Any:
     return {"offset_s": world.clock.offset, "now": world.clock.now()}
 
 
+async def set_default_delay(command: Command) -> Any:
+    command.world.settings.default_delay_ms = int(command.body["ms"])
+    return command.world.settings
+
+
 async def change_settings(command: Command) -> Any:
-    """Change `default_delay_ms` and `refund_settles_after_ms`."""
+    """Change `default_delay_ms`, `idempotency_keep_s` and `refund_settles_after_ms`."""
     settings = command.world.settings
     for name, value in command.body.items():
-        if name not in {"default_delay_ms", "refund_settles_after_ms"}:
+        if name not in {"default_delay_ms", "idempotency_keep_s", "refund_settles_after_ms"}:
             raise invalid(f"unknown setting: {name}")
+        if name == "idempotency_keep_s" and (value is None or int(value) < 0):
+            raise invalid("idempotency_keep_s must be a number of seconds, 0 or more")
         setattr(settings, name, None if value is None else int(value))
     return settings
 
@@ -138,6 +155,7 @@ TABLE: dict[tuple[str, str], Callable[[Command], Awaitable[Any]]] = {
     ("GET", "summary"): show_summary,
     ("POST", "reset"): reset,
     ("POST", "clock"): move_clock,
+    ("POST", "default_delay"): set_default_delay,
     ("POST", "settings"): change_settings,
     **control_accounts.TABLE,
     **control_money.TABLE,

@@ -9,7 +9,7 @@ from .accounts import Account
 from .calls import Call
 from .commands import Command
 from .errors import Refused, cannot, invalid
-from .forms import one_of, only
+from .forms import metadata, one_of, only, string
 from .records import Charge
 from .rendering import render
 from .routes import API, find
@@ -70,7 +70,9 @@ async def early_fraud_warning(command: Command) -> Any:
 
 
 def _charge(command: Command) -> tuple[Account, Charge]:
-    """Return the latest charge of the body's `payment_intent`, with its account."""
+    """Return the body's `charge`, or the latest one of its `payment_intent`, with its account."""
+    if charge_id := command.body.get("charge"):
+        return command.find("charges", str(charge_id))
     account, intent = command.find("intents", str(command.body.get("payment_intent")))
     charge = account.charge_of(intent)
     if charge is None:
@@ -125,8 +127,16 @@ def _status(command: Command, allowed: tuple[str, ...]) -> str:
 
 async def refund_outside(command: Command) -> Any:
     """Refund a `payment_intent` as a person would on the dashboard, by an `amount` or in whole."""
-    account, intent = command.find("intents", str(command.body.get("payment_intent")))
-    refund = refunds.refund_payment(Call(account), intent.id, command.body.get("amount"))
+    account, charge = _charge(command)
+    if not charge.paid:
+        raise cannot("a failed charge cannot be refunded")
+    refund = refunds.refund_payment(
+        Call(account),
+        charge.payment_intent,
+        command.body.get("amount"),
+        reason=string(command.body, "reason"),
+        metadata=metadata(command.body),
+    )
     command.world.commit(account)
     return render(refund)
 

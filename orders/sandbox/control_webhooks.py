@@ -1,13 +1,16 @@
-"""Webhooks by hand: register endpoints; lose, repeat and reorder events."""
+"""Webhooks by hand: register endpoints; lose, repeat, reorder and forge events."""
 
 from __future__ import annotations
 
+import asyncio
 from typing import Any
 
+from .accounts import event_document
 from .commands import Command
-from .errors import invalid
+from .encoding import encoded
+from .errors import Refused, invalid
 from .rendering import render_event
-from .webhooks import Endpoint
+from .webhooks import SEND_ERRORS, Endpoint, signature
 
 
 async def show(command: Command) -> Any:
@@ -47,21 +50,64 @@ async def hold(command: Command) -> Any:
 
 
 async def release(command: Command) -> Any:
-    """Send what is held: `order` as_made or reversed, each `copies` times; 0 loses it."""
+    """Send what is held: `order` as_made, reversed or shuffled, each `copies` times; 0 loses it."""
     order, copies = command.body.get("order", "as_made"), int(command.body.get("copies", 1))
-    if order not in {"as_made", "reversed"}:
-        raise invalid("order must be as_made or reversed")
-    return {"released": command.world.webhooks.release(order == "reversed", copies)}
+    if order not in {"as_made", "reversed", "shuffled"}:
+        raise invalid("order must be as_made, reversed or shuffled")
+    webhooks = command.world.webhooks
+    return {"released": webhooks.release(order == "reversed", copies, shuffle=order == "shuffled")}
+
+
+async def drop_held(command: Command) -> Any:
+    lost = len(command.world.webhooks.held)
+    command.world.webhooks.release(backwards=False, copies=0)
+    return {"lost": lost}
 
 
 async def resend(command: Command) -> Any:
-    """Send an `event` once more, and return its deliveries."""
+    """Send an `event` again, `times` times and optionally in `parallel`; return its deliveries."""
     account, event = command.find("events", str(command.body.get("event")))
     webhooks = command.world.webhooks
     endpoints = [
         endpoint for endpoint in webhooks.endpoints if endpoint.wants(account.key, event.type)
-    ]
-    return {"deliveries": [await webhooks.send(endpoint, event) for endpoint in endpoints]}
+    ] * int(command.body.get("times", 1))
+    sends = (webhooks.send(endpoint, event) for endpoint in endpoints)
+    if command.body.get("parallel"):
+        return {"deliveries": await asyncio.gather(*sends)}
+    return {"deliveries": [await send for send in sends]}
+
+
+async def forge(command: Command) -> Any:
+    """Send an unrecorded event, given whole as `event` or as `type` and `object`.
+
+    `secret`, `age_s`, `signature` and `tampered` each make its signature invalid.
+    """
+    options, now = command.body, command.world.clock.now()
+    url, secret = _forgery_target(command)
+    event = options.get("event")
+    if not isinstance(event, dict):
+        event_type = options.get("type", "payment_intent.succeeded")
+        event = event_document(event_type, options.get("object") or {}, now)
+    body = encoded(event)
+    signed = options.get("signature", signature(body, secret, now - int(options.get("age_s", 0))))
+    if options.get("tampered"):
+        body += b" "
+    try:
+        status = await command.world.webhooks.post(url, body, str(signed))
+    except SEND_ERRORS as error:
+        raise Refused(502, f"the event could not be delivered: {error!r}") from None
+    return {"status": status, "event": event.get("id")}
+
+
+def _forgery_target(command: Command) -> tuple[str, str]:
+    """Return the `url` and `secret`, which default to those of the `account`'s first endpoint."""
+    url, secret, account = (command.body.get(name) for name in ("url", "secret", "account"))
+    for endpoint in command.world.webhooks.endpoints:
+        if account is None or endpoint.account in (None, account):
+            return str(url or endpoint.url), str(secret or endpoint.secret)
+    if not url or not (secret or "signature" in command.body):
+        raise invalid("this account has no webhook endpoint: give url and secret")
+    return str(url), str(secret)
 
 
 async def show_events(command: Command) -> Any:
@@ -78,5 +124,7 @@ TABLE = {
     ("DELETE", "webhooks/*"): remove,
     ("POST", "webhooks/hold"): hold,
     ("POST", "webhooks/release"): release,
+    ("POST", "webhooks/forget"): drop_held,
+    ("POST", "webhooks/forge"): forge,
     ("POST", "webhooks/resend"): resend,
 }

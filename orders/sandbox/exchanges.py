@@ -86,10 +86,12 @@ class Exchange:
             await self._hold("before")
             return self._act()
         digest = fingerprint(arrival.method, arrival.path, self.pairs)
-        result = account.keys.begin(key, digest, now=account.clock.now())
+        keep_for = self.world.settings.idempotency_keep_s
+        result = account.keys.begin(key, digest, now=account.clock.now(), keep_for=keep_for)
         if result is not None:
             await self._wait_default_delay()
             arrival.replayed = True
+            account.replays += 1
             return Reply(result.status, result.body, original=result.request_id, replayed=True)
         try:
             await self._hold("before")

@@ -58,6 +58,8 @@ def expand(account: Account, document: Document, path: str) -> None:
     """Expand, in place, a path that `targets` has accepted."""
     name, _, rest = path.partition(".")
     value = document.get(name)
+    if name == "customer" and isinstance(value, str) and account.customers.get(value) is None:
+        return  # version 0.1.0 stored any string
     if isinstance(value, str):
         value = document[name] = _object(account, value)
     elif name == "refunds" and value is None:

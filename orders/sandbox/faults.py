@@ -92,9 +92,9 @@ class Faults:
     def __init__(self) -> None:
         self.set: list[Fault] = []
 
-    def meeting(self, arrival: Arrival, metadata: dict[str, str]) -> list[Fault]:
+    def meeting(self, arrival: Arrival, metadata: dict[str, str], card: str = "") -> list[Fault]:
         """Return the faults that match a request, and count it as a hit of each."""
-        faults = [fault for fault in self.set if _matches(fault, arrival, metadata)]
+        faults = [fault for fault in self.set if _matches(fault, arrival, metadata, card)]
         for fault in faults:
             fault.hits += 1
         return faults
@@ -110,7 +110,7 @@ class Faults:
         return before - len(self.set)
 
 
-def _matches(fault: Fault, arrival: Arrival, metadata: dict[str, str]) -> bool:
+def _matches(fault: Fault, arrival: Arrival, metadata: dict[str, str], card: str) -> bool:
     if fault.times is not None and fault.hits >= fault.times:
         return False
     if fault.action == "error_then_complete" and arrival.method != "POST":
@@ -119,12 +119,17 @@ def _matches(fault: Fault, arrival: Arrival, metadata: dict[str, str]) -> bool:
         (fault.method, arrival.method),
         (fault.account, arrival.account),
         (fault.idempotency_key, arrival.idempotency_key),
-        (fault.payment_method, payment_token(arrival)),
     )
     if any(expected is not None and expected != actual for expected, actual in pairs):
         return False
     if fault.path is not None and not fnmatchcase(arrival.path, fault.path):
         return False
+    if fault.payment_method not in (None, payment_token(arrival)):
+        # A fault that can hit a new payment must spare its lookup, capture and refund.
+        targets_later_request = not fnmatchcase("/v1/payment_intents", fault.path or "*")
+        follows_intent = targets_later_request or arrival.path.endswith("/confirm")
+        if not follows_intent or fault.payment_method != card:
+            return False
     if not fault.metadata.items() <= metadata.items():
         return False
     fault.matched += 1

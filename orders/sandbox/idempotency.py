@@ -26,10 +26,11 @@ def fingerprint(method: str, path: str, pairs: Iterable[tuple[str, str]]) -> str
 class Keys:
     def __init__(self) -> None:
         self.kept: dict[str, Kept] = {}  # oldest first
+        self.seen: set[str] = set()  # includes expired keys
         self.changed: list[Kept] = []
         self._in_progress: dict[str, str] = {}  # key → fingerprint
 
-    def begin(self, key: str, digest: str, *, now: int) -> Kept | None:
+    def begin(self, key: str, digest: str, *, now: int, keep_for: int = DAY) -> Kept | None:
         """Reserve the key for a request, or return the key's kept result.
 
         Raises: Refused 400 when the key belongs to another request, 409 while that is in progress.
@@ -38,7 +39,8 @@ class Keys:
             raise invalid(f"Idempotency keys have {LONGEST} characters at most")
         if not (key.isascii() and key.isprintable()):
             raise invalid("Idempotency keys are made of visible ASCII characters")
-        self._forget(now - DAY)
+        self.seen.add(key)
+        self._forget(now - keep_for)
         result = self.kept.get(key)
         in_progress = self._in_progress.get(key)
         if (result and result.fingerprint != digest) or (in_progress and in_progress != digest):

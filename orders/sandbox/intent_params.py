@@ -47,9 +47,9 @@ IGNORED_HASHES = {
     "hooks": ("inputs",),
     "payment_details": ("customer_reference", "order_reference"),
 }
-CONFIRM_ONLY = ("error_on_requires_action", "off_session", "return_url", "payment_method_data")
+CONFIRM_ONLY = ("error_on_requires_action", "off_session", "return_url")
 _COMMON = names(
-    "capture_method payment_method receipt_email shipping",
+    "capture_method payment_method payment_method_data receipt_email shipping",
     ALLOWED,
     EXCLUDED,
     LEGACY_TYPES,
@@ -102,7 +102,8 @@ def apply(call: Call, intent: PaymentIntent) -> None:
     if "shipping" in form:
         intent.shipping = _shipping(form)
     _apply_types(form, intent)
-    intent.payment_method = filled(form, "payment_method") or intent.payment_method
+    method = filled(form, "payment_method") or payment_methods.inline_card(form)
+    intent.payment_method = method or intent.payment_method
     if customer := filled(form, "customer"):
         intent.customer = payment_methods.find_customer(call.account, customer).id
 

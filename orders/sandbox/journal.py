@@ -16,6 +16,7 @@ import orjson
 
 from .accounts import Account, Accounts
 from .idempotency import DAY
+from .journal_upgrade import upgrade
 from .records import TYPES_BY_PREFIX, Event, Kept
 
 # At start, a longer journal is replaced by the state that it leads to.
@@ -151,6 +152,7 @@ def _entry(
 
 
 def _apply_to(account: Account, entry: dict[str, Any]) -> None:
+    upgrade(account, entry)
     for prefix, record_type in TYPES_BY_PREFIX.items():
         if prefix not in entry:
             continue
@@ -161,5 +163,6 @@ def _apply_to(account: Account, entry: dict[str, Any]) -> None:
     for members in entry.get("keys", ()):
         result = Kept(**{**members, "body": members["body"].encode()})
         account.keys.kept[result.key] = result
+        account.keys.seen.add(result.key)
     for members in entry.get("events", ()):
         account.put_event(Event(**{**members, "body": members["body"].encode()}))

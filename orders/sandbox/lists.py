@@ -11,11 +11,11 @@ from typing import Any, TypeVar
 
 from .accounts import Named, Shelf
 from .errors import invalid, no_such
-from .forms import Form, integer, nested, only, string
+from .forms import Form, exclusive, integer, nested, only, string
 from .rendering import Document, render
 
 T = TypeVar("T", bound=Named)
-COMMON = frozenset({"limit", "starting_after", "created"})
+COMMON = frozenset({"limit", "starting_after", "ending_before", "created"})
 _FOREVER = 1 << 60
 
 
@@ -33,21 +33,27 @@ def page(
                       code="parameter_invalid_integer")  # fmt: skip
     earliest, latest = _created(form)
     places = shelf.between(earliest, latest)
-    cursor = string(form, "starting_after")
+    exclusive(form, "starting_after", "ending_before")
+    backwards = string(form, "ending_before") is not None
+    param = "ending_before" if backwards else "starting_after"
+    cursor = string(form, param)
     if cursor is not None:
         place = shelf.place(cursor)
         if place is None:
-            raise no_such("object", cursor, param="starting_after", status=400)
-        places = range(places.start, min(places.stop, place))
-    records = (shelf.items[place] for place in reversed(places))
+            raise no_such("object", cursor, param=param, status=400)
+        if backwards:
+            places = range(max(places.start, place + 1), places.stop)
+        else:
+            places = range(places.start, min(places.stop, place))
+    records = (shelf.items[place] for place in (places if backwards else reversed(places)))
     matching = (
         record for record in records if earliest <= record.created <= latest and matches(record)
     )
-    newest = list(islice(matching, limit + 1))
+    shown = [show(record) for record in islice(matching, limit)]
     return {
         "object": "list",
-        "data": [show(record) for record in newest[:limit]],
-        "has_more": len(newest) > limit,
+        "data": shown[::-1] if backwards else shown,
+        "has_more": next(matching, None) is not None,
         "url": url,
     }
 
@@ -70,6 +76,9 @@ def page_of_payment(shelf: Shelf[Any], form: Form, *, url: str) -> Document:
 
 def _created(form: Form) -> tuple[int, int]:
     """Return the first and the last second that the filter `created` includes."""
+    if isinstance(form.get("created"), str) and form["created"]:
+        second = integer(form, "created") or 0
+        return second, second
     operators = ("gt", "gte", "lte", "lt")
     bounds = nested(form, "created", operators) or {}
     after, earliest, latest, before = (integer(bounds, name) for name in operators)

@@ -47,6 +47,12 @@ class PaymentIntent:
     shipping: dict[str, Any] | None = None
     challenged_method: str | None = internal()  # outlives a failed 3-D Secure challenge
     return_url: str | None = internal()
+    # Only journals of version 0.1.0 set these.
+    confirmation_method: str = "automatic"
+    setup_future_usage: str | None = None
+    statement_descriptor: str | None = None
+    statement_descriptor_suffix: str | None = None
+    transfer_group: str | None = None
 
 
 @dataclass(slots=True)

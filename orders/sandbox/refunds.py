@@ -206,6 +206,15 @@ def update(call: Call) -> Document:
     return render(refund)
 
 
+def cancel(call: Call) -> Document:
+    only(call.form, ())
+    refund = call.account.refunds.require("refund", call.id, param="refund")
+    if refund.status != "requires_action":
+        raise cannot(f"Only a refund that requires action can be canceled: it is {refund.status}.")
+    end(call.account, refund, "canceled")
+    return render(refund)
+
+
 def list_all(call: Call) -> Document:
     """Return refunds, newest first, of everything or one payment intent."""
     return lists.page_of_payment(call.account.refunds, call.form, url="/v1/refunds")

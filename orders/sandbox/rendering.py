@@ -49,8 +49,7 @@ _CONSTANT: dict[type[Record], Document] = {
     PaymentIntent: _nulls(
         "application application_fee_amount customer_account managed_payments on_behalf_of "
         "payment_method_configuration_details payment_method_options payment_record processing "
-        "setup_future_usage source statement_descriptor statement_descriptor_suffix transfer_group",
-        confirmation_method="automatic",
+        "source",
         livemode=False,
     ),
     Charge: _nulls(

@@ -24,6 +24,9 @@ class Summary:
     amount_charged: int
     amount_captured: int
     amount_refunded: int
+    idempotency_keys: int = 0
+    replays: int = 0
+    conflicts: int = 0  # 409 `idempotency_key_in_use`
 
 
 def summary(accounts: list[Account], metadata: dict[str, str]) -> Summary:
@@ -60,4 +63,7 @@ def summary(accounts: list[Account], metadata: dict[str, str]) -> Summary:
         amount_charged=sum(charge.amount for charge in paid),
         amount_captured=sum(charge.amount_captured for charge in paid),
         amount_refunded=sum(refund.amount for refund in refunds),
+        idempotency_keys=sum(len(account.keys.seen) for account in accounts),
+        replays=sum(account.replays for account in accounts),
+        conflicts=sum(account.conflicts for account in accounts),
     )

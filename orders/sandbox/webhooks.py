@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import hmac
+import random
 import time
 from collections import deque
 from contextlib import suppress
@@ -23,6 +24,7 @@ from .records import Event
 
 PATIENCE = 10.0  # seconds that a receiver may take
 RETRY_AFTER = (0.5, 2.0, 8.0, 30.0)  # seconds; Stripe goes on for three days, a rehearsal need not
+SEND_ERRORS = (aiohttp.ClientError, TimeoutError, OSError, ValueError)
 AGENT = "Stripe/1.0 (+https://stripe.com/docs/webhooks)"
 
 
@@ -82,10 +84,12 @@ class Webhooks:
                 else:
                     self._enqueue(endpoint, event)
 
-    def release(self, backwards: bool, copies: int) -> int:
+    def release(self, backwards: bool, copies: int, *, shuffle: bool = False) -> int:
         """Send the held events, `copies` times each; return the number of deliveries."""
         batch = [held for held in self.held for _ in range(copies)]
         self.held, self.holding = [], False
+        if shuffle:
+            random.shuffle(batch)
         for endpoint, event in reversed(batch) if backwards else batch:
             self._enqueue(endpoint, event)
         return len(batch)
@@ -115,23 +119,24 @@ class Webhooks:
         delivery = Delivery(event.id, event.type, endpoint.id, attempt, self._clock.time())
         self.deliveries.append(delivery)
         try:
-            delivery.status = await self._post(endpoint, event)
-        except (aiohttp.ClientError, TimeoutError, OSError, ValueError) as error:
+            signed = signature(event.body, endpoint.secret, self._clock.now())
+            delivery.status = await self.post(endpoint.url, event.body, signed)
+        except SEND_ERRORS as error:
             delivery.error = f"{type(error).__name__}: {error}"
         return delivery
 
-    async def _post(self, endpoint: Endpoint, event: Event) -> int:
-        """Send an event, signed, and return the status."""
+    async def post(self, url: str, body: bytes, signed: str) -> int:
+        """Send a body with its signature header, and return the status. Raises: SEND_ERRORS."""
         if self._session is None:
             timeout = aiohttp.ClientTimeout(total=PATIENCE)
             self._session = aiohttp.ClientSession(timeout=timeout, trust_env=False)
         headers = {
             "Content-Type": "application/json; charset=utf-8",
-            "Stripe-Signature": signature(event.body, endpoint.secret, self._clock.now()),
+            "Stripe-Signature": signed,
             "User-Agent": AGENT,
         }
         async with self._session.post(
-            endpoint.url, data=event.body, headers=headers, allow_redirects=False
+            url, data=body, headers=headers, allow_redirects=False
         ) as response:
             await response.read()
             return response.status

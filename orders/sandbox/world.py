@@ -11,6 +11,7 @@ from .accounts import Account, Accounts
 from .arrivals import Arrivals
 from .faults import Faults
 from .gates import Gate
+from .idempotency import DAY
 from .journal import Journal
 from .records import Refund
 from .webhooks import Endpoint, Webhooks
@@ -23,6 +24,7 @@ class Settings:
     default_delay_ms: int = 0
     # After this a pending refund succeeds and a refund of the failing card fails; None: never.
     refund_settles_after_ms: int | None = 5_000
+    idempotency_keep_s: int = DAY
 
 
 class World:

@@ -19,6 +19,7 @@ FILES = (f"api_{API_VERSION}.json", f"shared_tokens_{PREVIEW}.json", "examples_2
 SDK_ROUTES = {
     "account": (sdk.AccountRetrieveCurrentParams, "Account"),
     "balance": (sdk.BalanceRetrieveParams, "Balance"),
+    "balance_transactions/*": (sdk.BalanceTransactionRetrieveParams, "BalanceTransaction"),
     "payouts": (sdk.PayoutListParams, "list of Payout"),
     "payouts/*": (sdk.PayoutRetrieveParams, "Payout"),
     "reviews": (sdk.ReviewListParams, "list of Review"),

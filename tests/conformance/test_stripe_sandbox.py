@@ -64,6 +64,8 @@ def reverse_payments(till, control):
     till.post(f"refunds/{refund}", metadata={"ticket": "7"})
     for status in ("pending", "failed"):
         control.end_refund(refund, status)
+    waiting = control.end_refund(till.refund(intent, 500).id, "requires_action")["id"]
+    till.post(f"refunds/{waiting}/cancel")
     dispute = control.dispute(intent.id, amount=1000)["id"]
     for status in disputes.STATUSES:
         control.move_dispute(dispute, status)
@@ -74,6 +76,7 @@ def test_every_route_and_event_type(till, stripe, traffic):
     for scenario in (use_payment_methods, make_payments, reverse_payments):
         scenario(till, stripe)
     for path in (
+        "balance_transactions",
         "charges",
         "disputes",
         "events",

@@ -13,6 +13,7 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
+from tests.orders.sandbox.receiver import receiver
 from tests.orders.sandbox.server import Till, header, new_key, running_sandbox
 from tests.patience import PATIENCE
 from tests.processes import free_port
@@ -71,14 +72,15 @@ class TestARestart:
             assert len(Till(till.url, other).intents()) == 1
 
     def test_keeps_its_clock_and_its_endpoints(self, tmp_path: Path, key: str) -> None:
-        with restarted(tmp_path, key) as (till, control):
-            control.shift_clock(5000)
-            control.register_webhook("http://127.0.0.1:9/hooks", "whsec_x", account=key)
-            first = till.pay().created
-        with restarted(tmp_path, key) as (till, control):
-            assert till.pay().created - first < 600
-            [endpoint] = control.webhooks()["endpoints"]
-            assert (endpoint["account"], endpoint["secret"]) == (key, "whsec_x")
+        with receiver() as merchant:
+            with restarted(tmp_path, key) as (till, control):
+                control.shift_clock(5000)
+                control.register_webhook(merchant.url, "whsec_x", account=key)
+                first = till.pay().created
+            with restarted(tmp_path, key) as (till, control):
+                assert till.pay().created - first < 600
+                [endpoint] = control.webhooks()["endpoints"]
+                assert (endpoint["account"], endpoint["secret"]) == (key, "whsec_x")
 
     def test_lets_a_pending_refund_go_on(self, tmp_path: Path, key: str) -> None:
         with restarted(tmp_path, key) as (till, control):

@@ -162,3 +162,15 @@ def test_update_merges_metadata(till):
     updated = till.post(f"refunds/{refund.id}", metadata={"a": "", "c": "3"})
 
     assert updated["metadata"] == {"b": "2", "c": "3"}
+
+
+def test_only_a_refund_that_requires_action_can_be_canceled(till, control):
+    refund = till.refund(till.pay())
+    with pytest.raises(stripe.InvalidRequestError, match="it is succeeded"):
+        till.post(f"refunds/{refund.id}/cancel")
+    control.end_refund(refund.id, "requires_action")
+
+    canceled = till.post(f"refunds/{refund.id}/cancel")
+
+    reversal = till.get(f"balance_transactions/{canceled['failure_balance_transaction']}")
+    assert (canceled["status"], reversal["amount"]) == ("canceled", 3500)

@@ -15,6 +15,9 @@ from tests.orders.sandbox.server import (
 
 # Written by commit 71603a1: a payment with a refund of 500 and an inquiry, then an authorisation.
 RELEASED_JOURNAL = Path(__file__).with_name("released_journal.jsonl")
+# Written by commit 2a2f3ab: a payment with a refund of 500, a failed refund and an inquiry; an
+# unconfirmed intent; a 3-D Secure challenge.
+FIRST_JOURNAL = Path(__file__).with_name("first_journal.jsonl")
 
 
 def test_keeps_methods_challenges_options_and_deferred_requests(tmp_path):
@@ -54,3 +57,28 @@ def test_loads_a_journal_of_the_previous_release(tmp_path):
         assert till.get("disputes")["data"][0]["is_charge_refundable"]
         assert till.refund(paid).amount == 3000
         assert till.post(f"payment_intents/{held.id}/capture")["amount_received"] == 3500
+        assert len(till.get("balance_transactions")["data"]) == 4
+
+
+def test_loads_and_continues_a_journal_of_the_first_release(tmp_path):
+    state = ("--state", str(shutil.copy(FIRST_JOURNAL, tmp_path)))
+    with running_sandbox(tmp_path, *state) as url:
+        till, control = Till(url, "sk_test_released"), SandboxControl(url)
+        expand = ["data.payment_method", "data.customer", "data.latest_charge.balance_transaction"]
+        challenged, unconfirmed, paid = till.get("payment_intents", expand=expand)["data"]
+
+        assert paid["client_secret"].startswith(paid["id"])
+        assert paid["statement_descriptor_suffix"] == "TEA"
+        assert (paid["customer"]["id"], unconfirmed["customer"]) == ("cus_ada", "bob")
+        assert paid["payment_method"]["card"]["brand"] == "mastercard"
+        assert paid["latest_charge"]["balance_transaction"]["net"] == 3500
+        assert till.get("disputes")["data"][0]["evidence_details"]["due_by"]
+        assert control.summary(till.key).idempotency_keys == 5
+        assert control.pay_out(till.key)[0]["amount"] == 3000
+
+    with running_sandbox(tmp_path, *state) as url:
+        till, control = Till(url, "sk_test_released"), SandboxControl(url)
+
+        assert control.pay_out(till.key) == []
+        assert control.authenticate(challenged["id"])["status"] == "succeeded"
+        assert till.post(f"payment_intents/{unconfirmed['id']}/confirm")["status"] == "succeeded"
