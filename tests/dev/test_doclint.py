@@ -24,7 +24,7 @@ def run_nightly(): ...
 '''
 FILES = {
     "Makefile": "test:\n",
-    "docs/api.md": "# API\n## The `Prefer` header\n```sh\n# comment\n```\n![Home](images/home.png)",
+    "docs/api.md": "# API\n## The `Handler` class\n```sh\n# comment\n```\n![Home](images/home.png)",
     "docs/images/home.png": "",
     "docs/decisions/0011-keys.md": "# Keys",
     "orders/__init__.py": 'MOVED = {"orders.actions.prune": "orders.prune"}',
@@ -51,7 +51,7 @@ def lint(tmp_path):
     [
         ("[API]({})", "docs/api.md", "docs/gone.md"),
         ("[API]({})", "https://example.com/gone.md", "../"),
-        ("[API](docs/api.md#{})", "the-prefer-header", "comment"),
+        ("[API](docs/api.md#{})", "the-handler-class", "comment"),
         ("# Top\n[Top](#{})", "top", "bottom"),
         ("![Home](docs/images/{})", "home.png", "gone.png"),
         ("See decision {}.", "0011", "0050"),
