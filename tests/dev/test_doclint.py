@@ -72,6 +72,7 @@ def lint(tmp_path):
         ("`{}()`", "charge", "adopt"),
         ("`{}`", "key_spent", "adopt_payment"),
         ("`{}`", "pg_stat_activity", "pg_stat_nothing"),
+        ("`{}`", "audit_link", "audit_links"),
         ("`MAX_{}`", "LENGTH", "WIDTH"),
         ("`SARVEX_{}=1`", "HOME", "ROOT"),
         ("`make {}`", "test", "test-all"),

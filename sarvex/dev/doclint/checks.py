@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import builtins
 import re
+import subprocess
+import sys
 from collections.abc import Iterator
 from fnmatch import fnmatchcase
 from functools import cache
@@ -11,11 +13,11 @@ from itertools import pairwise
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
+from django.apps import apps
 from django.core.management import get_commands, load_command_class
 from markdown_it.token import Token
 
 from orders.admin.documents import MARKDOWN, anchor_of
-from sarvex import cli
 from sarvex.dev.doclint.index import FOLDERS, PACKAGES, WORD, Index
 
 EXTERNAL = set(Path(__file__).with_name("external.txt").read_text("utf-8").splitlines())
@@ -70,7 +72,8 @@ def _check_page(
 ) -> Iterator[tuple[int, str]]:
     # The prose can refer to names that the page's own examples introduce.
     examples = " ".join(token.content for _, token in tokens if token.type == "fence")
-    known = {*index.names, *WORD.findall(examples), *dir(builtins)}
+    tables = (model._meta.db_table for model in apps.get_models())
+    known = {*index.names, *tables, *WORD.findall(examples), *dir(builtins)}
     for line, token in tokens:
         missing = list(_decisions(token.content, index))
         if link := token.attrGet("href") or token.attrGet("src"):
@@ -148,10 +151,16 @@ def _commands(code: str, index: Index) -> Iterator[tuple[str, str]]:
         if name in get_commands():
             for option in sorted(set(OPTION.findall(arguments)) - _options(name)):
                 yield "option", f"{name} {option}"
-        elif program and not re.search(rf"(?m)^  (sarvex )?{name}  ", cli.HELP):
+        elif program and not re.search(rf"(?m)^  (sarvex )?{name}  ", _usage()):
             yield "command", name
     if (match := OPTION.match(code)) and match[0] not in index.names:
         yield "option", match[0]
+
+
+@cache
+def _usage() -> str:
+    """Return `sarvex --help`, which lists the commands that start processes."""
+    return subprocess.check_output([sys.executable, "-m", "sarvex", "--help"], text=True)
 
 
 @cache
