@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from datetime import datetime
 from functools import partial
 from typing import Any
@@ -12,7 +11,7 @@ from django.conf import settings
 from idempotency.answers import Answer, Claim
 from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import complete_free_checkout
-from orders.checkouts.recover_charge import RecoveringCharge
+from orders.checkouts.recover_charge import recover_charge
 from orders.core.charge_details import Payment as Payment
 from orders.payments.accept import move_money
 from orders.payments.keyless import complete_without_key
@@ -50,17 +49,14 @@ def complete_checkout(
             base_url=base_url or settings.SARVEX_URL,
             now=now,
         )
-        pay = partial(_pay, request, respond_async=respond_async, now=now)
-        with suppress(charge.NothingToCharge):
+        pay = partial(move_money, request, respond_async=respond_async, now=now)
+        try:
             return pay(claim) if claim.key else complete_without_key(claim, pay, now=now)
+        except charge.NeedsRecovery:  # rolled back: this attempt wrote and sent nothing
+            return recover_charge(request, claim, respond_async=respond_async)
+        except charge.NothingToCharge:
+            pass
     complete = partial(
         complete_free_checkout, expected_amount_total=expected_amount_total, buyer=buyer, now=now
     )
     return complete(claim) if claim.key else complete_without_key(claim, complete, now=now)
-
-
-def _pay(request: charge.Charge, claim: Claim, *, respond_async: bool, now: datetime) -> Answer:
-    with suppress(charge.NeedsRecovery):  # rolled back: nothing was written or sent
-        return move_money(request, claim, respond_async=respond_async, now=now)
-    recovery = RecoveringCharge(**vars(request))
-    return move_money(recovery, claim, respond_async=respond_async, now=now)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import partial
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import State
@@ -20,6 +21,7 @@ from orders.core.checkout_rules import (
 )
 from orders.models import Operation, OrphanCharge
 from orders.payments.accept import accept, move_money
+from orders.payments.keyless import complete_without_key
 from orders.payments.orphans import (
     is_paid_by,
     lost_charge,
@@ -72,6 +74,13 @@ class RecoveringCharge(Charge):
         refuse_other_amount(seen.checkout.checkout, self.expected_amount_total)
         refuse_too_small_a_charge(seen.checkout.checkout)
         return self._plan(seen)
+
+
+def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> Answer:
+    """Run a completion again that raised `NeedsRecovery`."""
+    recovery, now = RecoveringCharge(**vars(charge)), charge.now
+    pay = partial(move_money, recovery, respond_async=respond_async, now=now)
+    return pay(claim) if claim.key else complete_without_key(claim, pay, now=now)
 
 
 def take_up_charge(operation_id: str, *, actor: str, now: datetime) -> None:

@@ -11,6 +11,7 @@ from typing import Any
 
 from django.conf import settings
 
+from orders.base.text import single_line
 from orders.handlers.base import ChargeRequest
 
 CARD_TOKEN, SHARED_TOKEN = "tok_", "spt_"
@@ -35,8 +36,6 @@ SH SI SJ SK SL SM SN SO SR SS ST SV SX SY SZ TC TD TF TG TH TJ TK TL TM TN TO TR
 UM US UY UZ VA VC VE VG VI VN VU WF WS YE YT ZA ZM ZW
 """
 COUNTRIES = frozenset(_COUNTRY_CODES.split())
-# Whitespace, control characters and lone surrogates.
-_SEPARATORS = re.compile(r"[\s\x00-\x1f\x7f-\x9f\ud800-\udfff]+")
 
 
 def token_id(token: str) -> str:
@@ -78,7 +77,7 @@ def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]
         is_single_use = is_shared or payment_method != request.token or request.method in WALLETS
         if not is_single_use and not request.return_url:
             params["off_session"] = True
-    if description := _clean(request.description)[:MAX_DESCRIPTION]:
+    if description := single_line(request.description)[:MAX_DESCRIPTION]:
         params["description"] = description
     if request.shipping and (shipping := _shipping(request.shipping)):
         params["shipping"] = shipping
@@ -87,11 +86,11 @@ def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]
 
 def _shipping(fields: dict[str, str]) -> dict[str, Any] | None:
     """Return Stripe's `shipping`, or None without the name and street that it requires."""
-    name, phone = _clean(fields.get("name"))[:MAX_NAME], _clean(fields.get("phone"))
+    name, phone = single_line(fields.get("name"))[:MAX_NAME], single_line(fields.get("phone"))
     address = {
         field: value
         for field, limit in ADDRESS_LIMITS.items()
-        if (value := _clean(fields.get(field))[:limit])
+        if (value := single_line(fields.get(field))[:limit])
     }
     if not name or "line1" not in address:
         return None
@@ -100,7 +99,3 @@ def _shipping(fields: dict[str, str]) -> dict[str, Any] | None:
     shipping = {"name": name, "address": address}
     # A truncated number would be a wrong number.
     return {**shipping, "phone": phone} if 0 < len(phone) <= MAX_PHONE else shipping
-
-
-def _clean(text: str | None) -> str:
-    return _SEPARATORS.sub(" ", text or "").strip()

@@ -72,6 +72,16 @@ class TestMoneyMovements:
         assert by_order["dispute", "W-3"] == "-35.00"
         assert kept in {row["order_id"] for row in rows}
 
+    def test_are_read_after_a_wrong_clock_postponed_them(self, acme):
+        read(acme)
+        order_id = acme.bought()
+        next_year = timezone.now() + timedelta(days=365)
+        BalanceReading.objects.filter(merchant=acme.id).update(due_at=next_year)
+
+        read_balances()
+
+        assert [row["order_id"] for row in exported(acme)] == [order_id]
+
     def test_name_their_payout_once_the_provider_knows_it(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

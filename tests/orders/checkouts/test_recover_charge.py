@@ -1,0 +1,35 @@
+"""Recovery runs only for a request that may already have been charged."""
+
+import pytest
+
+from orders.checkouts.recover_charge import RecoveringCharge
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
+from tests.restores import bought, lose_purchase, purchase_of
+from tests.threads import at_once
+
+pytestmark = pytest.mark.usefixtures("alone")
+
+
+@pytest.fixture
+def orphan(acme):
+    checkout, key, order = bought(acme)
+    lose_purchase(checkout)
+    reconciled(acme)
+    return checkout, key, order
+
+
+class TestRecovery:
+    def test_makes_one_order_for_simultaneous_retries(self, acme, stripe, orphan):
+        checkout, key, order = orphan
+
+        responses = at_once(*[lambda: acme.complete(checkout, key)] * 8)
+
+        assert len({response.content for response in responses}) == 1
+        assert purchase_of(responses[0]) == (order["order_id"], order["payment"]["reference"])
+        assert len(stripe.requests(account=acme.account, method="POST")) == 1
+
+    def test_is_not_part_of_the_merchants_other_purchases(self, acme, stripe, orphan, monkeypatch):
+        monkeypatch.setattr(RecoveringCharge, "read", lambda *_: pytest.fail("recovery ran"))
+
+        assert acme.order(acme.bought())["status"] == "confirmed"
+        assert stripe.summary(acme.account).charges == 2
