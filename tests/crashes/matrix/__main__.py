@@ -81,7 +81,7 @@ def _storms(home: Path, results: Path, times: int, requests: int) -> None:
 def _write_page(record: Record, to: Path) -> None:
     if record.code != code_under_test():
         sys.exit("sarvex: the code changed while it was run, so no page is written")
-    to.write_text(page.text(record), "utf-8")
+    to.write_text(page.text(record, PAGE.read_text("utf-8")), "utf-8")
     say(f"{to} says what was run")
 
 
