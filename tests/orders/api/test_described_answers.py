@@ -49,7 +49,7 @@ def ask_orders(shop: Shop, stripe: SandboxControl) -> None:
 def ask_webhooks(shop: Shop) -> None:
     """Have an endpoint, and do everything to it."""
     webhooks = f"/merchants/{shop.id}/webhook-endpoints"
-    body = {"url": "https://shop.example/"}
+    body = {"url": "https://shop.invalid/"}
     endpoint = shop.call("POST", webhooks, body, role="merchant").json()["id"]
     shop.bought()
     while publish_events():

@@ -155,7 +155,7 @@ class TestARole:
         checkout, key = acme.checkout(), new_key()
         order = acme.complete(checkout, key).json()["order_id"]
         webhooks = f"/merchants/{acme.id}/webhook-endpoints"
-        url = {"url": "https://shop.example/"}
+        url = {"url": "https://shop.invalid/"}
         endpoint = acme.call("POST", webhooks, url, role=MERCHANT).json()["id"]
         facts = {
             "m": acme.id,

@@ -28,7 +28,7 @@ def ask(shop: Shop, path: str, body: Any = None, *, method: str = "POST") -> Rep
 
 def created(shop: Shop, **fields: Any) -> dict[str, Any]:
     """Create an endpoint and return it with its secret."""
-    answer = ask(shop, "webhook-endpoints", {"url": "https://shop.example/", **fields})
+    answer = ask(shop, "webhook-endpoints", {"url": "https://shop.invalid/", **fields})
     assert answer.status == 201, answer.content
     endpoint: dict[str, Any] = answer.json()
     return endpoint
@@ -54,11 +54,11 @@ class TestAnEndpoint:
         [
             ({}, "url"),
             ({"url": 1}, "url"),
-            ({"url": "http://shop.example/"}, "url"),
+            ({"url": "http://shop.invalid/"}, "url"),
             ({"url": "https://10.0.0.1/"}, "url"),
-            ({"url": "https://shop.example/", "events": ["order.created"]}, "events.0"),
-            ({"url": "https://shop.example/", "events": "sync.order.created"}, "events"),
-            ({"url": "https://shop.example/", "event": []}, "event"),
+            ({"url": "https://shop.invalid/", "events": ["order.created"]}, "events.0"),
+            ({"url": "https://shop.invalid/", "events": "sync.order.created"}, "events"),
+            ({"url": "https://shop.invalid/", "event": []}, "event"),
         ],
     )
     def test_is_refused_where_something_is_wrong(

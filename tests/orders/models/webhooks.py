@@ -55,7 +55,7 @@ def an_endpoint(**facts: Any) -> WebhookEndpoint:
     facts.setdefault("merchant", a_merchant())
     endpoint = WebhookEndpoint(
         **{
-            "url": "https://shop.example/webhooks",
+            "url": "https://shop.invalid/webhooks",
             "secret_sealed": encrypt(new_webhook_secret()),
             **facts,
         }

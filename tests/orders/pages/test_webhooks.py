@@ -48,7 +48,7 @@ class TestANewEndpoint:
     def test_is_created_once_for_a_form_that_is_sent_twice(
         self, acme: Shop, manager: Client
     ) -> None:
-        form = {"url": "https://shop.example/a", "events": ALL, "endpoint_id": new_endpoint_id()}
+        form = {"url": "https://shop.invalid/a", "events": ALL, "endpoint_id": new_endpoint_id()}
 
         pages = [post(manager, "/new", **form) for _ in range(2)]
 
@@ -61,7 +61,7 @@ class TestANewEndpoint:
     def test_does_not_show_its_secret_again_a_while_later(
         self, acme: Shop, manager: Client
     ) -> None:
-        form = {"url": "https://shop.example/a", "events": ALL, "endpoint_id": new_endpoint_id()}
+        form = {"url": "https://shop.invalid/a", "events": ALL, "endpoint_id": new_endpoint_id()}
         post(manager, "/new", **form)
         endpoints = WebhookEndpoint.objects.filter(merchant=acme.id)
         endpoints.update(created_at=timezone.now() - timedelta(minutes=5))
@@ -73,7 +73,7 @@ class TestANewEndpoint:
         assert endpoints.count() == 1
 
     def test_gets_the_events_that_were_chosen(self, acme: Shop, manager: Client) -> None:
-        form = {"url": "https://shop.example/a", "endpoint_id": new_endpoint_id()}
+        form = {"url": "https://shop.invalid/a", "endpoint_id": new_endpoint_id()}
 
         assert "Choose one at the least." in post(manager, "/new", **form)
         post(manager, "/new", events=ALL[:1], **form)
