@@ -56,9 +56,11 @@ fi
 
 say "installing the locked requirements ($lock); the first time takes a minute"
 rm -f .venv/installed-*
+# Most modules of the test tools are never imported, and compiling them takes most of the install.
+[ "$kind" = test ] && bytecode=--no-compile || bytecode=--compile
 # Exactly these versions and files, nothing compiled here, no other source of surprises.
 .venv/bin/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes \
-    --only-binary=:all: -r "$lock" || refuse "installing $lock failed: see pip's lines above; try again with the same command"
+    --only-binary=:all: "$bytecode" -r "$lock" || refuse "installing $lock failed: see pip's lines above; try again with the same command"
 wanted >"$stamp.draft"
 mv "$stamp.draft" "$stamp"
 # The lock for the tests holds all that running needs.

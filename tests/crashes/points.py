@@ -16,6 +16,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+import stripe
 import time_machine
 from django.conf import settings
 from django.db.models import Model
@@ -83,6 +84,12 @@ def load_everything() -> None:
     subscribers = [path for paths in settings.OUTBOX_SUBSCRIBERS.values() for path in paths]
     for path in (*settings.PAYMENT_HANDLERS.values(), *subscribers, settings.OUTBOX_NUDGE):
         import_string(path)
+    # The Stripe SDK imports these on first use. Building a client sends no request.
+    services = stripe.StripeClient("unused", base_addresses={"api": "http://127.0.0.1:9"}).v1
+    for name in ("accounts", "events", "payment_intents", "refunds"):
+        getattr(services, name)
+    for name in ("Account", "Charge", "Event", "PaymentIntent", "Refund"):
+        getattr(stripe, name)
     gc.freeze()  # and so that a collection there does not copy it
 
 
