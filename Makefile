@@ -3,33 +3,37 @@ SHELL := /bin/sh
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
+PYTEST = $(BIN)/python -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,3))
 .DEFAULT_GOAL := help
-.PHONY: help run test check lint test-wheel conformance bench proof crash-matrix storms screenshots lock
+.PHONY: help run test test-system check lint test-wheel conformance bench proof crash-matrix storms screenshots lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-help: ## Show these lines
+help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
 
-run: ## Start everything on this machine, show fifty requests and one charge, and serve (PORT, SARVEX_HOME, DEMO=0)
+run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, DEMO=0)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" run
 	@DEMO=$(DEMO) $(BIN)/python -m sarvex.dev.run
 
-test: ## Run the whole test suite against real PostgreSQL and Redis (ARGS="-k name" for a part, JOBS=3 processes)
+test: ## Run the fast tests, which need only Python (ARGS="-k name", JOBS=3)
+	@sh sarvex/dev/venv.sh "$(PYTHON)" test
+	@$(PYTEST) --suite=fast $(ARGS)
+
+test-system: ## Run the remaining tests: browser, pooler, alerts, packaging, upgrades, crashes (ARGS, JOBS)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@sh sarvex/dev/chromium.sh
-	@sh sarvex/dev/package.sh pgbouncer
-	@sh sarvex/dev/package.sh prometheus
-	@$(BIN)/python -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,3)) $(ARGS)
+	@for program in curl git pgbouncer prometheus; do sh sarvex/dev/package.sh $$program || exit; done
+	@$(PYTEST) --suite=system $(ARGS)
 
-check: lint test test-wheel ## Lint, types, layers, migrations, deploy check, tests and the wheel
+check: lint test test-system ## Run lint, test and test-system
 
-lint: ## The static part of check
+lint: ## Check style, types, import layers, migrations and deployment settings
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m sarvex.dev.lint
 
-test-wheel: ## Install Sarvex outside the checkout, from a wheel and a git URL, and buy through it
+test-wheel: ## Run only the packaging tests of test-system
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@sh sarvex/dev/chromium.sh
 	@$(BIN)/python -m pytest tests/wheel
@@ -40,29 +44,29 @@ conformance: ## Validate provider requests and responses against their schemas (
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@SARVEX_SCHEMAS="$$(CDPATH= cd "$(SCHEMAS)" && pwd)" $(BIN)/python -m pytest tests/conformance $(ARGS)
 
-bench: ## Measure requests per second and latencies, beside a view without protection
+bench: ## Measure throughput and latency against a view without idempotency
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m sarvex.dev.bench
 
-proof: ## Everything that `make test` leaves out: run before a change to the money path ends (an hour or more)
-	@SARVEX_PROOF=full $(MAKE) test
+proof: ## Run both suites at full depth, the crash matrix and storms (an hour or more)
+	@SARVEX_PROOF=full $(MAKE) test test-system
 	@$(MAKE) crash-matrix TIMES=$(or $(TIMES),3)
 	@$(MAKE) storms
 
-crash-matrix: ## Kill processes at every step, again and again (TIMES=50, STACKS=8, ONLY="refund")
+crash-matrix: ## Kill a process at each step of a payment (TIMES=50, STACKS=8, ONLY="refund")
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m tests.crashes.matrix --times $(or $(TIMES),50) --stacks $(or $(STACKS),8) \
 		--only "$(ONLY)"
 
-storms: ## Kill everything at random while purchases are made (TIMES=10, REQUESTS=500)
+storms: ## Kill processes and databases at random under load (TIMES=10, REQUESTS=500)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m tests.crashes.matrix --storms $(or $(TIMES),10) --requests $(or $(REQUESTS),500)
 
-screenshots: ## Take the pictures in docs/images anew
+screenshots: ## Retake the screenshots that the docs embed
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@sh sarvex/dev/chromium.sh
 	@rm -rf .sarvex/pictures
-	@SARVEX_PROOF=full SARVEX_PICTURES=.sarvex/pictures SARVEX_PICTURES_OF=everything $(BIN)/python -m pytest tests/journeys -q -k EveryPage
+	@SARVEX_PROOF=full SARVEX_PICTURES=.sarvex/pictures $(BIN)/python -m pytest tests/journeys -q -k EveryPage
 	@$(BIN)/python -m tests.journeys.pictures .sarvex/pictures docs/images
 
 lock: ## Lock the dependencies in requirements/*.txt (needs uv; UPGRADE=0 keeps their versions)

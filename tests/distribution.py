@@ -13,20 +13,31 @@ from xdist.scheduler import LoadScopeScheduling
 # Folders and files, the longest first; all others follow as they were collected.
 LONGEST = (
     "tests/crashes/",
+    "tests/upgrades/",
+    "tests/wheel/",
     "tests/journeys/",
     "tests/dev/",
+    "tests/metrics/",
     "tests/adversarial/",
-    "tests/orders/management/",
+    "tests/orders/people/",
+    "tests/orders/admin/",
 )
-# Files that share what takes long to start: a stack of processes, a home with migrated data.
-TOGETHER = {
-    f"{folder}/{name}": folder
-    for folder, names in {
-        "tests/crashes": ("matrix", "back_office", "order_pages", "crashtest"),
-        "tests/dev": ("run", "manage"),
-    }.items()
-    for name in (f"test_{one}.py" for one in names)
-}
+# Each group runs in one process, because it shares a slow fixture.
+TOGETHER = (
+    ("tests/upgrades/",),
+    ("tests/wheel/",),
+    ("tests/dev/test_run.py", "tests/dev/test_manage.py"),
+    (  # the web server, in the fast suite
+        "tests/adversarial/test_at_once.py",
+        "tests/orders/checkouts/test_checkouts.py",
+        "tests/orders/purchases/test_verdicts.py",
+        "tests/orders/webhooks/test_guide.py",
+    ),
+    tuple(
+        f"tests/crashes/test_{name}.py"
+        for name in ("matrix", "back_office", "order_pages", "crashtest")
+    ),
+)
 
 
 class WholeFiles(LoadScopeScheduling):  # type: ignore[misc]
@@ -38,7 +49,7 @@ class WholeFiles(LoadScopeScheduling):  # type: ignore[misc]
 
     def _split_scope(self, nodeid: str) -> str:
         path = nodeid.partition("::")[0]
-        return TOGETHER.get(path, path)
+        return next((group[0] for group in TOGETHER if path.startswith(group)), path)
 
 
 def longest_first(items: list[pytest.Item]) -> list[pytest.Item]:

@@ -8,18 +8,24 @@ with the run that started them, however it ends.
 from __future__ import annotations
 
 import fcntl
+import gc
 import os
+import sys
 from collections.abc import Generator
 from itertools import count
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from xdist.remote import Producer
 
-from sarvex.dev import servers
+from sarvex.dev import postgres, servers
 from sarvex.dev.refusals import Refused
 from tests import databases, distribution, proof
 from tests.crashes import selection
+from tests.suites import suite_of
+
+pytest_plugins = ["tests.network.plugin"]
 
 _SLOTS = servers.CHECKOUT / ".sarvex" / "test"
 _started: list[Path] = []
@@ -46,19 +52,49 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", f"{FULL_PROOF}: runs with SARVEX_PROOF=full only")
 
 
-def pytest_report_header() -> list[str]:
-    """Tell how long the whole suite takes, and what this run covers."""
-    return [proof.description(), selection.description()]
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--suite",
+        choices=["fast", "system"],
+        help="run one suite (see tests/suites.py); ignored when paths are given",
+    )
+
+
+def pytest_report_header(config: pytest.Config) -> list[str]:
+    suite = _suite(config)
+    summary = f"suite: {suite or 'any'}, proof: {proof.LEVEL}"
+    return [summary] if suite == "fast" else [summary, selection.description()]
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Save the fast suite from importing files that hold only system tests."""
+    path = os.path.relpath(collection_path, config.rootpath)
+    return True if _suite(config) == "fast" and suite_of(path) == "system" else None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Leave to the full proof what belongs there, and begin with what takes longest."""
-    left_out = (
-        set() if proof.IS_FULL else {item for item in items if item.get_closest_marker(FULL_PROOF)}
-    )
+    """Keep the tests of this suite and proof level, and put the slowest first."""
+    suite = _suite(config)
+    left_out = {
+        item
+        for item in items
+        if (suite and suite_of(item.nodeid) != suite)
+        or (not proof.IS_FULL and item.get_closest_marker(FULL_PROOF))
+    }
     if left_out:
         config.hook.pytest_deselected(items=list(left_out))
     items[:] = distribution.longest_first([item for item in items if item not in left_out])
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Spare the garbage collector the modules and tests, which live until the run ends."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -73,21 +109,30 @@ def pytest_unconfigure() -> None:
         servers.stop(_started.pop())
 
 
+def _suite(config: pytest.Config) -> str | None:
+    return None if config.option.file_or_dir else config.option.suite
+
+
 def _prepare_run() -> None:
     """Start the servers that the environment does not name, and say where everything is."""
-    if proof.LEVEL not in proof.MINUTES:
+    if proof.LEVEL not in {"quick", "full"}:
         raise pytest.UsageError(f"SARVEX_PROOF={proof.LEVEL!r} is neither quick nor full")
+    # Some containers set this, and every subprocess would then compile Sarvex again.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
+    sys.dont_write_bytecode = False
     home = _free_slot()
     given = {name: bool(os.environ.get(name)) for name in ("DATABASE_URL", "REDIS_URL")}
     if not all(given.values()):
         _started.append(home)
         try:
-            found = servers.start(
-                home,
-                kept=False,
-                database=not given["DATABASE_URL"],
-                redis=not given["REDIS_URL"],
-            )
+            # Each DROP DATABASE forces a checkpoint, and this server's data is disposable.
+            with patch.dict(postgres.SETTINGS, fsync="off", full_page_writes="off"):
+                found = servers.start(
+                    home,
+                    kept=False,
+                    database=not given["DATABASE_URL"],
+                    redis=not given["REDIS_URL"],
+                )
         except Refused as refusal:
             raise pytest.UsageError(f"the tests' servers: {refusal}") from None
         if not given["DATABASE_URL"]:

@@ -9,14 +9,8 @@ import os
 
 LEVEL = os.environ.get("SARVEX_PROOF") or "quick"
 IS_FULL = LEVEL == "full"
-MINUTES = {"quick": "about twenty minutes", "full": "about an hour"}
 
 
 def times(*, quick: int, full: int) -> int:
     """Return how often something is repeated in this run."""
     return full if IS_FULL else quick
-
-
-def description() -> str:
-    """Tell how long the whole suite takes at this level."""
-    return f"proof: {LEVEL}; the whole suite takes {MINUTES[LEVEL]} on two cores"

@@ -17,7 +17,7 @@ is_there() {
 is_there && exit 0
 [ -z "${CHROMIUM:-}" ] || refuse "CHROMIUM names no program: $CHROMIUM"
 [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1 ||
-    refuse "the tests drive a Chromium: install it (Debian: apt-get install chromium), or name one in CHROMIUM"
+    refuse "the system tests need Chromium: install it (Debian: apt-get install chromium), or name one in CHROMIUM"
 
 say "installing Chromium for the tests that drive a browser (apt-get install chromium-headless-shell)"
 log=.sarvex/chromium-install.log

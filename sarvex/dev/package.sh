@@ -9,9 +9,9 @@ refuse() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
 
 command -v "$name" >/dev/null 2>&1 && exit 0
 [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1 ||
-    refuse "some tests go through $name: install it (Debian: apt-get install $name)"
+    refuse "the system tests need $name: install it (Debian: apt-get install $name)"
 
-printf '%s\n' "sarvex: installing $name for the tests that go through it (apt-get install $name)"
+printf '%s\n' "sarvex: installing $name for the system tests (apt-get install $name)"
 log=.sarvex/$name-install.log
 mkdir -p .sarvex
 {

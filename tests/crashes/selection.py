@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import random
+import shutil
 import subprocess
 from functools import cache
 
@@ -21,6 +22,12 @@ ALWAYS = (
     ("look-up: settle not committed", "nobody"),
 )
 SAMPLED = 6
+SMOKE = (
+    Cell("complete", "web: accepted, not sent", "nobody"),
+    Cell("complete", "web: provider acted", "same key"),
+    Cell("complete", "worker: answered, not settled", "new key"),
+    Cell("refund", "web: provider acted", "same key"),
+)
 
 
 def selected_cells() -> list[Cell]:
@@ -51,7 +58,9 @@ def _sample() -> list[Cell]:
 
 
 def _commit() -> str:
-    """Return the commit that is checked out; nothing where there is no repository."""
+    """Return the commit that is checked out; nothing without git or a repository."""
+    if not shutil.which("git"):
+        return ""
     asking = ["git", "rev-parse", "HEAD"]
     found = subprocess.run(asking, cwd=CHECKOUT, capture_output=True, text=True, check=False)
     return found.stdout.strip()

@@ -62,7 +62,7 @@ class TestCrashtest:
             assert "all 9 cells hold" in crashtest(stack, kill_web=kill, only="after")
 
     def test_says_when_there_is_no_stack(self, stripe_url: str) -> None:
-        with pytest.raises(CommandError, match="does not answer"):
+        with pytest.raises(CommandError, match="is not responding"):
             call_command(
                 "crashtest", "http://127.0.0.1:9", merchant_key="x", agent_key="x",
                 sandbox=stripe_url,

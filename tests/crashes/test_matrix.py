@@ -7,12 +7,14 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.crashes.cells import Cell
 from tests.crashes.run_cell import run_cell
-from tests.crashes.selection import selected_cells
+from tests.crashes.selection import SMOKE, selected_cells
 from tests.crashes.stack import CrashStack
 from tests.shop import open_shop
 
+CELLS = [cell for cell in selected_cells() if cell not in SMOKE]
+
 
 class TestTheCrashMatrix:
-    @pytest.mark.parametrize("cell", selected_cells(), ids=str)
+    @pytest.mark.parametrize("cell", CELLS, ids=str)
     def test_holds(self, stack: CrashStack, stripe: SandboxControl, cell: Cell) -> None:
         run_cell(stack, open_shop("crash"), cell)

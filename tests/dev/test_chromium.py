@@ -1,4 +1,4 @@
-"""What `make test` does about a browser: it takes what is there, installs it, or says how."""
+"""`make test-system` uses an installed browser, installs one, or prints the command to do so."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def machine(folder: Path, **programs: str) -> Path:
 
 
 def have_chromium(folder: Path, path: Path, **env: str) -> tuple[int, str]:
-    """Do what `make test` does before its tests."""
+    """Do what `make test-system` does before its tests."""
     result = subprocess.run(
         ["/bin/sh", str(SCRIPT)],
         cwd=folder,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import subprocess
@@ -48,6 +49,7 @@ def venv(checkout: Path, *, python: str = sys.executable, kind: str = "run") -> 
     result = subprocess.run(
         ["sh", "sarvex/dev/venv.sh", python, kind],
         cwd=checkout,
+        env={**os.environ, "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(checkout)},
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
@@ -71,7 +73,7 @@ class TestMake:
         named = [line.split()[1] for line in lines]
         makefile = (CHECKOUT / "Makefile").read_text("utf-8")
         assert named == re.findall(r"^([a-z-]+):", makefile, re.MULTILINE)
-        assert named[:5] == ["help", "run", "test", "check", "lint"]
+        assert named[:6] == ["help", "run", "test", "test-system", "check", "lint"]
         assert all(re.fullmatch(r"  make [\w-]+ +[A-Z].+", line) for line in lines)
 
     def test_says_which_python_is_needed(self, checkout: Path) -> None:

@@ -1,4 +1,4 @@
-"""What `make test` does about programs that it goes through: it takes them, or says how to."""
+"""`make test-system` uses an installed program, or prints the command that installs it."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SCRIPT = (CHECKOUT / "sarvex/dev/package.sh").read_text("utf-8")
 
 
 def have(program: str, folder: Path, path: Path) -> tuple[int, str]:
-    """Do what `make test` does before its tests, on a machine whose /usr/sbin is empty."""
+    """Do what `make test-system` does before its tests, on a machine whose /usr/sbin is empty."""
     result = subprocess.run(
         ["/bin/sh", "-c", SCRIPT.replace("/usr/sbin", "/nowhere"), "package.sh", program],
         cwd=folder,

@@ -190,7 +190,7 @@ class TestRun:
 
         assert stack.wait() == 1
         assert "    worker: no broker" in stack.lines
-        assert stack.lines[-1] == "sarvex: a process does not stay up: see the lines above"
+        assert stack.lines[-1] == "sarvex: a process keeps exiting: see the lines above"
         assert stack.processes() == []
 
     @pytest.mark.full_proof

@@ -17,8 +17,11 @@ from tests.wheel.installations import build_wheel, commit_working_tree, install,
 def installations():
     with short_folder() as folder:
         with ThreadPoolExecutor() as pool:
+            # Its user can write bytecode, so only the modules that it imports get compiled.
             wheel = pool.submit(
-                lambda: install(f"{build_wheel(folder)}[embedded]", folder / "wheel")
+                lambda: install(
+                    f"{build_wheel(folder)}[embedded]", folder / "wheel", "--no-compile"
+                )
             )
             git = pool.submit(install, commit_working_tree(folder / "source"), folder / "git")
         yield {"wheel": wheel.result(), "git": git.result()}

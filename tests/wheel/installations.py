@@ -12,6 +12,7 @@ from pathlib import Path
 
 from sarvex.dev.account import server_account
 from sarvex.dev.servers import CHECKOUT
+from tests.network.plugin import installer_environment
 from tests.patience import PATIENCE
 
 # None of the tests' settings, and no virtual environment on PATH.
@@ -48,6 +49,10 @@ def run(*command, **options):
     return result.stdout
 
 
+def pip(*arguments, **options):
+    run(sys.executable, "-m", "pip", *arguments, env=installer_environment(), **options)
+
+
 def commit_working_tree(repository):
     """Make a git repository of the checkout, including its uncommitted changes."""
     listing = run("git", "ls-files", "-z", "-co", "--exclude-standard", cwd=CHECKOUT)
@@ -62,12 +67,12 @@ def commit_working_tree(repository):
 
 
 def build_wheel(folder):
-    run(sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", folder, CHECKOUT)
+    pip("wheel", "--no-deps", "--wheel-dir", folder, CHECKOUT)
     [wheel] = folder.glob("sarvex-*.whl")
     return wheel
 
 
-def install(requirement, root):
+def install(requirement, root, *options):
     """Install what the package declares, at the locked versions so that runs are repeatable."""
     # Root's own Python may be in a folder that the unprivileged user cannot enter.
     account = server_account(root)
@@ -76,8 +81,8 @@ def install(requirement, root):
     lock = (CHECKOUT / "requirements" / "run.txt").read_text()
     constraints = root / "constraints.txt"
     constraints.write_text("\n".join(re.findall(r"^(\w.*) \\$", lock, re.MULTILINE)))
-    pip = (sys.executable, "-m", "pip", "--python", root / "bin" / "python")
-    run(*pip, "install", "--constraint", constraints, requirement, cwd=root)
+    target = ("--python", root / "bin" / "python")
+    pip(*target, "install", *options, "--constraint", constraints, requirement, cwd=root)
     return Installation(root)
 
 
