@@ -31,6 +31,7 @@ FILES = {
     "orders/actions/__pycache__/prune.pyc": "",
     "orders/handlers/__init__.py": "from orders.handlers.base import Handler",
     "orders/handlers/base.py": BASE,
+    "tests/shop.py": "class Shop:\n    def buy(self): ...",
     "tests/test_old.py": 'REMOVED = ["PaymentSeen", "docs/gone.md"]',
 }
 
@@ -73,6 +74,7 @@ def lint(tmp_path):
         ("`{}`", "key_spent", "adopt_payment"),
         ("`{}`", "pg_stat_activity", "pg_stat_nothing"),
         ("`{}`", "audit_link", "audit_links"),
+        ("`Shop.{}`", "buy", "charge"),
         ("`MAX_{}`", "LENGTH", "WIDTH"),
         ("`SARVEX_{}=1`", "HOME", "ROOT"),
         ("`make {}`", "test", "test-all"),

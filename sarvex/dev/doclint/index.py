@@ -16,8 +16,8 @@ from pathlib import Path
 PACKAGES = ("audit", "idempotency", "orders", "sarvex", "tests")
 FOLDERS = (*PACKAGES, ".ci", "docs", "requirements", "static", "templates")
 WORD = re.compile(r"\w+")
-# Tests quote removed names, so only their definitions, constants and variables count.
-TEST_NAME = re.compile(r'(?m)(?:def |class |(?:^|")(?=[A-Z_]+\b))(\w+)')
+# Tests quote removed names, so only their definitions, markers and variables count.
+TEST_NAME = re.compile(r'(?m)(?:def |class |mark\.|(?:^|")(?=[A-Z_]+\b))(\w+)')
 
 
 class Index:
@@ -33,7 +33,7 @@ class Index:
         self.registered: set[str] = set()  # Celery tasks and system checks look like import paths
         for path in self.files:
             if path.suffix == ".py" and path.is_relative_to(root / "tests"):
-                self.names.update(TEST_NAME.findall(path.read_text("utf-8")))
+                self._add_test_module(path)
             elif path.suffix == ".py":
                 self._add_module(path)
             elif path.suffix in {".sh", ".yml", ".toml"} or path.name == "Makefile":
@@ -69,6 +69,12 @@ class Index:
         if owner not in self.members:
             return {owner, member} <= self.names
         return any(member in self.members.get(name, ()) for name in (owner, *self.bases[owner]))
+
+    def _add_test_module(self, path: Path) -> None:
+        text = path.read_text("utf-8")
+        self.names.update(TEST_NAME.findall(text))
+        for name, body in re.findall(r"(?ms)^class (\w+)(.*?)(?=^\w|\Z)", text):
+            self.members[name].update(TEST_NAME.findall(body))
 
     def _add_module(self, path: Path) -> None:
         self.names.add(path.stem)
