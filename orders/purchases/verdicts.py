@@ -66,7 +66,7 @@ def key_verdict(merchant_id: str, key: str) -> Verdict:
     """Return everything that arrived for a key, what it set in motion, and what that proves."""
     requests = requests_about(merchant_id, key=key)
     if not requests.records:
-        sentence = "No request with this key has begun anything."
+        sentence = "No request with this key has been processed."
         return Verdict(verdict=UNKNOWN_KEY, sentence=sentence, requests=requests)
     of_key = Operation.tries_under(merchant_id, key)
     operations = _that_count(of_key)
