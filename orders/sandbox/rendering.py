@@ -100,6 +100,10 @@ _SHOWN = {
     ]
     for record_type in TYPES_BY_PREFIX.values()
 }
+# Fields that are internal in every API object that has them. Public in version 0.2.0.
+OURS = {field.name for record_type in _CONSTANT for field in fields(record_type)} - {
+    name for record_type in _CONSTANT for name in _SHOWN[record_type]
+}
 
 
 def render(record: Record) -> Document:
