@@ -62,13 +62,14 @@ class Delivered:
 
 
 def deliver_due(
-    *, at_most: timedelta, only_one: bool = False, apart: bool | None = None
+    *, at_most: timedelta, only_one: bool = False, apart: bool | None = None, one: bool = False
 ) -> Delivered:
     """Deliver due events, the longest due first, until none is left or the time is up.
 
     `apart` says whether to deliver only those of the topics in `OUTBOX_APART`, or only the others.
     `only_one` stops after the first. A subscriber that fails costs its own event a pause, and holds
     up no other. Merchants whose events take long come after the others.
+    `one` is the 0.1.0 name of `only_one`.
     """
     deadline = time.monotonic() + at_most.total_seconds()
     delivered = failed = 0
@@ -85,7 +86,7 @@ def deliver_due(
             delivered += 1
         else:
             failed += 1
-        if only_one:
+        if only_one or one:
             break
     return Delivered(delivered=delivered, failed=failed)
 

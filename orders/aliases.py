@@ -188,7 +188,9 @@ ALIASES: dict[str, str] = {
     "orders.verbs": "orders.base.verbs",
     "orders.webhook_documents": "orders.webhooks.webhook_documents",
     # Paths of 0.1.0
+    "audit.chain:Broken": "audit.verify:Broken",
     "audit.chain:PRUNED": "audit.prune:PRUNED",
+    "audit.chain:broken_seals": "audit.verify:broken_seals",
     "audit.chain:unsealed_lines": "audit.verify:unsealed_lines",
     "audit.models:Seal": "audit.models:Link",
     "idempotency.arrivals:settle_down": "idempotency.arrivals:flush_and_wait",
@@ -199,6 +201,7 @@ ALIASES: dict[str, str] = {
     "orders.actions.adopt_payment": "orders.payments.provider_changes",
     "orders.actions.adopt_payment:adopt_payment": "orders.payments.provider_changes:sync_payment",
     "orders.actions.keys": "orders.payments.keys",
+    "orders.actions.merchants:set_time_zone": "orders.merchants.set_merchant:set_time_zone",
     "orders.actions.reconcile": "orders.payments.reconcile",
     "orders.actions.reconcile_provider:Finding": "orders.reconciliation.differences:Difference",
     "orders.actions.refund_by_staff": "orders.refunds.refund_by_person",

@@ -27,7 +27,7 @@ def ship_order(
     carrier: str | None,
     tracking_number: str | None,
     expected_amount_disputed: int | None = None,
-    despite_refund: bool,
+    despite_refund: bool = False,
     despite_dispute: bool = False,
     now: datetime,
 ) -> Answer:

@@ -19,7 +19,7 @@ from audit.verify import needs_former_secret
 from orders.core import locks
 from orders.core.audit_lines import noted
 from orders.models import Merchant, WebhookEndpoint
-from orders.models.secrets import SecretUnreadable, decrypt, encrypt, needs_former_key
+from orders.models.secrets import SecretUnreadable, needs_former_key, rotate
 
 SEALED = "_sealed"  # how the columns end that hold secrets
 
@@ -76,7 +76,7 @@ def _seal_row(row: Merchant | WebhookEndpoint, merchant_id: str, rotation: Rotat
     former = [name for name in names if needs_former_key(getattr(row, name))]
     for name in former:
         try:
-            setattr(row, name, encrypt(decrypt(getattr(row, name))))
+            setattr(row, name, rotate(getattr(row, name)))
         except SecretUnreadable:
             rotation.unreadable.append(f"{merchant_id} ({name.removesuffix(SEALED)})")
     if former:

@@ -121,6 +121,11 @@ def set_merchant(
     return accounts
 
 
+def set_time_zone(*, merchant_id: str, time_zone: str, actor: str, now: datetime) -> None:
+    """Change only the time zone; see `set_merchant`."""
+    set_merchant(merchant_id=merchant_id, changes={"time_zone": time_zone}, actor=actor, now=now)
+
+
 def key_problems(merchant_id: str) -> tuple[str, ...]:
     """Check a merchant's stored key at the provider."""
     try:

@@ -117,6 +117,16 @@ class Merchant(models.Model):
         return self.id
 
     @property
+    def support_refund_limit(self) -> int:
+        """The limit in the merchant's own currency."""
+        return self.support_refund_limits.get(self.currency, 0)
+
+    @support_refund_limit.setter
+    def support_refund_limit(self, amount: int) -> None:
+        limits = self.support_refund_limits | {self.currency: amount}
+        self.support_refund_limits = {code: limit for code, limit in limits.items() if limit}
+
+    @property
     def confirms_at_once(self) -> bool:
         """Whether an order is confirmed as soon as its money is taken."""
         return self.confirm == self.Confirm.AUTOMATIC

@@ -30,8 +30,17 @@ def decrypt(sealed: str) -> str:
     return _opened(sealed, _keys()) if sealed else ""
 
 
+def rotate(sealed: str) -> str:
+    """Encrypt a stored secret again with the newest key, keeping its `encrypted_at`.
+
+    Raises:
+        SecretUnreadable
+    """
+    return MultiFernet(_keys()).rotate(sealed).decode() if decrypt(sealed) else ""
+
+
 def encrypted_at(sealed: str) -> datetime | None:
-    """Return when a secret was last encrypted, in whole seconds, or None if it is unreadable."""
+    """Return when a secret was stored, in whole seconds, or None if it is unreadable."""
     try:
         return datetime.fromtimestamp(MultiFernet(_keys()).extract_timestamp(sealed), UTC)
     except InvalidToken:

@@ -14,6 +14,7 @@ import structlog
 from django.db.models import F
 
 from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER, NOT_COMPARED, ORDER_DIFFERED
+from orders.base.keywords import renamed
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
 from orders.payments.accounts import account_of
@@ -26,6 +27,7 @@ log = structlog.get_logger(__name__)
 SLACK = timedelta(hours=1)
 
 
+@renamed(so_far="counts")
 def reconcile_provider(
     *,
     merchant: Merchant,

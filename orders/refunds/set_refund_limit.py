@@ -16,27 +16,34 @@ from orders.payments.keys import Change
 
 
 def set_refund_limit(
-    *, merchant_id: str, currency: str, amount: int, claim: Claim, now: datetime
+    *, merchant_id: str, currency: str | None = None, amount: int, claim: Claim, now: datetime
 ) -> Answer:
     """Set the merchant's limit in a currency, in its minor units, once for the claim's key.
 
-    0 lets support refund nothing in it. 200 with the limits.
+    `currency` defaults to the merchant's. 0 lets support refund nothing. 200 with the limits.
 
     Raises:
         Invalid: there is no such currency, or no order can come to the amount.
         NotFound, KeyReused, RequestInProgress
     """
-    check_limit(currency, amount)
 
     def set_limit(key: ClaimedKey | None) -> Change:
         merchant = locks.merchant(merchant_id)
         if merchant is None:
             raise NotFound("No such merchant.")
-        before = change_limit(merchant, currency, amount)
-        facts = {"before": before, "after": amount, "currency": currency}
+        code = merchant.currency if currency is None else currency
+        check_limit(code, amount)
+        before = change_limit(merchant, code, amount)
+        facts = {"before": before, "after": amount, "currency": code}
         line = audit_lines.decided(claim, "set_refund_limit", facts=facts, now=now)
         limits = merchant.support_refund_limits
-        answer = done({"merchant_id": merchant_id, "support_refund_limits": limits})
+        answer = done(
+            {
+                "merchant_id": merchant_id,
+                "support_refund_limits": limits,
+                "support_refund_limit": merchant.support_refund_limit,
+            }
+        )
         return Change(rows=[merchant, line], answer=answer, result_id=merchant_id)
 
     return keys.change_once(claim, set_limit, now=now)
