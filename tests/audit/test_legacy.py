@@ -237,6 +237,14 @@ class TestATamperedLog:
         assert list(carried_spans()) == [1]
         assert not is_whole()
 
+    def test_fails_against_an_old_digest_when_its_seal_names_an_unknown_key(self):
+        load()
+        alter()
+        as_owner(SEALS, "UPDATE audit_seal SET key_id = 'unknown' WHERE number = 2")
+        seal_trail()
+
+        assert "BROKEN" in outcome(late_through=ALL_LINKS, digest=CHAIN["seals"][2]["digest"])
+
     def test_gets_no_proof_even_with_a_forged_carry_over(self):
         load()
         alter()

@@ -7,7 +7,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
-from audit.legacy import last_seal
+from audit.legacy import KEY_MISSING, last_seal
 from audit.models import LegacySeal, Link, MutationAttempt
 from audit.snapshot import one_moment
 from audit.verify import report, unsealed_lines
@@ -51,7 +51,7 @@ class Command(BaseCommand):
         if options["digests"]:  # which may have links of this very moment
             broken += self._compare(options["digests"])
         if broken:
-            raise CommandError("the trail is not as it was written and sealed")
+            raise CommandError("the audit log failed verification")
 
     def _compare(self, file: Path) -> int:
         """Print where the chain is another one than was handed over."""
@@ -65,9 +65,10 @@ class Command(BaseCommand):
         return broken
 
     def _verify(self, digest: str | None, *, late_through: int) -> int:
-        broken = 0
+        broken, lacks_key = 0, False
         for finding in report(late_through=late_through):
             broken += finding.is_broken
+            lacks_key |= finding.reason == KEY_MISSING
             label = "BROKEN" if finding.is_broken else "UNVERIFIED"
             self.stdout.write(f"{label} {finding.subject}: {finding.reason}")
         seals = LegacySeal.objects.all() if last_seal() else LegacySeal.objects.none()
@@ -76,6 +77,10 @@ class Command(BaseCommand):
         ):
             broken += 1
             self.stdout.write(f"BROKEN no link has the digest {digest}: the chain was made anew")
+        elif digest and lacks_key and seals.filter(digest=digest).exists():
+            # A seal's key id is unsigned, so an unknown one can hide altered entries.
+            broken += 1
+            self.stdout.write(f"BROKEN the digest {digest} cannot be checked without the 0.1.0 key")
         if count := seals.count():
             self.stdout.write(f"{count} seals from version 0.1.0")
         self.stdout.write(
