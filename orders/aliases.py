@@ -202,7 +202,11 @@ ALIASES: dict[str, str] = {
     "orders.actions.adopt_payment:adopt_payment": "orders.payments.provider_changes:sync_payment",
     "orders.actions.keys": "orders.payments.keys",
     "orders.actions.merchants:set_time_zone": "orders.merchants.set_merchant:set_time_zone",
+    "orders.actions.receive_event:LONGEST_EFFECT": (
+        "orders.reconciliation.stored_events:LONGEST_EFFECT"
+    ),
     "orders.actions.reconcile": "orders.payments.reconcile",
+    "orders.actions.reconcile:NOT_SEEN_YET": "orders.payments.absences:NOT_SEEN_YET",
     "orders.actions.reconcile_provider:Finding": "orders.reconciliation.differences:Difference",
     "orders.actions.refund_by_staff": "orders.refunds.refund_by_person",
     "orders.actions.refund_by_staff:refund_by_staff": (
@@ -236,6 +240,10 @@ ALIASES: dict[str, str] = {
     "orders.handlers.connections:session_for": "orders.handlers.sessions:session_for",
     "orders.handlers.stripe.errors:asked": "orders.handlers.stripe.errors:query",
     "orders.handlers.stripe.errors:told_by": "orders.handlers.stripe.errors:body_of",
+    "orders.handlers.stripe.look_ups:CLOCK_SLACK": "orders.handlers.look_up_request:CLOCK_SLACK",
+    "orders.handlers.stripe.look_ups:LATEST_ARRIVAL": (
+        "orders.handlers.look_up_request:LATEST_ARRIVAL"
+    ),
     "orders.handlers.stripe.look_ups:PAGE": "orders.handlers.stripe.lists:PAGE",
     "orders.pages.times": "orders.people.times",
     "orders.queries.amounts:decimal_text": "orders.currencies:decimal_text",
@@ -247,4 +255,5 @@ ALIASES: dict[str, str] = {
     "orders.sandbox.signatures:signature": "orders.sandbox.webhooks:signature",
     "orders.staff_trail": "orders.core.audit_lines",
     "orders.trail": "orders.core.audit_lines",
+    "sarvex.dev.secret:development_secret": "sarvex.home:development_secret",
 }
