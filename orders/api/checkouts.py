@@ -22,6 +22,7 @@ from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.complete_checkout import Payment, complete_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
 from orders.core.checkouts import checkout_as_seen_by
+from orders.core.key_aliases import resolve_alias
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
 from orders.payments import keys
@@ -88,6 +89,9 @@ class CompleteCheckout(Endpoint):
         except Invalid:
             validated(CompleteInput, body)  # which can name the member that is wrong
             raise
+        alias = f"checkout:{checkout_id}"
+        if key == alias:
+            claim = resolve_alias(claim)
         # An equal request was valid when it was first answered: look for its answer first.
         cached_answer = keys.cached_answer(claim, now=now) if key else None
         if cached_answer is not None:
@@ -110,7 +114,7 @@ class CompleteCheckout(Endpoint):
                 respond_async=respond_async,
                 now=now,
             )
-        return reply(answer, key=key, respond_async=respond_async)
+        return reply(answer, key=key or alias, respond_async=respond_async)
 
 
 def _base_url(request: Request) -> str:

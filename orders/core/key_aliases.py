@@ -1,4 +1,4 @@
-"""The look-up alias `checkout:<id>` for attempts to complete a checkout without a key.
+"""The alias `checkout:<id>` for attempts to complete a checkout without a key.
 
 Version 0.1.0 stored such attempts under the alias itself. Later versions give each attempt its own
 key, `sarvex:checkout:<id>:<n>`.
@@ -6,6 +6,9 @@ key, `sarvex:checkout:<id>:<n>`.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from idempotency.answers import Claim
 from idempotency.models import IdempotencyRecord
 from orders.base.id_formats import CHECKOUT_ID
 
@@ -33,3 +36,18 @@ def expand_key(key: str, *, merchants: list[str]) -> list[str]:
     ).values_list("key", flat=True)
     last = max((int(name.removeprefix(prefix)) for name in recorded), default=0)
     return [key, *(f"{prefix}{n}" for n in range(1, last + MAX_UNRECORDED_ATTEMPTS + 1))]
+
+
+def resolve_alias(claim: Claim) -> Claim:
+    """Return the claim under the key of the latest identical attempt, if there is one.
+
+    A keyless request gets the alias in its `Idempotency-Key` response header, so a retry can
+    send it back.
+    """
+    attempts = IdempotencyRecord.objects.filter(
+        merchant=claim.merchant,
+        key__in=expand_key(claim.key, merchants=[claim.merchant]),
+        fingerprint=claim.fingerprint,
+    )
+    keys = list(attempts.order_by("-id").values_list("key", flat=True))
+    return replace(claim, key=keys[0]) if keys and claim.key not in keys else claim

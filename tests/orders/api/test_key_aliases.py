@@ -59,6 +59,18 @@ class TestTheCheckoutAlias:
         assert look_up(shop, checkout).json()["order_id"] == order_id
         assert what_happened(f"checkout:{checkout}", merchant_id=shop.id).order.id == order_id
 
+    @pytest.mark.parametrize("card", ["pm_card_visa", DECLINED])
+    def test_is_returned_as_a_key_that_replays_the_attempt(self, shop, card):
+        checkout = shop.checkout()
+        first = shop.complete(checkout, None, card)
+
+        retry = shop.complete(checkout, first.headers["Idempotency-Key"], card)
+
+        assert first.headers["Idempotency-Key"] == f"checkout:{checkout}"
+        assert "Idempotency-Expires" in first.headers
+        assert (retry.replayed, retry.content) == (True, first.content)
+        assert len(shop.operations()) == 1
+
     def test_finds_a_free_order(self, shop):
         checkout = shop.checkout(discount_amount=3500)
         order_id = shop.complete(checkout, None).json()["order_id"]
