@@ -182,7 +182,7 @@ def refuse_other_refunded(
         stated, actual, description = expected, order.amount_refunded, "has been refunded"
     elif expected_pending is not None and expected_pending != order.amount_refund_pending:
         stated, actual = expected_pending, order.amount_refund_pending
-        description = "is held by pending refunds"
+        description = "is held by unresolved refunds"
     else:
         return
     money, other = (format_amount(amount, order.currency) for amount in (actual, stated))
@@ -199,7 +199,7 @@ def refuse_other_refunded(
 def _refuse_while_unknown(order: Order) -> None:
     operation = _under_way(order, Operation.Type.REFUND)
     money = format_amount(order.amount_refund_pending, order.currency)
-    violation = f"{money} is held by a pending refund"
+    violation = f"{money} is held by an unresolved refund"
     raise OperationInProgress(
         f"{violation}, so the refunded amount is not known yet. This request was not processed.",
         order=order,
@@ -250,7 +250,7 @@ def amount_to_refund(order: Order, amount: int | None) -> int:
     operation = _under_way(order, Operation.Type.REFUND) if amount is None else None
     if operation is not None:
         raise OperationInProgress(
-            "The remaining amount is held by a pending refund. This request was not processed.",
+            "The remaining amount is held by an unresolved refund. This request was not processed.",
             order=order,
             preconditions=[{"name": "nothing_under_way", "passed": False}],
             violations=obstacles(order, "refund"),
@@ -281,7 +281,7 @@ def _too_much(order: Order, requested_amount: int) -> str:
     dispute = f", {disputed} disputed" if order.amount_disputed else ""
     return (
         f"{requested} exceeds the refundable amount of {refundable}: {captured} captured,"
-        f" {refunded} refunded, {held} held by pending refunds{dispute}."
+        f" {refunded} refunded, {held} held by unresolved refunds{dispute}."
     )
 
 

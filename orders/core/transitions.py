@@ -87,7 +87,7 @@ def _unless_undisputed(order: Order) -> str:
 def _unless_money_left(order: Order) -> str:
     parts = [
         (order.amount_refunded, "refunded"),
-        (order.amount_refund_pending, "held by pending refunds"),
+        (order.amount_refund_pending, "held by unresolved refunds"),
         (order.amount_disputed, "disputed"),
     ]
     amounts = ", ".join(

@@ -50,9 +50,9 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
     """Return why a verdict is not taken beside what the provider says; None where it is."""
     if outcome.result is Result.UNKNOWN and outcome.reference:
         return ProviderSaysOtherwise(
-            f"{outcome.reference} is still pending at the provider ({outcome.code}). Sarvex keeps"
-            " checking until it finishes. To end it now, use the provider's dashboard.",
-            violations=["The provider reports that it is still pending."],
+            f"{outcome.reference} exists at the provider but is not final ({outcome.code}). Sarvex"
+            " keeps checking until it finishes. To end it now, use the provider's dashboard.",
+            violations=["The outcome at the provider is not final."],
         )
     if reason := _why_to_wait(operation, verdict, outcome):
         return ProviderSaysOtherwise(

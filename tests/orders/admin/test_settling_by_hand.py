@@ -110,7 +110,7 @@ class TestAVerdict:
         )
 
         assert 'name="verdict"' not in page
-        assert f"{operation['reference']} is still pending at the provider" in page
+        assert f"{operation['reference']} exists at the provider but is not final" in page
         assert response.status_code == 409
         assert acme.order(order_id)["amount_refund_pending"] == 1000
 
