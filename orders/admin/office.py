@@ -21,6 +21,7 @@ from orders.admin.operations import OperationAdmin
 from orders.admin.orders import OrderAdmin
 from orders.admin.orphans import OrphanCharges
 from orders.admin.providers import Movements, ProviderEvents
+from orders.admin.redirects import charged_twice, search
 from orders.admin.requests import RefundRequests
 from orders.admin.site import BackOffice
 from orders.admin.trail import Trail
@@ -40,7 +41,7 @@ from orders.models import (
     WebhookDelivery,
     WebhookEndpoint,
 )
-from orders.reports.exports import mutation_rows, operation_rows
+from orders.reports.exports import mutation_rows, operation_rows, short_order_rows
 
 LISTS = [
     (Order, OrderAdmin),
@@ -62,6 +63,7 @@ LISTS = [
     (Member, Members),
 ]
 EXPORTS: list[tuple[str, type[Model], Rows]] = [
+    ("orders", Order, short_order_rows),
     ("operations", Operation, operation_rows),
     ("mutations", MutationAttempt, mutation_rows),
 ]
@@ -76,6 +78,13 @@ def put_together() -> BackOffice:
     site.add_page("anomalies/", "anomalies", anomalies_page(site))
     site.add_page("docs/<path:name>", "document", document_page(site))
     site.add_page("account/", "account", account_page(site))
+    site.add_page("search/", "former-search", search)
+    for opts in (Order._meta, CheckoutSession._meta, IdempotencyRecord._meta):
+        site.add_page(
+            f"{opts.app_label}/{opts.model_name}/<str:object_id>/charged-twice/",
+            f"{opts.db_table}_verdict",
+            charged_twice(site.get_model_admin(opts.model)),
+        )
     for name, model, rows in EXPORTS:
         listed = site.get_model_admin(model)
         assert isinstance(listed, Looking), "only lists to look at are taken away"

@@ -3,20 +3,64 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from datetime import timedelta
 from typing import Any
 
+from django import forms
 from django.core.exceptions import PermissionDenied
+from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse, HttpResponseNotAllowed, HttpResponseRedirect
 from django.shortcuts import redirect
 from django.urls import URLPattern, path, reverse
 
 from orders.admin.evidence import evidence_of
-from orders.admin.lists import PurchaseList
+from orders.admin.lists import Filters, PurchaseList, day_field, merchant_field, one_of
+from orders.admin.showing import day_before, midnight
+from orders.models import Order
 from orders.people.forms.order_offers import ORDER_STEPS
+from orders.search.order_lists import filtered_orders
+
+RENAMED_FILTERS = {"payment_status": "payment", "created_after": "since", "text": "q"}
+
+
+class OrderFilters(Filters):
+    """The filters of `POST /admin/export/orders/`. Days are in UTC."""
+
+    merchant = merchant_field()
+    status = one_of("Status", list(Order.Status.values))
+    payment_status = one_of("Payment", list(Order.Payment.values))
+    created_after = day_field("From")
+    created_before = day_field("Before")
+    text = forms.CharField(required=False, max_length=460)
+
+    def narrow(self, rows: QuerySet[Order]) -> QuerySet[Order]:
+        values = self.cleaned_data
+        if values["merchant"]:
+            rows = rows.filter(merchant_id=values["merchant"])
+        return filtered_orders(
+            rows,
+            merchant_id=values["merchant"] or None,
+            status=values["status"],
+            payment_status=values["payment_status"],
+            created_after=day_before(values["created_after"]),
+            created_before=midnight(values["created_before"]),
+            text=values["text"],
+        )
+
+    def purchase_query(self) -> dict[str, str]:
+        """Return the same filters under the names that the list of purchases uses."""
+        query = {RENAMED_FILTERS.get(name, name): text for name, text in self.data.items()}
+        if text := query.pop("created_before", ""):
+            day = None if self.has_error("created_before") else self.cleaned_data["created_before"]
+            query["until"] = f"{day - timedelta(days=1)}" if day else text
+        return query
 
 
 class OrderAdmin(PurchaseList):
     """Every order of every merchant; its list is that of all purchases."""
+
+    filters = OrderFilters
+    joined = ("merchant",)
 
     def changelist_view(
         self, request: HttpRequest, extra_context: dict[str, Any] | None = None
@@ -26,9 +70,8 @@ class OrderAdmin(PurchaseList):
             raise PermissionDenied("orders.view_order")
         if request.method not in {"GET", "HEAD"}:
             return HttpResponseNotAllowed(["GET", "HEAD"])
-        query = request.GET.urlencode()
-        address = reverse("admin:purchases")
-        return redirect(f"{address}?{query}" if query else address)
+        query = OrderFilters(request.GET).purchase_query()
+        return redirect(reverse("admin:purchases", query=query))
 
     def steps(self, name: str) -> list[URLPattern]:
         """Return the address of an order's evidence, and former ones of its steps."""

@@ -9,6 +9,7 @@ from orders.errors import NotFound
 from orders.models import ApiKey, WebhookEndpoint
 from orders.pages import (
     api_keys,
+    redirects,
     settings,
     webhook_deliveries,
     webhook_steps,
@@ -20,6 +21,7 @@ from orders.pages.members import for_viewers
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
 from orders.pages.what_happened import asked
 from orders.people.email import own_email
+from orders.people.forms.claims import INTENT
 from orders.people.forms.steps import StepView
 from orders.people.forms.webhook_steps import Delete, RedeliverSince
 from orders.people.urls import shared_paths
@@ -40,6 +42,16 @@ class WebhookDeliveryId(StringConverter):
     regex = "wd_[0-9a-f]{32}"
 
 
+class Verb(StringConverter):
+    regex = "refund|capture|void|confirm|ship"
+
+
+class Intent(StringConverter):
+    regex = INTENT
+
+
+register_converter(Verb, "verb")
+register_converter(Intent, "intent")
 register_converter(KeyPrefix, "key-prefix")
 register_converter(WebhookEndpointId, "endpoint-id")
 register_converter(WebhookDeliveryId, "delivery-id")
@@ -96,4 +108,9 @@ urlpatterns = [
     path("settings/password", settings.password, name="password"),
     path("settings/email", for_viewers(own_email), name="email"),
     path("<order-id:order_id>/evidence", evidence, name="evidence"),
+    path(
+        "<order-id:order_id>/<verb:verb>/<intent:intent>",
+        for_viewers(redirects.confirmation),
+        name="decide",
+    ),
 ]

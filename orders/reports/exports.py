@@ -28,6 +28,12 @@ from orders.core.purchase_states import UTC
 from orders.currencies import decimal_text
 from orders.models import BalanceTransaction, Operation, Order
 from orders.purchases.purchase_facts import states_of_orders
+from orders.reports.csv_columns import (
+    MUTATION_COLUMNS,
+    OPERATION_COLUMNS,
+    ORDER_COLUMNS,
+    SHORT_ORDER_COLUMNS,
+)
 from orders.search.order_lists import NEWEST_FIRST
 
 
@@ -73,77 +79,6 @@ _FORMULA = "=+-@|%\uff1d\uff0b\uff0d\uff20"
 # fifteenth become zeros, and 65e3 is calculated. Most tracking numbers are none of these.
 _NUMBER = re.compile(r"0\d+|\d{16,}|\d+(?:\.\d+)?[eE][+-]?\d+")
 
-# Each column's name, and the attribute of the row that it shows.
-ORDER_COLUMNS = {
-    "order_id": "id",
-    "merchant_id": "merchant_id",
-    "created_at": "created_at",
-    "state": "state.word",
-    "status": "status",
-    "payment_status": "payment_status",
-    "currency": "currency",
-    "amount_subtotal": "checkout.amount_subtotal",
-    "amount_shipping": "checkout.shipping_amount",
-    "amount_tax": "checkout.tax_amount",
-    "amount_discount": "checkout.discount_amount",
-    "amount_total": "amount_total",
-    "amount_captured": "amount_captured",
-    "amount_refunded": "amount_refunded",
-    "amount_refund_pending": "amount_refund_pending",
-    "amount_disputed": "amount_disputed",
-    "buyer_email": "buyer.email",
-    "buyer_name": "buyer.name",
-    "checkout_session_id": "checkout_id",
-    "idempotency_key": "idempotency_key",
-    "merchant_order_id": "merchant_order_id",
-    "payment_handler": "payment_handler",
-    "payment_reference": "payment_reference",
-    "carrier": "carrier",
-    "tracking_number": "tracking_number",
-    "fraud_warning": "fraud_warning",
-}
-OPERATION_COLUMNS = {
-    "operation_id": "id",
-    "merchant_id": "merchant_id",
-    "created_at": "created_at",
-    "type": "type",
-    "status": "status",
-    "currency": "currency",
-    "amount": "amount",
-    "order_id": "order_id",
-    "checkout_session_id": "checkout_id",
-    "idempotency_key": "idempotency_key",
-    "handler": "handler",
-    "reference": "reference",
-    "retry_count": "retry_count",
-    "actor": "actor",
-    "request_id": "request_id",
-    "error_code": "error_code",
-    "error_message": "error_message",
-    "submitted_at": "submitted_at",
-    "settled_at": "settled_at",
-    "waiting_for": "waiting_for",
-    "pending_reason": "pending_reason",
-    "decline_code": "decline_code",
-}
-MUTATION_COLUMNS = {
-    "mutation_id": "mutation_id",
-    "merchant_id": "merchant_id",
-    "attempted_at": "attempted_at",
-    "completed_at": "completed_at",
-    "mutation_type": "mutation_type",
-    "local_status": "local_status",
-    "from_status": "from_status",
-    "to_status": "to_status",
-    "actor": "actor",
-    "order_id": "order_id",
-    "operation_id": "operation_id",
-    "checkout_session_id": "checkout_session_id",
-    "idempotency_key": "idempotency_key",
-    "request_id": "request_id",
-    "error_message": "error_message",
-}
-
 
 def safe_cell(text: str | None) -> str:
     """Return a text as a cell that no spreadsheet calculates or rewrites."""
@@ -168,6 +103,11 @@ def order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> Iterator
         for order in portion:
             values = {"state.word": states[order.id].word}
             yield _cells(order, ORDER_COLUMNS, spelling, values)
+
+
+def short_order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> Iterator[list[str]]:
+    """Yield the header and a line for each order, with the columns of version 0.1.0."""
+    return _lines(rows, SHORT_ORDER_COLUMNS, NEWEST_FIRST, spelling)
 
 
 def operation_rows(rows: QuerySet[Operation], *, spelling: Spelling = PLAIN) -> Iterator[list[str]]:

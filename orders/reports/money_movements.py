@@ -12,13 +12,10 @@ from datetime import datetime
 from django.db.models import Min, QuerySet
 
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Order
+from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
 from orders.reports.exports import Spelling, portions
 
 OLDEST_FIRST = ("made_at", "id")
-COLUMNS = (
-    "date", "type", "gross", "fee", "net", "currency", "sales_tax", "fee_tax", "payout",
-    "merchant_order_id", "order_id", "merchant_id", "payment", "provider_type", "provider_id",
-)  # fmt: skip
 
 
 def movements(

@@ -100,11 +100,20 @@ class OrderStep(Step[Order]):
         ]
 
 
+class CaptureForm(AmountForm):
+    """Forms from before 0.3.0 have no `amount` and capture everything. A blank one is an error."""
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        if self.is_bound and "amount" not in self.data:
+            del self.fields["amount"]
+
+
 class Capture(OrderStep):
     """Capture the authorised amount, or a part of it."""
 
     verb, route, permission = "capture", "capture_order", "orders.capture_order"
-    title, form_class = "Capture", AmountForm
+    title, form_class = "Capture", CaptureForm
 
     @property
     def money(self) -> str:
@@ -115,6 +124,8 @@ class Capture(OrderStep):
         return {"amount": decimal_text(self.row.amount_total, self.row.currency)}
 
     def button(self, form: StepForm) -> Button:
+        if "amount" not in form.fields:
+            return Button(words=f"Capture {self.money}")
         typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
         words = f"Capture {amount_on_button(typed, currency)}"
         return Button(words=words, field="amount", pattern=f"Capture {{}} {currency.upper()}")
@@ -128,17 +139,18 @@ class Capture(OrderStep):
         ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        return capture_order(claim=claim, amount=form_data["amount"], now=timezone.now())
+        return capture_order(claim=claim, amount=form_data.get("amount"), now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
         """Say what was captured and what was released."""
-        rest = self.row.amount_total - form_data["amount"]
+        amount = form_data.get("amount", self.row.amount_total)
+        rest = self.row.amount_total - amount
         released = f", {format_amount(rest, self.row.currency)} released" if rest else ""
-        return f"{format_amount(form_data['amount'], self.row.currency)} captured{released}."
+        return f"{format_amount(amount, self.row.currency)} captured{released}."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         """Say that it may have been taken."""
-        money = format_amount(form_data["amount"], self.row.currency)
+        money = format_amount(form_data.get("amount", self.row.amount_total), self.row.currency)
         return f"{money} may have been captured; it is being checked. Do not send the goods."
 
 
@@ -241,6 +253,11 @@ class ShipForm(StepForm):
         self.ask_only_if("despite_refund", is_asked=order.is_being_refunded)
         is_held = bool(order.fraud_warning) and order.status in Order.UNSHIPPED
         self.ask_only_if("despite_fraud_warning", is_asked=is_held)
+        self.fields["seen_disputed"].required = False
+
+    def clean_seen_disputed(self) -> int:
+        """Forms of version 0.1.0 lack this field; they showed no dispute."""
+        return self.cleaned_data["seen_disputed"] or 0
 
 
 class Ship(OrderStep):

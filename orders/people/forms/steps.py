@@ -176,6 +176,9 @@ def serve(request: HttpRequest, step: Step[Any]) -> HttpResponse:
 def _do(request: HttpRequest, step: Step[Any]) -> HttpResponse:
     """Do it, and say what came of it."""
     form = step.form_class(request.POST, step=step)
+    if "intent" not in request.POST:
+        # As in version 0.1.0, a post without an intent only leads to the confirmation.
+        return _ask(request, step, initial=form.typed())
     if not form.is_valid():
         return _ask(request, step, form=form, status=UNPROCESSABLE)
     intent = form.cleaned_data["intent"]

@@ -51,6 +51,7 @@ DEEDS: dict[str, set[str]] = {
 }
 EXPORTS = [
     "/admin/purchases/export/",
+    "/admin/export/orders/",
     "/admin/export/operations/",
     "/admin/export/mutations/",
 ]
@@ -268,5 +269,5 @@ class TestALimit:
         page_text = finance.do(address, amount="1000000.00")
         finance.do(address, amount="999999.99")
 
-        assert "No checkout comes to more than 999,999.99 USD" in page_text
+        assert "maximum checkout total of 999,999.99 USD" in page_text
         assert Merchant.objects.get(id=acme.id).support_refund_limits == {"usd": 99_999_999}

@@ -48,6 +48,7 @@ STEPS = {"refund", "capture", "void", "confirm", "ship"}
 # What a viewer may not open, and what changes something.
 MANAGERS = (ONLY_POSTED - {"export"}) | {
     "comments",
+    "decide",
     "ship-many",
     "shipment",
     "confirm-repeat",
@@ -73,6 +74,7 @@ def addresses(shop: Shop, order_id: str) -> dict[str, str]:
         "<checkout-id:checkout_id>": _checkout_of(order_id),
         "<checkout-id:other_id>": _checkout_of(order_id),
         "<comment-id:comment_id>": f"com_{'0' * 32}",
+        "<verb:verb>/<intent:intent>": f"refund/{'a' * 32}",
         "<int:view_id>": "0",
         "<uuid:intent>": str(UUID(int=0)),
     }
@@ -183,6 +185,7 @@ class TestEveryPage:
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         pages = addresses(acme, acme.bought())
+        del pages["export"]  # a download adds an audit entry
         before = state_of(acme)
         for address in pages.values():
             for method in ("get", "head", "options"):
