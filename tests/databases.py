@@ -43,8 +43,6 @@ def copy_database(name: str, *, server: str = "") -> None:
     """
     server = server or os.environ["DATABASE_URL"]
     with psycopg.connect(server, autocommit=True) as connection:
-        # The lock ends with the connection: processes that start at once wait for one migration.
-        connection.execute("SELECT pg_advisory_lock(hashtext(%s))", [TEMPLATE])
         template = _template(connection, server)
         _drop(connection, name)
         connection.execute(
@@ -52,6 +50,12 @@ def copy_database(name: str, *, server: str = "") -> None:
                 sql.Identifier(name), sql.Identifier(template)
             )
         )
+
+
+def prepare_template() -> None:
+    server = os.environ["DATABASE_URL"]
+    with psycopg.connect(server, autocommit=True) as connection:
+        _template(connection, server)
 
 
 def connect_cheaply(server: str) -> None:
@@ -160,6 +164,8 @@ def drop_database(name: str) -> None:
 
 def _template(connection: psycopg.Connection, server: str) -> str:
     """Return the database to copy; make it if the migrations have changed since the last one."""
+    # The lock ends with the connection: processes that start at once wait for one migration.
+    connection.execute("SELECT pg_advisory_lock(hashtext(%s))", [TEMPLATE])
     name = f"{TEMPLATE}_{_fingerprint()}"
     found = connection.execute(
         "SELECT datname FROM pg_database WHERE starts_with(datname, %s)", [f"{TEMPLATE}_"]

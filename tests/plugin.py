@@ -12,6 +12,7 @@ import gc
 import os
 import sys
 from collections.abc import Generator
+from concurrent.futures import ThreadPoolExecutor
 from itertools import count
 from pathlib import Path
 from unittest.mock import patch
@@ -101,6 +102,16 @@ def pytest_collection() -> Generator[None, object, object]:
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> distribution.WholeFiles:
     """Keep each file's tests in one process."""
     return distribution.WholeFiles(config, log)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtestloop(session: pytest.Session) -> Generator[None, object, object]:
+    """Migrate the template database while xdist's workers are still collecting tests."""
+    with ThreadPoolExecutor(1) as background:
+        if session.config.pluginmanager.has_plugin("dsession"):
+            # If this fails, the workers migrate again and report the error.
+            background.submit(databases.prepare_template)
+        return (yield)
 
 
 def pytest_unconfigure() -> None:
