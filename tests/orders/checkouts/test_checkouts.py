@@ -139,7 +139,7 @@ class TestCancelCheckout:
         to_an_agent = acme.complete(acme.checkout(), key, token=other)
 
         detail = problem(refused, "idempotency_key_reused")["detail"]
-        assert f"cancel_checkout of {checkout}, by agent:default" in detail
+        assert f"cancel_checkout for {checkout}, by agent:default" in detail
         detail = problem(to_an_agent, "idempotency_key_reused")["detail"]
         assert checkout not in detail
         assert "agent:default" not in detail
