@@ -1,0 +1,77 @@
+"""Find the changes to responses and OpenAPI documents that would break a client."""
+
+from __future__ import annotations
+
+# Wording may change between versions.
+PROSE = {"detail", "title", "message", "sentence", "status_sentence", "status_advice"}
+# These are equal whenever the same requests are sent; ids and times are not.
+REPEATABLE = ("amount", "code", "currency", "decline_code", "object", "retryable", "status", "type")
+
+
+def changed_fields(old, new, *, same_data, path=""):
+    """Yield each field of `old` that `new` lacks, or has with another type or value."""
+    name = path.rpartition(".")[2]
+    if old is None:
+        return
+    if type(old) is not type(new) or (isinstance(old, list) and len(new) < len(old)):
+        yield f"{path}: {old!r} became {new!r}"
+    elif isinstance(old, dict | list):
+        for key in old if isinstance(old, dict) else range(len(old)):
+            if isinstance(old, dict) and key not in new:
+                yield f"{path}.{key} is missing"
+            else:
+                yield from changed_fields(
+                    old[key], new[key], same_data=same_data, path=f"{path}.{key}"
+                )
+    elif old != new and name not in PROSE and (same_data or name.startswith(REPEATABLE)):
+        yield f"{path}: {old!r} became {new!r}"
+
+
+def openapi_breaks(old, new):
+    before, after = set(_facts(old)), set(_facts(new))
+    fields = {where for where, _, _ in before}
+    enums = {where for where, kind, _ in after if kind == "enum"}
+    for where, kind, value in before - after:
+        is_relaxed = kind == "requires" or (kind == "enum" and where not in enums)
+        if not is_relaxed:
+            yield f"{where} lost {kind} {value}"
+    for where, kind, value in after - before:
+        if kind == "requires" and where in fields and " response " not in where:
+            yield f"{where} now requires {value}"
+
+
+def _facts(document):
+    """Yield (where, kind, value) for everything that a client can rely on."""
+    for path, methods in (document["paths"] | document.get("webhooks", {})).items():
+        for method, operation in methods.items():
+            where = f"{method.upper()} {path}"
+            yield where, "id", operation.get("operationId")
+            yield from ((where, "tag", tag) for tag in operation.get("tags", ()))
+            for parameter in operation.get("parameters", ()):
+                name = f"{parameter['in']} {parameter['name']}"
+                yield from _schema_facts(document, parameter["schema"], f"{where} {name}")
+                if parameter.get("required"):
+                    yield where, "requires", name
+            # A webhook's body is sent by Sarvex, like a response.
+            request = "request" if path in document["paths"] else "response body"
+            bodies = {request: operation.get("requestBody", {})}
+            bodies |= {f"response {code}": body for code, body in operation["responses"].items()}
+            for name, body in bodies.items():
+                for content in body.get("content", {}).values():
+                    yield from _schema_facts(document, content["schema"], f"{where} {name} ")
+
+
+def _schema_facts(document, schema, where):
+    if reference := schema.get("$ref"):
+        schema = document["components"]["schemas"][reference.rpartition("/")[2]]
+    types = schema.get("type", [])
+    yield from ((where, "type", name) for name in ([types] if isinstance(types, str) else types))
+    yield from ((where, "enum", value) for value in schema.get("enum", ()))
+    yield from ((where, "requires", name) for name in schema.get("required", ()))
+    for part in (*schema.get("allOf", ()), *schema.get("oneOf", ()), *schema.get("anyOf", ())):
+        yield from _schema_facts(document, part, where)
+    for name, field in schema.get("properties", {}).items():
+        yield where, "field", name
+        yield from _schema_facts(document, field, f"{where}.{name}")
+    if "items" in schema:
+        yield from _schema_facts(document, schema["items"], f"{where}[]")

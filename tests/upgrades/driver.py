@@ -1,0 +1,106 @@
+"""Run inside any version of Sarvex and execute the calls of `Installation`.
+
+This script and `interface.py` may import only names that every release has.
+"""
+
+from __future__ import annotations
+
+import gc
+import io
+import sys
+import traceback
+from functools import cache
+from importlib import import_module
+from multiprocessing.connection import Connection
+
+import django
+import interface
+from django.conf import settings
+from django.contrib.auth import get_user_model
+from django.contrib.auth.hashers import PBKDF2PasswordHasher
+from django.core.management import CommandError, call_command
+from django.db import connection
+from django.test import Client
+
+
+@cache
+def _client():
+    return Client(SERVER_NAME="localhost")
+
+
+@cache
+def _session_id(username):
+    client = Client()
+    user = get_user_model().objects.get(username=username)
+    client.force_login(user, settings.AUTHENTICATION_BACKENDS[-1])
+    return client.session.session_key
+
+
+def request(method, path, *, user="", headers=None, body="", form=None, follow=True):
+    """Send a request through all middleware. GETs and forms follow redirects."""
+    client, cookie = _client(), settings.SESSION_COOKIE_NAME
+    client.cookies.clear()
+    if user:
+        client.cookies[cookie] = _session_id(user)
+    if form is not None:
+        response = client.post(path, form, follow=follow)
+    elif method == "GET":
+        response = client.get(path, headers=headers, follow=follow)
+    else:
+        response = client.generic(method, path, body, "application/json", headers=headers)
+    if user and client.cookies[cookie].value != _session_id(user):  # signed out
+        _session_id.cache_clear()
+    return response.status_code, dict(response.headers), b"".join(response)
+
+
+def command(*arguments):
+    """Return whether a management command succeeded, and its output."""
+    output = io.StringIO()
+    try:
+        call_command(*arguments, stdout=output)
+    except (CommandError, SystemExit) as error:
+        return False, f"{output.getvalue()}{error}"
+    return True, output.getvalue()
+
+
+def task(name):
+    interface.celery_tasks()[name]()
+
+
+@cache
+def _background_writers():
+    from idempotency.later import LaterWriter
+
+    import_module(settings.ROOT_URLCONF)
+    return [writer for writer in gc.get_objects() if type(writer) is LaterWriter]
+
+
+def use_database(name):
+    for writer in _background_writers():
+        writer.write_out()
+    _session_id.cache_clear()
+    connection.close()
+    connection.close_pool()
+    connection.settings_dict["NAME"] = name
+
+
+CALLS = {
+    call.__name__: call
+    for call in (request, command, task, use_database, interface.describe, interface.sample_paths)
+}
+
+
+def serve(pipe):
+    gc.set_threshold(100_000)  # imports and migrations allocate many long-lived objects
+    django.setup()
+    PBKDF2PasswordHasher.iterations = 1
+    while True:
+        name, arguments, options = pipe.recv()
+        try:
+            pipe.send((CALLS[name](*arguments, **options), ""))
+        except Exception:  # noqa: BLE001 - the test fails with this traceback
+            pipe.send((None, traceback.format_exc()))
+
+
+if __name__ == "__main__":
+    serve(Connection(int(sys.argv[1])))

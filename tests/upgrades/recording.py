@@ -1,0 +1,134 @@
+"""Use a release, and record its data and behaviour for comparison with today's code."""
+
+from __future__ import annotations
+
+import re
+import secrets
+from datetime import UTC, datetime
+
+import redis
+from django.conf import settings
+
+from tests.people import filled_in
+from tests.upgrades.scenario import PASSWORD, Scenario
+from tests.upgrades.stored_data import alter_first_audit_entry, new_database
+
+# Each user is named after its role or group.
+MEMBER, STAFF = "manager", "finance"
+
+
+def user_for(path):
+    return STAFF if path.startswith("/admin") else MEMBER if path.startswith("/orders") else ""
+
+
+class Recording:
+    """Fills `database` through the release `sarvex`. Tests work on copies of it."""
+
+    def __init__(self, sarvex, database, *, stored_format, stripe, receiver):
+        self.database, self.receiver = database, receiver
+        sarvex.migrate(database)
+        with sarvex.using(database):
+            self.interface = sarvex.call("describe")
+            self.openapi = sarvex.request("GET", "/openapi.json").json()
+            self.scenario = Scenario(sarvex, stripe)
+            self.webhook_secret = self._create_webhook_endpoint()
+            self.scenario.run()
+            self._create_users(sarvex)
+            self.forms = self._open_forms(sarvex)
+            if stored_format == 1:
+                # Its chain is replaced on upgrade, and old entries must not count as sealed late.
+                alter_first_audit_entry(database, "recorded_at = recorded_at - interval '1 day'")
+            sarvex.call("task", "audit.seal_trail")
+            self.scenario.buy("not-sealed")
+            self.paths = sarvex.call("sample_paths", self._path_values(sarvex))
+        with redis.from_url(settings.REDIS_URL) as cache:
+            keys = cache.keys("sarvex:replay:*")
+            self.cache = {key: cache.dump(key) for key in keys}
+        self.month = f"{datetime.now(UTC):%Y-%m}"
+        with new_database(copy_of=database) as copy, sarvex.using(copy):
+            self.exports = self.export(sarvex)
+            methods = ("GET", "POST", "DELETE")
+            self.responses = self.visit(
+                sarvex,
+                [
+                    (method, path)
+                    for method in methods
+                    for _, path in self.paths
+                    if not (method == "DELETE" and user_for(path))
+                ],
+            )
+
+    def _create_webhook_endpoint(self):
+        if "webhooks" not in self.openapi:
+            return None
+        path, body = f"{self.scenario.base}/webhook-endpoints", {"url": self.receiver.url}
+        created = self.scenario.post(
+            "hook", path, body, status=201, headers=self.scenario.headers()
+        )
+        del self.scenario.exchanges["hook"]  # it has no key, so it is not replayed
+        return created["secret"]
+
+    def _create_users(self, sarvex):
+        password = f"--password={PASSWORD}"
+        sarvex.command("create_member", self.scenario.merchant, MEMBER, "--role", MEMBER, password)
+        sarvex.command("create_staff", STAFF, "--group", STAFF, password)
+
+    def _open_forms(self, sarvex):
+        """Return the path and fields of each action form, left open during the upgrade."""
+        forms = {}
+        for verb in ("capture", "void", "ship", "refund"):
+            capture = "manual" if verb in ("capture", "void") else "automatic"
+            order_id = self.scenario.buy(f"form-{verb}", capture=capture)["order_id"]
+            path = f"/admin/orders/order/{order_id}/{verb}/"
+            page = sarvex.request("GET", path, user=STAFF)
+            assert page.status == 200, path
+            forms[verb] = path, filled_in(page.content.decode())
+        return forms
+
+    def _path_values(self, sarvex):
+        scenario = self.scenario
+        spare_key = sarvex.command("create_api_key", scenario.merchant, "--role=agent", "--json")
+        return {
+            "merchant_id": scenario.merchant,
+            "order_id": scenario.orders["detailed"],
+            "handler": "stripe",
+            "key": "detailed",
+            "name": "runbook.md",
+            "intent": secrets.token_hex(16),
+            "prefix": re.search("svx_[a-z]+_[0-9a-f]{8}", spare_key)[0],
+        }
+
+    def visit(self, sarvex, requests):
+        """Return the response to each (method, path), sent signed in and without parameters."""
+        return {
+            (method, path): sarvex.request(
+                method, path, user=user_for(path), headers=self.scenario.headers(), follow=False
+            )
+            for method, path in requests
+        }
+
+    def export(self, sarvex, requests=None):
+        """Return the responses that are CSV files, by (method, path, chosen file)."""
+        files = {}
+        for method, path, file in requests or self._export_requests(sarvex):
+            form = {"file": file, "period": self.month, "numbers": "point"} if file else None
+            response = sarvex.request(method, path, user=user_for(path), form=form)
+            if response.headers["Content-Type"].startswith("text/csv"):
+                files[method, path, file] = response
+        return files
+
+    def _export_requests(self, sarvex):
+        filters = (
+            "", "status=confirmed", "payment=captured", "payment_status=refunded", "q=zoe",
+            "text=zoe", "least=36&most=50", "until=2020-01-01", "created_before=2020-01-01",
+        )  # fmt: skip
+        for _, path in self.paths:
+            if "/exports" in path:
+                page = sarvex.request("GET", path, user=user_for(path)).content.decode()
+                choices = re.search(r'name="file".*?</select>', page, re.DOTALL)[0]
+                for file in re.findall(r'value="([\w-]+)"', choices):
+                    yield "POST", path, file
+            elif "/export" in path:
+                for query in filters:
+                    yield "GET", f"{path}?{query}", ""
+                    yield "POST", f"{path}?{query}", ""

@@ -1,0 +1,160 @@
+"""A merchant's ordinary day, through the commands and the API, on any version."""
+
+from __future__ import annotations
+
+import json
+import secrets
+import time
+from dataclasses import dataclass
+
+from orders.sandbox.webhooks import signature
+from tests.shop import BASKET, Reply
+
+PASSWORD = "a long upgrade passphrase"
+WEBHOOK_SECRET = "whsec_test"
+DETAILS = {
+    "buyer": {"email": "zoe@example.com", "name": "Zoë Müller"},
+    "shipping_address": {"line1": "Weg 1", "city": "Köln", "postal_code": "50667", "country": "DE"},
+    "metadata": {"merchant_order_id": "SHOP-1001", "note": "贈り物"},
+    "tax_amount": 570,
+    "discount_amount": 100,
+}
+
+
+@dataclass
+class Exchange:
+    """A POST to the API and its response."""
+
+    path: str
+    options: dict
+    response: Reply
+
+    def retry(self, sarvex):
+        return sarvex.request("POST", self.path, **self.options)
+
+
+class Scenario:
+    """Creates a merchant. Exchanges, checkouts and orders are kept by name."""
+
+    def __init__(self, sarvex, stripe):
+        self.sarvex, self.stripe = sarvex, stripe
+        self.merchant = f"acme{secrets.token_hex(4)}"
+        self.account = f"sk_test_{self.merchant}"
+        self.base = f"/merchants/{self.merchant}"
+        self.exchanges, self.checkouts, self.orders = {}, {}, {}
+        created = sarvex.command(
+            "create_merchant", self.merchant, "--name=Acme", "--currency=usd", "--json",
+            "--idempotency=optional", "--time-zone=Asia/Tokyo",
+            f"--stripe-secret-key={self.account}", f"--stripe-webhook-secret={WEBHOOK_SECRET}",
+        )  # fmt: skip
+        self.keys = json.loads(created)["api_keys"]
+
+    def headers(self, key="", role="merchant"):
+        idempotency = {"Idempotency-Key": key} if key else {}
+        return {"Authorization": f"Bearer {self.keys[role]}", **idempotency}
+
+    def get(self, sarvex, path):
+        response = sarvex.request("GET", f"{self.base}/{path}", headers=self.headers())
+        assert response.status == 200, (path, response.content)
+        return response.json()
+
+    def post(self, name, path, body, *, status=None, headers=None):
+        """Send a request, by default with its name as the key. Without `status` any will do."""
+        options = {
+            "headers": headers or self.headers(name),
+            "body": "" if body is None else json.dumps(body),
+        }
+        response = self.sarvex.request("POST", path, **options)
+        assert status in (None, response.status), (name, response.status, response.content)
+        self.exchanges[name] = Exchange(path, options, response)
+        return response.json()
+
+    def checkout(self, name, **fields):
+        created = self.post(f"checkout-{name}", "/checkout", BASKET | fields, status=201)
+        self.checkouts[name] = created["id"]
+        return f"/checkout/{created['id']}"
+
+    def buy(self, name, token="pm_card_visa", *, status=200, headers=None, **fields):  # noqa: S107
+        result = self.post(
+            name,
+            f"{self.checkout(name, **fields)}/complete",
+            {"payment": {"handler": "stripe", "token": token}},
+            status=status,
+            headers=headers or self.headers(name, "agent"),
+        )
+        if status == 200:
+            self.orders[name] = result["order_id"]
+        return result
+
+    def act(self, verb, order, body, *, status=200):
+        path = f"{self.base}/orders/{self.orders[order]}/{verb}"
+        return self.post(f"{verb}-{order}", path, body, status=status)
+
+    def run(self):
+        self._purchases()
+        self._fulfilment()
+        self._errors()
+        self._provider_events()
+        self._unfinished_operations()
+        return self
+
+    def _purchases(self):
+        self.buy("detailed", **DETAILS)
+        self.exchanges["detailed"].retry(self.sarvex)
+        self.buy("yen", currency="jpy", buyer={"name": "=1+1"})
+        self.buy("keyless", headers=self.headers(role="agent"))
+        self.buy("declined", "pm_card_chargeDeclined", status=402)
+        self.buy("challenged", "pm_card_threeDSecure2Required", status=402)
+        self.buy("disputed", "pm_card_createDispute")
+        self.checkout("open")
+        self.post("cancel", f"{self.checkout('canceled')}/cancel", None, status=200)
+
+    def _fulfilment(self):
+        for name in ("captured", "voided", "authorised", "bodiless"):
+            self.buy(name, capture="manual")
+        self.act("capture", "captured", {})
+        self.act("ship", "captured", {"carrier": "DHL", "tracking_number": "00340434"})
+        self.act("refund", "captured", {"amount": 500, "reason": "requested_by_customer"})
+        self.act("void", "voided", {})
+        self.buy("refunded")
+        self.act("refund", "refunded", {})
+        # Releases differ in whether they accept a request without a body.
+        self.act("capture", "bodiless", None, status=None)
+        self.act("ship", "bodiless", None, status=None)
+
+    def _errors(self):
+        self.act("refund", "yen", {"amount": 999_999}, status=409)
+        self.act("ship", "voided", {}, status=409)
+        self.post("invalid", "/checkout", {"currency": "usd"}, status=400)
+        self.post(
+            "forbidden", "/checkout", BASKET, status=403, headers=self.headers("", "operator")
+        )
+        path = self.exchanges["detailed"].path
+        payment = {"payment": {"handler": "stripe", "token": "pm_card_amex"}}
+        self.post("second-key", path, payment, status=409)
+        self.post("reused", path, payment, status=409, headers=self.headers("detailed", "agent"))
+        self.stripe.fault("rate_limited", account=self.account, method="POST")
+        self.buy("not-sent", status=503)
+
+    def _provider_events(self):
+        payment = self.buy("refunded-at-stripe")["payment"]["reference"]
+        self.stripe.dashboard_refund(payment, 700, account=self.account)
+        for event in self.stripe.events(self.account):
+            body = json.dumps(event).encode()
+            headers = {"Stripe-Signature": signature(body, WEBHOOK_SECRET, int(time.time()))}
+            path = f"/handlers/stripe/{self.merchant}/events"
+            assert self.sarvex.request("POST", path, body=body, headers=headers).status == 200
+
+    def _unfinished_operations(self):
+        self.buy("response-lost", "pm_sandbox_drop_after", status=202)
+        self.stripe.fault("drop_before", account=self.account, method="POST")
+        self.buy("request-lost", status=202)
+        self.buy("lost")
+        self.stripe.fault("drop_before", account=self.account, method="POST")
+        self.act("refund", "lost", {"amount": 300}, status=202)
+        asynchronous = {**self.headers("accepted", "agent"), "Prefer": "respond-async"}
+        self.buy("accepted", status=202, headers=asynchronous, expires_in=7 * 86_400)
+
+    def money_requests(self):
+        """Return how many POSTs the provider has received for this merchant."""
+        return len(self.stripe.requests(account=self.account, method="POST"))

@@ -1,0 +1,77 @@
+"""Copy, read and compare databases without any version's models."""
+
+from __future__ import annotations
+
+import os
+import secrets
+from contextlib import contextmanager
+
+import psycopg
+from psycopg.sql import SQL, Identifier
+
+from tests.databases import database_url_of, drop_database
+
+
+def connect(database):
+    return psycopg.connect(database_url_of(database), autocommit=True)
+
+
+@contextmanager
+def new_database(*, copy_of="template1"):
+    name = f"sarvex_upgrade_{secrets.token_hex(4)}"
+    with psycopg.connect(os.environ["DATABASE_URL"], autocommit=True) as server:
+        create = SQL("CREATE DATABASE {} TEMPLATE {}")
+        server.execute(create.format(Identifier(name), Identifier(copy_of)))
+    try:
+        yield name
+    finally:
+        drop_database(name)
+
+
+def read_tables(database):
+    with connect(database) as connection:
+        tables = connection.execute("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")
+        select = SQL("SELECT to_jsonb(t) FROM {} t")
+        return {
+            table: [row for (row,) in connection.execute(select.format(Identifier(table)))]
+            for (table,) in tables.fetchall()
+        }
+
+
+def lost_values(before, after):
+    """Return the tables and `table.column`s of database `before` that lost a value in `after`."""
+    tables, lost = read_tables(after), set()
+    for table, rows in read_tables(before).items():
+        if len(tables.get(table, ())) < len(rows):
+            lost.add(table)
+            continue
+        for row in rows:
+            changes = (
+                [column for column, value in row.items() if candidate.get(column, ...) != value]
+                for candidate in tables[table]
+            )
+            lost.update(f"{table}.{column}" for column in min(changes, key=len))
+    return lost
+
+
+def advance_clock(database, *, seconds):
+    """Move `statement_timestamp()`, Sarvex's database clock, ahead for new connections."""
+    later = f"SELECT pg_catalog.statement_timestamp() + interval '{seconds} s'"
+    with connect(database) as connection:
+        connection.execute(
+            SQL(
+                "CREATE OR REPLACE FUNCTION public.statement_timestamp() RETURNS timestamptz"
+                " LANGUAGE sql STABLE AS {}; ALTER DATABASE {} SET search_path = public, pg_catalog"
+            ).format(later, Identifier(database))
+        )
+
+
+def alter_first_audit_entry(database, assignment):
+    with connect(database) as connection:
+        connection.execute(
+            SQL(
+                "ALTER TABLE {log} DISABLE TRIGGER USER;"
+                " UPDATE {log} SET {assignment} WHERE id = (SELECT min(id) FROM {log});"
+                " ALTER TABLE {log} ENABLE TRIGGER USER"
+            ).format(log=Identifier("audit_mutationattempt"), assignment=SQL(assignment))
+        )

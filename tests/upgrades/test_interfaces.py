@@ -1,0 +1,140 @@
+"""Programs, scripts and bookmarks made for a release still work."""
+
+from __future__ import annotations
+
+import csv
+import io
+
+import pytest
+
+from tests.upgrades.differences import changed_fields, openapi_breaks
+from tests.upgrades.installation import Installation
+from tests.upgrades.recording import STAFF, user_for
+from tests.upgrades.releases import ROOT
+from tests.upgrades.scenario import Scenario
+
+
+@pytest.fixture(scope="session")
+def interface(current_version):
+    return current_version.call("describe")
+
+
+@pytest.mark.parametrize(
+    "kind", ["error codes", "command flags", "environment variables", "settings", "tasks"]
+)
+def test_nothing_was_removed(old, interface, kind):
+    assert old.interface[kind]
+    assert old.interface[kind] - interface[kind] == set()
+
+
+def test_openapi_keeps_operations_tags_parameters_and_fields(old, today):
+    breaks = sorted(openapi_breaks(old.openapi, today.request("GET", "/openapi.json").json()))
+
+    assert not breaks, "\n".join(breaks)
+
+
+def test_every_route_still_serves_its_methods(old, today, interface):
+    served = {key: reply for key, reply in old.responses.items() if reply.status not in (404, 405)}
+    paths = {path for _, path in served}
+    # The scenario has no rows for these, so only their patterns can be compared.
+    unvisited = old.interface["routes"] - {route for route, path in old.paths if path in paths}
+
+    breaks = [f"{route} is gone" for route in unvisited - interface["routes"]]
+    for (method, path), after in old.visit(today, served).items():
+        before = served[method, path]
+        if method == "GET" and before.status == 200 and "Location" in after.headers:
+            after = today.request(method, path, user=user_for(path))
+        is_rejected = after.status in (401, 403, 404, 405) or after.status >= 500
+        if after.status != before.status and (is_rejected or before.status == 200):
+            breaks.append(f"{method} {path}: {before.status} became {after.status}")
+
+    assert len(unvisited) < len(paths) / 3
+    assert not breaks, "\n".join(breaks)
+
+
+def response_changes(before, after):
+    for name, exchange in after.exchanges.items():
+        old, new = before.exchanges[name].response, exchange.response
+        if name.endswith("bodiless") and old.status == 400:
+            continue
+        if old.status != new.status:
+            yield f"{name}: {old.status} became {new.status}"
+            continue
+        yield from (f"{name}: no {header}" for header in old.headers if header not in new.headers)
+        yield from changed_fields(old.json(), new.json(), same_data=False, path=name)
+
+
+def test_the_same_requests_get_compatible_responses(old, today, stripe):
+    changes = list(response_changes(old.scenario, Scenario(today, stripe).run()))
+
+    assert not changes, "\n".join(changes)
+
+
+def test_the_releases_stripe_handler_works_as_a_third_party_handler(
+    old, release_tree, upgraded, stripe, stripe_url, tmp_path
+):
+    package = tmp_path / "released_stripe"
+    package.mkdir()
+    for module in (release_tree / "orders/handlers/stripe").glob("*.py"):
+        source = module.read_text().replace("orders.handlers.stripe", package.name)
+        (package / module.name).write_text(source)
+    (tmp_path / "own_settings.py").write_text(
+        "from sarvex.settings import *\n"
+        "PAYMENT_HANDLERS = {'stripe': 'released_stripe.StripeHandler'}\n"
+    )
+    sarvex = Installation(ROOT, home=tmp_path, stripe_url=stripe_url, settings="own_settings")
+
+    with sarvex, sarvex.using(upgraded):
+        scenario = Scenario(sarvex, stripe).run()
+        sent = scenario.money_requests()
+        looked_up = scenario.exchanges["response-lost"].retry(sarvex)
+        synced = scenario.get(sarvex, f"orders/{scenario.orders['refunded-at-stripe']}")
+
+    assert list(response_changes(old.scenario, scenario)) == []
+    assert (looked_up.status, scenario.money_requests()) == (200, sent)
+    assert synced["amount_refunded"] == 700
+
+
+def csv_rows(response):
+    rows = csv.reader(io.StringIO(response.content.decode("utf-8-sig")))
+    # A footnote and the audit entries of exports depend on the time of the download.
+    return [row for row in rows if len(row) > 1 and "export_list" not in row]
+
+
+def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(old, today):
+    exports = old.export(today, old.exports)
+
+    assert old.exports
+    assert set(exports) == set(old.exports)
+    for request, response in old.exports.items():
+        before, after = csv_rows(response), csv_rows(exports[request])
+        if "money-movements" in request:  # read from the provider, where other tests add more
+            del after[len(before) :]
+        assert [row[: len(before[0])] for row in after] == before, request
+
+
+@pytest.mark.parametrize(
+    ("verb", "typed", "expected"),
+    [
+        ("capture", {}, {"amount_captured": 3500}),
+        ("void", {}, {"status": "cancelled"}),
+        ("ship", {"carrier": "DHL"}, {"status": "shipped"}),
+        ("refund", {"reason": "Damaged"}, {"amount_refunded": 3500}),
+    ],
+)
+def test_a_form_opened_before_the_upgrade_can_be_submitted(old, today, verb, typed, expected):
+    path, fields = old.forms[verb]
+
+    page = today.request("POST", path, user=STAFF, form=fields | typed)
+
+    assert page.status == 200, fields
+    order = old.scenario.get(today, f"orders/{old.scenario.orders[f'form-{verb}']}")
+    assert {name: order[name] for name in expected} == expected
+
+
+def test_the_changelog_names_the_release(release):
+    heading = (
+        f"## {release.version}\n\nCommit `{release.commit}`, stored format {release.stored_format}."
+    )
+
+    assert heading in (ROOT / "CHANGELOG.md").read_text()

@@ -1,0 +1,210 @@
+"""A release's database opens whole, and work that it left unfinished completes."""
+
+from __future__ import annotations
+
+from itertools import cycle
+
+import pytest
+import redis
+from django.conf import settings
+from standardwebhooks import Webhook
+
+from tests.upgrades.differences import changed_fields
+from tests.upgrades.installation import Installation
+from tests.upgrades.recording import MEMBER, STAFF
+from tests.upgrades.releases import RELEASES, ROOT
+from tests.upgrades.scenario import PASSWORD
+from tests.upgrades.stored_data import (
+    advance_clock,
+    alter_first_audit_entry,
+    lost_values,
+    new_database,
+    read_tables,
+)
+
+
+def assert_replays(scenario, sarvex):
+    sent = scenario.money_requests()
+    for name, exchange in scenario.exchanges.items():
+        first = exchange.response
+        if first.status in (200, 201, 402):
+            retry = exchange.retry(sarvex)
+            assert (retry.status, retry.content) == (first.status, first.content), name
+            assert retry.replayed, name
+    assert scenario.money_requests() == sent
+
+
+def test_every_row_keeps_every_value(old, migrated):
+    assert lost_values(old.database, migrated) == set()
+
+
+def test_the_api_returns_the_same_objects(old, today):
+    reads = {
+        (method, path): response
+        for (method, path), response in old.responses.items()
+        if method == "GET" and response.status == 200 and path.startswith(("/merch", "/checkout"))
+    }
+
+    changes = [
+        change
+        for key, response in old.visit(today, reads).items()
+        if "json" in response.headers["Content-Type"]
+        for change in changed_fields(
+            reads[key].json(), response.json(), same_data=True, path=key[1]
+        )
+    ]
+
+    assert reads
+    assert not changes, "\n".join(changes)
+
+
+class TestStoredResponses:
+    def test_replay_from_the_database(self, old, today):
+        assert_replays(old.scenario, today)
+
+    def test_replay_with_the_releases_cache_still_in_redis(self, old, today):
+        assert old.cache
+        with redis.from_url(settings.REDIS_URL) as cache:
+            for key, value in old.cache.items():
+                cache.restore(key, 600_000, value)
+
+        assert_replays(old.scenario, today)
+
+    @pytest.mark.parametrize("name", ["reused", "second-key"])
+    def test_still_block_a_second_charge(self, old, today, name):
+        exchange = old.scenario.exchanges[name]
+
+        assert exchange.retry(today).json()["code"] == exchange.response.json()["code"]
+
+
+class TestOrders:
+    def test_can_be_found(self, old, today):
+        for query in (
+            "q=müller",
+            "q=SHOP-1001",
+            "email=zoe@example.com",
+            "idempotency_key=detailed",
+        ):
+            found = old.scenario.get(today, f"orders?{query}")["data"]
+            assert [order["order_id"] for order in found] == [old.scenario.orders["detailed"]], (
+                query
+            )
+
+    def test_without_a_key_can_be_found_by_their_checkout(self, old, today):
+        key = f"checkout:{old.scenario.checkouts['keyless']}"
+
+        found = old.scenario.get(today, f"idempotency-keys/{key}")
+
+        assert found["order_id"] == old.scenario.orders["keyless"]
+
+    def test_are_shown_to_merchants_and_staff(self, old, today):
+        pages = cycle([(MEMBER, "/orders/{}"), (STAFF, "/admin/purchases/{}/")])
+        for name, checkout_id in old.scenario.checkouts.items():
+            user, path = next(pages)
+            page = today.request("GET", path.format(checkout_id), user=user)
+            assert page.status == 200, name
+            assert old.scenario.orders.get(name, checkout_id).encode() in page.content
+
+    @pytest.mark.parametrize(
+        ("name", "verb", "amount"),
+        [
+            ("captured", "refund", 3000),
+            ("refunded-at-stripe", "refund", 2800),
+            ("authorised", "capture", 3500),
+        ],
+    )
+    def test_can_move_their_remaining_money(self, old, today, name, verb, amount):
+        path = f"{old.scenario.base}/orders/{old.scenario.orders[name]}/{verb}"
+
+        response = today.request(
+            "POST", path, body="{}", headers=old.scenario.headers(f"new-{name}")
+        )
+
+        assert response.status == 200, response.content
+        assert (response.json()["status"], response.json()["amount"]) == ("succeeded", amount)
+
+
+@pytest.mark.parametrize(("user", "path"), [(MEMBER, "/orders/sign-in"), (STAFF, "/admin/login/")])
+def test_users_sign_in_with_their_passwords(today, user, path):
+    page = today.request("POST", path, form={"username": user, "password": PASSWORD})
+
+    assert b"Sign out" in page.content
+
+
+class TestAuditLog:
+    def test_verifies_and_contains_the_releases_digests(self, old, today):
+        tables = read_tables(old.database)
+        links = tables.get("audit_link") or tables["audit_seal"]
+        assert links
+
+        today.command("verify_audit")
+        today.call("task", "audit.seal_trail")
+        for link in links:
+            today.command("verify_audit", "--digest", link["digest"])
+
+    def test_does_not_verify_if_it_was_altered_before_the_first_seal(self, upgraded, today):
+        alter_first_audit_entry(upgraded, "actor = 'agent:other'")
+        today.call("task", "audit.seal_trail")
+
+        is_valid, output = today.call("command", "verify_audit", "--late-through=1000")
+
+        assert not is_valid
+        assert "BROKEN" in output
+
+
+def test_unfinished_operations_end_and_move_money_once(old, upgraded, stripe, stripe_url, tmp_path):
+    scenario = old.scenario
+    before, sent = stripe.summary(scenario.account), scenario.money_requests()
+    # A process of its own, because it remembers the provider's clock.
+    with Installation(ROOT, home=tmp_path, stripe_url=stripe_url) as today:
+        for hours in (1, 2):
+            advance_clock(upgraded, seconds=hours * 3600)
+            stripe.shift_clock(3600)
+            with today.using(upgraded):
+                today.command("reconcile_operations")
+        with today.using(upgraded):
+            assert scenario.get(today, "operations?status=indeterminate")["data"] == []
+            assert scenario.money_requests() == sent
+            today.command("deliver_outbox", "--once")
+            assert scenario.get(today, "operations?status=accepted")["data"] == []
+            for name in ("response-lost", "request-lost", "not-sent", "accepted", "refund-lost"):
+                retry = scenario.exchanges[name].retry(today)
+                assert retry.status == 200, (name, retry.content)
+
+    after = stripe.summary(scenario.account)
+    # "response-lost" was charged before the upgrade.
+    assert (after.charges - before.charges, after.refunds - before.refunds) == (3, 1)
+
+
+def test_undelivered_events_reach_the_merchant(old, today):
+    today.command("deliver_webhooks", "--once")
+
+    if old.webhook_secret:
+        verify = Webhook(old.webhook_secret).verify
+        events = [verify(request.body, request.headers) for request in old.receiver.received]
+    else:
+        events = old.scenario.get(today, "events?limit=100")["data"]
+    created = [event["data"] for event in events if event["type"] == "sync.order.created"]
+    assert sorted(event["order_id"] for event in created) == sorted(old.scenario.orders.values())
+
+
+@pytest.mark.parametrize(
+    "release", RELEASES[:-1], indirect=True, scope="session", ids=lambda r: r.version
+)
+def test_upgrading_through_every_later_release(
+    release, old, current_version, stripe_url, tmp_path_factory
+):
+    with new_database(copy_of=old.database) as database:
+        for later in RELEASES[RELEASES.index(release) + 1 :]:
+            tree = later.extract(tmp_path_factory.mktemp(later.commit))
+            with Installation(tree, home=tree, stripe_url=stripe_url) as sarvex:
+                sarvex.migrate(database)
+                with sarvex.using(database):
+                    sarvex.call("task", "audit.seal_trail")
+        with new_database(copy_of=database) as upgraded:
+            current_version.migrate(upgraded)
+
+            assert lost_values(database, upgraded) == set()
+            with current_version.using(upgraded) as today:
+                assert_replays(old.scenario, today)
+                today.command("verify_audit")
