@@ -44,7 +44,10 @@ def encryption_keys_are_keys(
             Fernet(key)
         except ValueError:
             errors.append(
-                Error(f"SARVEX_ENCRYPTION_KEYS: entry {number} is no Fernet key", id="sarvex.E002")
+                Error(
+                    f"SARVEX_ENCRYPTION_KEYS: entry {number} is not a valid Fernet key",
+                    id="sarvex.E002",
+                )
             )
     return errors
 
@@ -56,7 +59,7 @@ def providers_are_reached_by_http(
     """Find a proxy that no request would get through."""
     address = settings.STRIPE_API_BASE or "https://api.stripe.com"
     if proxy_to(address).lower().startswith("socks"):
-        message = "HTTPS_PROXY or ALL_PROXY names a SOCKS proxy: name one that speaks HTTP"
+        message = "HTTPS_PROXY or ALL_PROXY is a SOCKS proxy: use an HTTP proxy"
         return [Error(message, id="sarvex.E007")]
     return []
 
@@ -71,7 +74,7 @@ def production_has_its_secrets(
         errors.append(Error("SECRET_KEY is not set in the environment", id="sarvex.E003"))
     if settings.STRIPE_API_BASE:
         errors.append(
-            Error("STRIPE_API_BASE is set: charges would go to a stand-in", id="sarvex.E004")
+            Error("STRIPE_API_BASE is set: charges would go to a simulator", id="sarvex.E004")
         )
     if settings.SARVEX_WEBHOOK_ALLOW_PRIVATE:
         message = "SARVEX_WEBHOOK_ALLOW_PRIVATE is set: merchants' URLs could reach your network"
@@ -79,7 +82,7 @@ def production_has_its_secrets(
     if not settings.DATABASE_URL_IS_GIVEN:
         errors.append(Error("DATABASE_URL is not set in the environment", id="sarvex.E005"))
     if not settings.SARVEX_METRICS_TOKEN:
-        message = "SARVEX_METRICS_TOKEN is not set: nobody can read /metrics, and no alert fires"
+        message = "SARVEX_METRICS_TOKEN is not set: /metrics is inaccessible, so no alerts can fire"
         errors.append(Caution(message, id="sarvex.W001"))
     return errors
 
@@ -96,7 +99,7 @@ def statements_end_in_time(
             if cursor.fetchone() == ("0",):
                 message = (
                     "no lock_timeout: through a pooler, set SARVEX_DATABASE_POOLER=transaction,"
-                    " and the time-outs on the database's role (docs/operations.md)"
+                    " and the time-outs on the database's role (docs/deployment.md#pgbouncer)"
                 )
                 errors.append(Error(message, id="sarvex.E006"))
     return errors

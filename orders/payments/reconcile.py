@@ -40,7 +40,7 @@ HAND_OFF_POLL = timedelta(minutes=1)
 STALE = Outcome(
     result=Result.UNKNOWN,
     code="sender_vanished",
-    message="Whoever sent it did not come back; the provider is being asked.",
+    message="The submission was interrupted. The outcome is being checked with the provider.",
 )
 
 

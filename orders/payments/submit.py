@@ -39,12 +39,12 @@ log = structlog.get_logger(__name__)
 TOO_LATE = Outcome(
     result=Result.NOT_SENT,
     code="too_late",
-    message="It took too long to come to sending it, so it was not sent.",
+    message="Not sent: the submission deadline passed.",
 )
 OTHER_KEY = Outcome(
     result=Result.NOT_SENT,
     code="credentials_changed",
-    message="The merchant's key was replaced meanwhile, so it was not sent.",
+    message="Not sent: the merchant's provider credentials changed.",
 )
 UNREACHABLE = Outcome(
     result=Result.NOT_SENT,
@@ -54,14 +54,17 @@ UNREACHABLE = Outcome(
 GONE = Outcome(
     result=Result.UNKNOWN,
     code="not_seen_any_more",
-    message="The provider had made it, and shows no trace of it now. It is not sent again.",
+    message=(
+        "The provider previously reported this operation but now has no record of it. It will not"
+        " be resubmitted."
+    ),
 )
 SPENT = Outcome(
     result=Result.DECLINED,
     code=KEY_SPENT,
     message=(
-        "The provider broke while it worked on this, shows no trace of it, and answers the same for"
-        " as long as it remembers the request. Only a new Idempotency-Key can help."
+        "The provider failed while processing this request and has no record of the result. It"
+        " will return the same error for this key. Use a new Idempotency-Key."
     ),
 )
 # A key counts as forgotten so long before the provider says that it may forget it.

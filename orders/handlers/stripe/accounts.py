@@ -21,7 +21,7 @@ def read_account(client: stripe.StripeClient, secret_key: str) -> str:
     except stripe.StripeError as error:
         log.warning("stripe_account_not_read", status=error.http_status, code=error.code)
         if error.http_status == 401:
-            raise CredentialsRefused("Stripe knows no such key") from error
+            raise CredentialsRefused("Stripe does not recognise the key") from error
         return ""
     except Exception:
         # The SDK or we fell over an answer that is not as documented: the account stays unknown.

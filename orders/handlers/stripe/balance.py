@@ -60,7 +60,7 @@ def paid_out_with(client: stripe.StripeClient, payout: str) -> Iterator[str]:
         if not document.get("automatic"):
             return
         if document.get("reconciliation_status") != "completed":
-            raise ProviderUnreadable("Stripe does not know yet what is in the payout.")
+            raise ProviderUnreadable("Stripe has not reconciled the payout yet.")
         listing = Listing(lambda params: client.v1.balance_transactions.list(params), payout=payout)
         for transaction in listing:
             yield id_of(transaction)

@@ -100,7 +100,7 @@ def _cancel(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     # and it clears the decline reason.
     before, _ = read_intent(client, request.reference, expand=["latest_charge"])
     if operation_of(before) not in ("", request.operation_id):
-        return of_another(f"{request.reference} was made for another payment.")
+        return of_another(f"{request.reference} belongs to another payment.")
     if before.get("status") not in PAYABLE:
         return charge_outcome(before)
     intent: dict[str, Any] = {}

@@ -52,7 +52,7 @@ class _HttpClient(stripe.HTTPClient):
                     redirect=False,
                 )
         except urllib3.exceptions.HTTPError as error:
-            message = "Stripe did not answer."
+            message = "Stripe did not respond."
             raise stripe.APIConnectionError(message) from error  # type: ignore[no-untyped-call]
         answered_at = time_in(response.headers)
         # A page without JSON comes from something on the way, whose clock may be anything.

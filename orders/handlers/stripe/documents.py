@@ -21,7 +21,7 @@ from orders.handlers.base import (
     Result,
 )
 
-ANSWERED_ANOTHER = "Stripe's answer is about another payment than this one."
+ANSWERED_ANOTHER = "Stripe's response is about a different payment."
 UNCONFIRMED = frozenset({"requires_payment_method", "requires_confirmation"})
 # Statuses in which anyone with the intent's client secret can still pay it.
 PAYABLE = UNCONFIRMED | {"requires_action"}
@@ -65,7 +65,9 @@ def optional_timestamp(value: Any) -> int | None:
 
 def error_message(error: dict[str, Any]) -> str:
     """Return an error's message without secrets or customer ids: agents see it."""
-    return PRIVATE_ID.sub(rf"\1{MASKED}", mask(str(error.get("message") or "Stripe said no.")))
+    return PRIVATE_ID.sub(
+        rf"\1{MASKED}", mask(str(error.get("message") or "Stripe rejected the request."))
+    )
 
 
 def id_of(value: Any) -> str:
@@ -183,7 +185,7 @@ def capture_outcome(intent: dict[str, Any], amount: int | None = None) -> Outcom
         facts = {**facts_of(intent), "amount": captured}
         return Outcome(result=Result.SUCCEEDED, captured_amount=captured, **facts)
     if status == "succeeded":
-        return _captured_already(intent, "Another amount of the money was captured already.")
+        return _captured_already(intent, "A different amount has already been captured.")
     if status == "canceled":
         return authorization_gone(intent)
     return _undecided(intent)
@@ -196,7 +198,7 @@ def void_outcome(intent: dict[str, Any]) -> Outcome:
         return Outcome(result=Result.SUCCEEDED, captured_amount=0, **facts_of(intent))
     if status == "succeeded":
         return _captured_already(
-            intent, "The money was captured already, so it can only be refunded."
+            intent, "The payment has already been captured. Refund it instead."
         )
     # If the intent is processing, that is a charge or a capture and not this void.
     return replace(_undecided(intent), waiting_for="")
@@ -249,7 +251,7 @@ def refund_outcome(refund: dict[str, Any]) -> Outcome:
             pending_reason=pending_reason,
             message="The refund is pending until the Stripe balance covers it."
             if pending_reason == INSUFFICIENT_FUNDS
-            else "The refund is on its way; the bank has not confirmed it yet.",
+            else "The refund is pending until the bank confirms it.",
             **facts_of(refund),
         )
     return Outcome(result=Result.UNKNOWN, code=f"refund_{status}", **facts_of(refund))
@@ -262,7 +264,7 @@ def authorization_gone(intent: dict[str, Any], *, decline_code: str = "") -> Out
         result=Result.DECLINED,
         code="authorization_gone",
         decline_code=reason,
-        message="The reserved money was released before it was captured; nothing can be taken.",
+        message="The authorisation expired or was released, so it cannot be captured.",
         **facts_of(intent),
     )
 
@@ -273,7 +275,7 @@ def _canceled(intent: dict[str, Any]) -> Outcome:
         result=Result.DECLINED,
         code="payment_canceled",
         decline_code=str(intent.get("cancellation_reason") or "payment_canceled"),
-        message="The payment was canceled before any money was taken.",
+        message="The payment was canceled before it was captured.",
         **facts_of(intent),
     )
 
@@ -284,7 +286,7 @@ def never_confirmed(intent: dict[str, Any]) -> Outcome:
         result=Result.DECLINED,
         code=NOT_CONFIRMED,
         decline_code=NOT_CONFIRMED,
-        message="Stripe broke after it had made the payment, and shows that no money was taken.",
+        message="Stripe created the payment but failed before attempting it. Nothing was charged.",
         **facts_of(intent),
     )
 
@@ -292,13 +294,13 @@ def never_confirmed(intent: dict[str, Any]) -> Outcome:
 @renamed(what="movement")
 def absent(movement: str, *, at: datetime | None = None) -> Outcome:
     """Return that Stripe shows no trace of a movement, at a time by its own clock."""
-    message = f"Stripe shows no trace of {movement}."
+    message = f"Stripe has no record of {movement}."
     return Outcome(result=Result.NOT_SENT, code="absent", message=message, absent_at=at)
 
 
 def made_by_another(movement: str) -> Outcome:
     """Return that the same request was sent before, by an operation of another name."""
-    message = f"Stripe has {movement} for the same request under another operation's name."
+    message = f"Stripe has {movement} for the same request under a different operation id."
     return Outcome(result=Result.UNKNOWN, code=KEY_TAKEN, message=message)
 
 

@@ -113,12 +113,12 @@ def outcome_of_error(error: stripe.StripeError, classify: Classifier = declined)
     if status in {401, 403} and kind:
         permissions = ", ".join(re.findall(r"\brak_[a-z_]+", str(error_body.get("message"))))
         hint = f" The key needs {permissions}." if permissions else ""
-        return misconfigured(f"Stripe answered {status}.{hint}", response)
+        return misconfigured(f"Stripe returned HTTP {status}.{hint}", response)
     if (status == 429 and kind) or (status, code) == (400, "rate_limit"):
         return Outcome(
             result=Result.NOT_SENT,
             code="rate_limited",
-            message="Stripe is limiting requests.",
+            message="Stripe's rate limit was exceeded.",
             response=response,
         )
     if is_refusal(error):
@@ -135,7 +135,7 @@ def outcome_of_error(error: stripe.StripeError, classify: Classifier = declined)
         return Outcome(
             result=Result.UNKNOWN,
             code=KEY_TAKEN,
-            message="Stripe has another request under the key of this one.",
+            message="Stripe received a different request with the same idempotency key.",
             response=response,
         )
     is_from_stripe = bool(kind or response["request_id"] or is_replay)
@@ -143,7 +143,7 @@ def outcome_of_error(error: stripe.StripeError, classify: Classifier = declined)
         result=Result.UNKNOWN,
         code=KEY_SPENT if is_replay else code or kind or f"http_{status}",
         may_complete_late=status == 500 or (status > 500 and is_from_stripe),
-        message=f"Stripe answered {status}.",
+        message=f"Stripe returned HTTP {status}.",
         response=response,
     )
 
@@ -157,7 +157,7 @@ def _outcome_of_silence(error: stripe.StripeError) -> Outcome:
         code="unreachable" if never_stood else "no_answer",
         message="Stripe could not be reached."
         if never_stood
-        else "Stripe's answer did not arrive.",
+        else "No response was received from Stripe.",
         response={"failure": names[-1] if names else type(error).__name__},
     )
 

@@ -43,10 +43,10 @@ def read_event(raw: bytes, signature: str, secret: str, *, now: datetime) -> Pro
     if not signature:
         raise ForgedEvent("The event is not signed.", reason="no_signature")
     if not signature.isascii():  # which the SDK cannot compare
-        raise ForgedEvent("The signature is none of Stripe's.", reason="wrong_signature")
+        raise ForgedEvent("The signature is malformed.", reason="wrong_signature")
     try:
         if not _is_signed(raw, signature, secret):
-            raise ForgedEvent("The signature does not fit the body.", reason="wrong_signature")
+            raise ForgedEvent("The signature does not match the body.", reason="wrong_signature")
         event = json.loads(raw)
         is_thin = event.get("object") == "v2.core.event"
     except (ValueError, AttributeError) as error:  # no JSON, or no object
@@ -75,7 +75,7 @@ def _refuse_other_times(signature: str, *, now: datetime) -> None:
     if signed_at < now.timestamp() - TOLERANCE:
         raise ForgedEvent("The signature is too old.", reason="too_old")
     if signed_at > now.timestamp() + TOLERANCE:
-        raise ForgedEvent("The signature's time lies in the future.", reason="from_the_future")
+        raise ForgedEvent("The signature's timestamp is in the future.", reason="from_the_future")
 
 
 def _notice(event: dict[str, Any], raw: bytes) -> ProviderEventData:

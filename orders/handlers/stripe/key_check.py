@@ -78,7 +78,7 @@ def _send(client: stripe.StripeClient, probe: Probe) -> tuple[bool | None, dict[
     except stripe.StripeError as error:
         details = body_of(error)
         if details and error.http_status == 401:
-            raise CredentialsRefused("Stripe knows no such key") from None
+            raise CredentialsRefused("Stripe does not recognise the key") from None
         if details and error.http_status == 403:
             return False, {}
         return (True if details.get("code") == "resource_missing" else None), {}

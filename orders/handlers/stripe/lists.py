@@ -26,14 +26,14 @@ def readable() -> Iterator[None]:
         yield
     except stripe.StripeError as error:
         raise ProviderUnreadable(
-            f"Stripe's list could not be read: {error.http_status or 'no answer'}"
+            f"Stripe's list could not be read: {error.http_status or 'no response'}"
         ) from error
     except ProviderUnreadable:
         raise
     except Exception as error:
         # The SDK or we fell over an answer that is not as documented.
         log.exception("stripe_answer_unreadable")
-        raise ProviderUnreadable("Stripe's list makes no sense.") from error
+        raise ProviderUnreadable("Stripe's list is malformed.") from error
 
 
 class Listing:
@@ -63,11 +63,11 @@ class Listing:
             page = answer.to_dict()
             objects, has_more = page.get("data"), page.get("has_more")
             if not isinstance(objects, list) or not isinstance(has_more, bool):
-                raise ProviderUnreadable("Stripe's answer is no list.")
+                raise ProviderUnreadable("Stripe's response is not a list.")
             yield from objects
             if not has_more:
                 return
             last = str(objects[-1].get("id") or "") if objects else ""
             if last in ("", after.get("starting_after")):
-                raise ProviderUnreadable("Stripe's list was cut.")
+                raise ProviderUnreadable("Stripe's list is incomplete.")
             after = {"starting_after": last}

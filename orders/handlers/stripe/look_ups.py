@@ -46,7 +46,7 @@ def look_up_charge(client: stripe.StripeClient, request: LookUpRequest) -> Outco
         if request.reference.startswith(CHARGE_IDS):
             intent, now = read_intent(client, request.reference, expand=["latest_charge"])
             if operation_of(intent) not in ("", request.operation_id):
-                return of_another(f"{request.reference} was made for another payment.")
+                return of_another(f"{request.reference} belongs to another payment.")
             return _of_intent(intent, request, now=now)
         listed_intent, began_at = find_intent(client, request)
         if listed_intent is None:
@@ -69,7 +69,7 @@ def look_up_capture(client: stripe.StripeClient, request: LookUpRequest) -> Outc
 @renamed(sighting="request")
 def look_up_void(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
     """Retrieve the intent: money that is still held was not released."""
-    return _by_intent(client, request, void_outcome, "the release")
+    return _by_intent(client, request, void_outcome, "the void")
 
 
 @renamed(sighting="request")
@@ -82,7 +82,7 @@ def look_up_refund(client: stripe.StripeClient, request: LookUpRequest) -> Outco
             ids = (id_of(refund), id_of(refund.get("payment_intent")))
             is_ours = operation_of(refund) in ("", request.operation_id)
             if ids != (request.reference, request.payment) or not is_ours:
-                return of_another(f"{request.reference} was made for another payment.")
+                return of_another(f"{request.reference} belongs to another payment.")
             return refund_outcome(refund)
         # Another account would show no refunds of the payment either, and not the payment.
         _, now = read_intent(client, request.payment)
@@ -106,7 +106,7 @@ def read_intent(
     answer: Any = client.v1.payment_intents.retrieve(reference, params={"expand": expand or []})
     intent: dict[str, Any] = answer.to_dict()
     if id_of(intent) != reference:
-        raise ValueError("Stripe answered with another payment than it was asked for.")
+        raise ValueError("Stripe returned a different payment.")
     return intent, time_in(answer.last_response.headers)
 
 
@@ -188,7 +188,7 @@ def _known(outcome: Outcome, request: LookUpRequest) -> Outcome:
     asked_about = request.reference or request.payment
     if not asked_about or outcome.code != "resource_missing":
         return outcome
-    message = f"Stripe knows no {asked_about} at the account of the merchant's present key."
+    message = f"Stripe cannot find {asked_about} with the merchant's current key."
     return replace(outcome, code=NO_SUCH_ID, message=message)
 
 

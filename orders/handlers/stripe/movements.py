@@ -132,7 +132,7 @@ def _unknown_payment(request: ModificationRequest) -> Outcome:
     That says nothing of the payment: the merchant's key opens another account than it was made at.
     """
     return misconfigured(
-        f"Stripe knows no {request.payment}: the merchant's key is one of another account."
+        f"Stripe cannot find {request.payment}: the merchant's key belongs to another account."
     )
 
 
@@ -166,7 +166,7 @@ def _by_its_state(
                 result=Result.UNKNOWN,
                 reference=request.payment,
                 code=f"intent_{current_intent.get('status')}",
-                message="Stripe refused it for the payment's state, which by now is another.",
+                message="Stripe reported a state conflict, but the payment has changed since.",
             )
         return attempt.outcome
 

@@ -36,8 +36,8 @@ class Command(migrate.Command):
         """Migrate, with time-outs that are for migrations instead of requests."""
         if settings.SARVEX_DATABASE_POOLER:
             raise CommandError(
-                "Migrations need PostgreSQL itself: set DATABASE_URL to its address, and"
-                " SARVEX_DATABASE_POOLER to nothing, for this command."
+                "Migrations require a direct connection to PostgreSQL. For this command, point"
+                " DATABASE_URL at the server and unset SARVEX_DATABASE_POOLER."
             )
         self.give_up_at = time.monotonic() + PATIENCE
         connection = connections[options["database"]]

@@ -78,7 +78,7 @@ class TestAVerdict:
         )
 
         assert response.status_code == 422
-        assert "Stripe knows no re_1" in response.text
+        assert "Stripe cannot find re_1" in response.text
         assert acme.order(order_id)["amount_refunded"] == 0
 
     def test_for_what_the_provider_proves_undone_is_refused(
@@ -257,7 +257,7 @@ class TestAVerdict:
         )
 
         assert response.status_code == 422
-        assert "was made for another payment" in response.text
+        assert "belongs to another payment" in response.text
 
     def test_of_a_charge_makes_its_order_once_however_often_it_is_sent(
         self, acme: Shop, stripe: SandboxControl, finance: Person

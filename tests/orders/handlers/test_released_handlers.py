@@ -12,7 +12,9 @@ from django.utils.module_loading import import_string
 from orders.handlers.base import Handler, Result
 from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, OrphanCharge
+from orders.payments import reconcile
 from orders.reconciliation.differences import Comparison
+from orders.reconciliation.possible_verdicts import impossible_verdicts
 from orders.reconciliation.read_balances import read_balance
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.reports.money_movements import known_until
@@ -135,7 +137,7 @@ class TestEveryRelease:
 
 @pytest.mark.parametrize("shop", V0_1, indirect=True)
 class TestWithoutClockAccountAndBalance:
-    def test_an_empty_look_up_proves_nothing(self, shop, stripe):
+    def test_an_empty_look_up_is_left_for_staff(self, shop, stripe):
         send = prepare(shop, "charge")
         stripe.fault("drop_before", account=shop.account, method="POST")
         send()
@@ -143,6 +145,8 @@ class TestWithoutClockAccountAndBalance:
         for _ in range(2):
             shop.let_time_pass(3 * 86_400)
             assert why(send()) == "time_unknown"
+        operation = Operation.objects.get(merchant=shop.id)
+        assert impossible_verdicts(operation, reconcile.ask(operation)) == {}
 
     def test_the_balance_is_unread_instead_of_empty(self, shop, acme):
         shop.bought()

@@ -48,7 +48,7 @@ class TestCreateMerchant:
         assert "PaymentIntents" not in warnings
 
     def test_warns_of_an_unknown_key(self):
-        assert "no such key" in create("sk_test_invalid")
+        assert "does not recognise the key" in create("sk_test_invalid")
 
     @pytest.mark.parametrize("path", ["/v1/account", "/v1/refunds/*"])
     @pytest.mark.parametrize("fault", ["drop_before", "error_before", "rate_limited"])

@@ -131,7 +131,7 @@ class TestAProviderKey:
     def test_that_the_provider_refuses_is_not_set(self, acme: Shop) -> None:
         refusal = told(acme.id, "--stripe-secret-key", "--yes", given="sk_test_invalid\n")
 
-        assert refusal == "refused: Stripe knows no such key; nothing was changed"
+        assert refusal == "refused: Stripe does not recognise the key; nothing was changed"
         assert stored(acme).stripe_secret_key == acme.account
 
     def test_does_not_replace_the_one_that_somebody_else_sets_meanwhile(
