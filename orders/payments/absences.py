@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 from django.conf import settings
 from django.db.models import Min, QuerySet
 
-from orders.handlers.base import KEY_TAKEN, NOT_CONFIRMED, Handler, Outcome, Result
+from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import CLOCK_SLACK, LATEST_ARRIVAL, Span, joined
 from orders.models import Operation, ProviderEvent
@@ -23,13 +23,14 @@ from orders.payments.accounts import account_of, known_account
 NOT_SEEN_YET = "not_seen_yet"
 PROVIDER_ERROR = "provider_error"
 TIME_UNKNOWN = "time_unknown"
+KEY_CONFLICT = "key_conflict"
 OTHER_ACCOUNTS = ("account_unknown", "other_account")
 # Why an absence proves nothing.
 DOUBTS = {
     NOT_SEEN_YET: "the request may still arrive",
     PROVIDER_ERROR: "it reported an internal error and may still complete the request",
     TIME_UNKNOWN: "the send time by the provider's clock is unknown",
-    KEY_TAKEN: "it received a different request with the same idempotency key",
+    KEY_CONFLICT: "another request used the same idempotency key, so a payment may exist",
     "event_seen": "it sent an event about the operation",
     "account_unknown": "the request may have gone to a different account",
     "other_account": "the merchant's key now belongs to a different account",
@@ -42,11 +43,7 @@ def proven(outcome: Outcome, operation: Operation, *, handler: Handler, age: tim
     `age` is how long ago the operation was sent by the database's clock. The provider may be asked
     which account it is, so no transaction may be open.
     """
-    # Without a clock the wait below would never end, so such a handler's decline stands.
-    is_half_created = outcome.code == NOT_CONFIRMED and implements(handler, "ask_time")
-    if is_half_created and not _has_passed(
-        handler.key_window, operation, age=age, provider_now=handler.clock.now()
-    ):
+    if outcome.code == NOT_CONFIRMED and not _is_key_expired(operation, handler, age=age):
         # A half-created payment shows an internal error, even where its response was lost.
         message = "The provider failed after creating the payment, and may still complete it."
         return replace(
@@ -71,6 +68,13 @@ def proven(outcome: Outcome, operation: Operation, *, handler: Handler, age: tim
     )
 
 
+def _is_key_expired(operation: Operation, handler: Handler, *, age: timedelta) -> bool:
+    """Whether the key window is over; by the database's clock alone if the handler has none."""
+    if not implements(handler, "ask_time"):
+        return age >= handler.key_window
+    return _has_passed(handler.key_window, operation, age=age, provider_now=handler.clock.now())
+
+
 def _doubt(
     absent_at: datetime | None, operation: Operation, *, handler: Handler, age: timedelta
 ) -> str:
@@ -81,7 +85,7 @@ def _doubt(
     if not _has_passed(settings.SARVEX_STALE_AFTER, operation, age=age, provider_now=absent_at):
         return TIME_UNKNOWN if is_untimed else NOT_SEEN_YET
     if is_untimed and untimed.had_key_conflict(operation):
-        return KEY_TAKEN
+        return KEY_CONFLICT
     # Whoever was shown the payment of a capture, void or refund has looked at its account.
     is_charge = operation.type == Operation.Type.CHARGE
     if is_charge and (doubt := _doubt_of_account(operation, handler)):
@@ -89,8 +93,7 @@ def _doubt(
     if _events_about(operation).exists():
         return "event_seen"
     is_key_expired = _has_passed(handler.key_window, operation, age=age, provider_now=absent_at)
-    had_error = operation.may_complete_late or (is_untimed and untimed.had_server_error(operation))
-    return PROVIDER_ERROR if had_error and not is_key_expired else ""
+    return PROVIDER_ERROR if untimed.may_complete_late(operation) and not is_key_expired else ""
 
 
 def _has_passed(
@@ -142,7 +145,7 @@ def spans_of(operation: Operation, *, with_itself: bool = True) -> tuple[Span, .
         earlier = _tries(operation).filter(retry_count__lt=operation.retry_count)
         tries += filter(_may_have_arrived, earlier)
     spans = joined(map(_span, tries))
-    if any(attempt.may_complete_late for attempt in tries):
+    if any(map(untimed.may_complete_late, tries)):
         # The provider can create the payment at any later time.
         return (Span(begin=spans[-1].begin),)
     return spans

@@ -200,7 +200,7 @@ def _proven_answer(operation: Operation, request: LookUpRequest, *, now: datetim
     if outcome.result is Result.NOT_SENT and operation.provider_sent_at is None:
         # The wider search can be long, so it runs only as the last step of the proof.
         connection.close()
-        return prove(query_provider(operation, untimed.widen(request)))
+        return prove(query_provider(operation, untimed.widen(request, operation)))
     return outcome
 
 

@@ -16,7 +16,7 @@ from django.utils.module_loading import import_string
 
 from audit.models import MutationAttempt
 from orders.handlers.defaults import implements
-from orders.handlers.look_up_request import LookUpRequest, Span
+from orders.handlers.look_up_request import LATEST_ARRIVAL, LookUpRequest, Span
 from orders.models import Operation
 from orders.models.secrets import encrypted_at
 
@@ -34,9 +34,10 @@ def latest_sent_at(operation: Operation) -> datetime:
     return min(latest, operation.provider_missed_at or latest)
 
 
-def widen(request: LookUpRequest) -> LookUpRequest:
+def widen(request: LookUpRequest, operation: Operation) -> LookUpRequest:
     """Return a look-up that finds the operation even if the database's clock was wrong."""
-    return replace(request, spans=(Span(begin=request.spans[-1].begin - MAX_CLOCK_ERROR),))
+    end = None if may_complete_late(operation) else latest_sent_at(operation) + LATEST_ARRIVAL
+    return replace(request, spans=(Span(begin=request.spans[-1].begin - MAX_CLOCK_ERROR, end=end),))
 
 
 def used_current_key(operation: Operation) -> bool:
@@ -52,8 +53,10 @@ def used_current_key(operation: Operation) -> bool:
     return stored_at is not None and stored_at <= cutoff
 
 
-def had_server_error(operation: Operation) -> bool:
-    """Whether any attempt got a 5xx. Version 0.1.0 released those without waiting."""
+def may_complete_late(operation: Operation) -> bool:
+    """Whether it got a 5xx. Version 0.1.0 set no flag, so untimed operations use the audit log."""
+    if operation.may_complete_late or operation.provider_sent_at:
+        return operation.may_complete_late
     return _responses(operation).filter(handler_response__http_status__gte=500).exists()
 
 

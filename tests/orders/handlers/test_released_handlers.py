@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone
 from django.utils.module_loading import import_string
 
-from orders.handlers.base import Handler, Result
+from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, OrphanCharge
 from orders.payments import reconcile
@@ -20,6 +20,7 @@ from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.reports.money_movements import known_until
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import why
+from tests.orders.handlers.examplepay import v0_1
 from tests.people import member_of
 from tests.shop import Shop, new_key
 
@@ -147,6 +148,18 @@ class TestWithoutClockAccountAndBalance:
             assert why(send()) == "time_unknown"
         operation = Operation.objects.get(merchant=shop.id)
         assert impossible_verdicts(operation, reconcile.ask(operation)) == {}
+
+    def test_a_half_created_payment_is_held_for_the_key_window(self, shop, stripe, monkeypatch):
+        declined = Outcome(result=Result.DECLINED, code=NOT_CONFIRMED, message="Not attempted.")
+        monkeypatch.setattr(v0_1.ExamplePay, "look_up_charge", lambda *_: declined)
+        send = prepare(shop, "charge")
+        stripe.fault("drop_before", account=shop.account, method="POST")
+        send()
+
+        shop.let_time_pass(3600)
+        assert why(send()) == "provider_error"
+        shop.let_time_pass(86_400)
+        assert send().status == 402
 
     def test_the_balance_is_unread_instead_of_empty(self, shop, acme):
         shop.bought()

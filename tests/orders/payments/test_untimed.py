@@ -9,8 +9,11 @@ from django.core.management import call_command
 from django.db import connection
 from django.utils import timezone
 
+from orders.handlers.base import Outcome, Result
 from orders.models import Merchant, Operation
 from orders.models.secrets import encrypt
+from orders.payments import reconcile, untimed
+from orders.payments.settle import settle
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import why
 from tests.orders.handlers.test_released_handlers import prepare
@@ -108,6 +111,28 @@ def test_a_server_error_is_held_for_the_key_window(lose, wait):
     assert send().status == 200
 
 
+def test_a_released_server_error_that_completed_later_is_found(lose, acme, stripe, wait):
+    send, operation = lose(fault="error_before")
+    Operation.objects.filter(id=operation.id).update(looks=1)
+    settle(operation.id, Outcome(result=Result.NOT_SENT), actor="system:test", now=timezone.now())
+    wait(3 * HOUR)
+    payment = make_intent(stripe, acme, operation.id)
+    wait(2 * DAY)
+
+    assert send().json()["payment"]["reference"] == payment
+    assert stripe.summary(acme.account).charges == 1
+
+
+@pytest.mark.parametrize("fault", ["drop_before", "error_before"])
+def test_the_wider_search_is_open_ended_only_after_a_server_error(lose, fault):
+    _, operation = lose(fault=fault)
+
+    (span,) = untimed.widen(reconcile.look_up_request_for(operation), operation).spans
+
+    latest = operation.submitted_at + timedelta(days=1, minutes=10)
+    assert span.end == (None if fault == "error_before" else latest)
+
+
 def test_a_half_created_payment_is_declined_in_the_end(lose, acme, stripe, wait):
     send, operation = lose()
     make_intent(stripe, acme, operation.id, confirm=False)
@@ -122,7 +147,7 @@ def test_a_key_that_another_request_used_is_left_for_staff(lose, wait):
     send, operation = lose(fault="error_before", status=400, type="idempotency_error")
     wait(3 * DAY)
 
-    assert why(send()).startswith("key_taken")
+    assert [why(send()), why(send())] == ["key_conflict", "key_conflict"]
     assert "needs staff" in migrate_line(operation)
 
 
