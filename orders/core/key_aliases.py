@@ -11,6 +11,8 @@ from dataclasses import replace
 from idempotency.answers import Claim
 from idempotency.models import IdempotencyRecord
 from orders.base.id_formats import CHECKOUT_ID
+from orders.models import OrphanCharge
+from orders.models.orders import request_digits
 
 # An attempt that was rejected, or lost in a restore, has a number but no record.
 MAX_UNRECORDED_ATTEMPTS = 20
@@ -42,12 +44,17 @@ def resolve_alias(claim: Claim) -> Claim:
     """Return the claim under the key of the latest identical attempt, if there is one.
 
     A keyless request gets the alias in its `Idempotency-Key` response header, so a retry can
-    send it back.
+    send it back. A paid attempt whose record was lost in a restore comes first.
     """
+    keys = expand_key(claim.key, merchants=[claim.merchant])
+    by_digits = {
+        request_digits(merchant=claim.merchant, key=key, generation=0): key for key in keys
+    }
+    orphans = OrphanCharge.held().filter(merchant_id=claim.merchant, request_digits__in=by_digits)
+    if orphan := orphans.order_by("made_at").last():
+        return replace(claim, key=by_digits[orphan.request_digits])
     attempts = IdempotencyRecord.objects.filter(
-        merchant=claim.merchant,
-        key__in=expand_key(claim.key, merchants=[claim.merchant]),
-        fingerprint=claim.fingerprint,
+        merchant=claim.merchant, key__in=keys, fingerprint=claim.fingerprint
     )
-    keys = list(attempts.order_by("-id").values_list("key", flat=True))
-    return replace(claim, key=keys[0]) if keys and claim.key not in keys else claim
+    latest = attempts.order_by("id").values_list("key", flat=True).last()
+    return replace(claim, key=latest or claim.key)

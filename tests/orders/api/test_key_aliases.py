@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 import pytest
 
 from orders.purchases.request_status import what_happened
+from tests.idempotency.rows import let_answers_age
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.restores import lose_purchase
+from tests.restores import lose_purchase, purchase_of
 from tests.shop import new_key, open_shop
 
 DECLINED = "pm_card_chargeDeclined"
@@ -70,6 +73,29 @@ class TestTheCheckoutAlias:
         assert "Idempotency-Expires" in first.headers
         assert (retry.replayed, retry.content) == (True, first.content)
         assert len(shop.operations()) == 1
+
+    def test_replays_the_payment_and_not_an_earlier_decline(self, shop, stripe):
+        checkout = shop.checkout()
+        alias = f"checkout:{checkout}"
+        decline = {"status": 402, "type": "card_error", "code": "card_declined"}
+        stripe.fault("error_before", account=shop.account, method="POST", **decline)
+        assert shop.complete(checkout, alias).status == 402
+        let_answers_age(timedelta(seconds=61), merchant=shop.id)
+        paid = shop.complete(checkout, None)
+
+        assert paid.status == 200
+        assert shop.complete(checkout, alias).content == paid.content
+
+    def test_recovers_a_payment_whose_record_was_lost(self, alone, shop, stripe):
+        checkout = shop.checkout()
+        first = shop.complete(checkout, None)
+        lose_purchase(checkout)
+        reconciled(shop)
+
+        retry = shop.complete(checkout, first.headers["Idempotency-Key"])
+
+        assert purchase_of(retry) == purchase_of(first)
+        assert stripe.summary(shop.account).charges == 1
 
     def test_finds_a_free_order(self, shop):
         checkout = shop.checkout(discount_amount=3500)
