@@ -4,21 +4,27 @@ from __future__ import annotations
 
 from http import HTTPStatus
 
+from django.contrib import messages
 from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 
+from orders.people.forms.claims import earlier_request
 from orders.people.viewer import NO_COPY, Viewer
 
 
 def confirmation(
     request: HttpRequest, viewer: Viewer, order_id: str, verb: str, intent: str
 ) -> HttpResponse:
-    """Redirect to the action's form. It keeps the intent, so the action cannot run twice."""
+    """Show that the form was sent, or else that it expired: its values were in a 0.1.0 cookie."""
     order = viewer.order(order_id)
     if not viewer.may(permission := f"orders.{verb}_order"):
         raise PermissionDenied(permission)
-    url = reverse(f"pages:{verb}", args=[order.id], query={"intent": intent})
+    if earlier_request(viewer, order.merchant_id, intent):
+        url = reverse(f"pages:{verb}", args=[order.id], query={"intent": intent})
+    else:
+        messages.warning(request, "This form has expired. Check the order before you start again.")
+        url = viewer.address("purchase", purchase_id=order.id)
     return HttpResponseRedirect(
         url, status=HTTPStatus.SEE_OTHER, headers={"Cache-Control": NO_COPY}
     )

@@ -164,21 +164,23 @@ def serve(request: HttpRequest, step: Step[Any]) -> HttpResponse:
     if not step.may():
         is_for_others = not step.viewer.may(step.permission)
         raise PermissionDenied(step.permission if is_for_others else "")
-    if request.method == "POST":
+    is_post = request.method == "POST"
+    if is_post and "intent" in request.POST:
         return _do(request, step)
     intent = request.GET.get("intent", "")
     if not is_intent(intent):
-        return HttpResponseRedirect(f"{request.path}?intent={new_intent()}")
+        return HttpResponseRedirect(
+            f"{request.path}?intent={new_intent()}", preserve_request=is_post
+        )
     earlier = earlier_request(step.viewer, step.merchant_id, intent)
-    return _ask(request, step, initial={"intent": intent}, earlier=earlier)
+    # As in version 0.1.0, a post without an intent only fills in the form.
+    typed = step.form_class(request.POST, step=step).typed() if is_post else {}
+    return _ask(request, step, initial={**typed, "intent": intent}, earlier=earlier)
 
 
 def _do(request: HttpRequest, step: Step[Any]) -> HttpResponse:
     """Do it, and say what came of it."""
     form = step.form_class(request.POST, step=step)
-    if "intent" not in request.POST:
-        # As in version 0.1.0, a post without an intent only leads to the confirmation.
-        return _ask(request, step, initial=form.typed())
     if not form.is_valid():
         return _ask(request, step, form=form, status=UNPROCESSABLE)
     intent = form.cleaned_data["intent"]

@@ -126,9 +126,27 @@ class TestEarlierForms:
 
         assert acme.order(order_id)["amount_refunded"] == 500
 
-    def test_a_confirmation_url_keeps_its_intent(self, acme):
-        path = f"/orders/{acme.bought()}/refund"
+    def test_a_post_without_an_intent_is_not_offered_again_after_it_was_confirmed(self, acme):
+        order_id, manager = acme.bought(), member_of(acme, "manager")
+        url = manager.client.post(f"/orders/{order_id}/refund", {"amount": "5.00"}).url
 
-        response = member_of(acme, "manager").client.post(f"{path}/{INTENT}")
+        for _ in range(2):
+            manager.send(url, filled_in(manager.send(url, {"amount": "5.00"}).text))
+
+        assert acme.order(order_id)["amount_refunded"] == 500
+
+    def test_a_confirmation_url_shows_that_its_form_was_sent(self, acme):
+        path, manager = f"/orders/{acme.bought()}/refund", member_of(acme, "manager")
+        manager.do(path, amount="5.00", intent=INTENT)
+
+        response = manager.client.post(f"{path}/{INTENT}")
 
         assert (response.status_code, response.url) == (303, f"{path}?intent={INTENT}")
+
+    def test_an_unsent_confirmation_does_not_become_a_full_refund(self, acme):
+        order_id = acme.bought()
+
+        page = member_of(acme, "manager").send(f"/orders/{order_id}/refund/{INTENT}", {})
+
+        assert page.redirect_chain == [(f"/orders/{order_id}", 303)]
+        assert "This form has expired" in page.text
