@@ -144,7 +144,7 @@ def spans_of(operation: Operation, *, with_itself: bool = True) -> tuple[Span, .
     if operation.retry_count:
         earlier = _tries(operation).filter(retry_count__lt=operation.retry_count)
         tries += filter(_may_have_arrived, earlier)
-    spans = joined(map(_span, tries))
+    spans = joined(_span(attempt, is_earlier=attempt is not operation) for attempt in tries)
     if any(map(untimed.may_complete_late, tries)):
         # The provider can create the payment at any later time.
         return (Span(begin=spans[-1].begin),)
@@ -177,10 +177,13 @@ def _may_have_arrived(operation: Operation) -> bool:
     return bool(operation.provider_sent_at or operation.looks or operation.error_code != "not_sent")
 
 
-def _span(operation: Operation) -> Span:
+def _span(operation: Operation, *, is_earlier: bool) -> Span:
+    # The current attempt gets this margin only in the last step of its proof (`untimed.widen`).
+    is_untimed = is_earlier and operation.provider_sent_at is None
+    margin = untimed.MAX_CLOCK_ERROR if is_untimed else timedelta(0)
     missed_at = operation.provider_missed_at or operation.settled_at
-    end = missed_at + LATEST_ARRIVAL if missed_at else None
-    return Span(begin=_sent_at(operation) - CLOCK_SLACK, end=end)
+    end = missed_at + LATEST_ARRIVAL + margin if missed_at else None
+    return Span(begin=_sent_at(operation) - CLOCK_SLACK - margin, end=end)
 
 
 def _sent_at(operation: Operation) -> datetime:

@@ -111,7 +111,11 @@ def test_a_server_error_is_held_for_the_key_window(lose, wait):
     assert send().status == 200
 
 
-def test_a_released_server_error_that_completed_later_is_found(lose, acme, stripe, wait):
+@pytest.mark.parametrize("clock_error", [0, 14 * HOUR])
+def test_a_released_server_error_that_completed_later_is_found(
+    lose, acme, stripe, wait, clock_error
+):
+    stripe.shift_clock(-clock_error)
     send, operation = lose(fault="error_before")
     Operation.objects.filter(id=operation.id).update(looks=1)
     settle(operation.id, Outcome(result=Result.NOT_SENT), actor="system:test", now=timezone.now())
