@@ -245,6 +245,15 @@ class TestATamperedLog:
 
         assert "BROKEN" in outcome(late_through=ALL_LINKS, digest=CHAIN["seals"][2]["digest"])
 
+    def test_fails_against_an_old_digest_that_is_outside_the_chain(self):
+        load()
+        alter()
+        as_owner(SEALS, "DELETE FROM audit_seal WHERE number < 3", rows=None)
+        as_owner(SEALS, "UPDATE audit_seal SET number = 0")
+        seal_trail()
+
+        assert "BROKEN" in outcome(late_through=ALL_LINKS, digest=CHAIN["seals"][2]["digest"])
+
     def test_gets_no_proof_even_with_a_forged_carry_over(self):
         load()
         alter()

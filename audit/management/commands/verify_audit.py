@@ -72,6 +72,7 @@ class Command(BaseCommand):
             label = "BROKEN" if finding.is_broken else "UNVERIFIED"
             self.stdout.write(f"{label} {finding.subject}: {finding.reason}")
         seals = LegacySeal.objects.all() if last_seal() else LegacySeal.objects.none()
+        seals = seals.filter(number__gt=0, last_id__gt=0)  # no other row is checked
         if digest and not (
             Link.objects.filter(digest=digest).exists() or seals.filter(digest=digest).exists()
         ):
