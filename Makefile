@@ -3,7 +3,9 @@ SHELL := /bin/sh
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
-PYTEST = $(BIN)/python -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,3))
+# System tests often wait for other processes, so they get one more worker.
+WORKERS = $(if $(filter test-system,$@),4,3)
+PYTEST = $(BIN)/python -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
 .DEFAULT_GOAL := help
 .PHONY: help run test test-system check lint test-wheel conformance bench proof crash-matrix storms screenshots lock
 MAKEFLAGS += --no-print-directory
