@@ -10,6 +10,7 @@ from django.db import connection
 from django.utils import timezone
 
 from orders.handlers.base import Outcome, Result
+from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation
 from orders.models.secrets import encrypt
 from orders.payments import reconcile, untimed
@@ -111,17 +112,19 @@ def test_a_server_error_is_held_for_the_key_window(lose, wait):
     assert send().status == 200
 
 
-@pytest.mark.parametrize("clock_error", [0, 14 * HOUR])
+@pytest.mark.parametrize(("clock_error", "delay"), [(0, 30 * HOUR), (14 * HOUR, 3 * HOUR)])
 def test_a_released_server_error_that_completed_later_is_found(
-    lose, acme, stripe, wait, clock_error
+    lose, acme, stripe, clock_error, delay
 ):
     stripe.shift_clock(-clock_error)
     send, operation = lose(fault="error_before")
     Operation.objects.filter(id=operation.id).update(looks=1)
     settle(operation.id, Outcome(result=Result.NOT_SENT), actor="system:test", now=timezone.now())
-    wait(3 * HOUR)
+    # Only the provider's clock moves: ageing the rows would hide the clock error.
+    stripe.shift_clock(delay)
     payment = make_intent(stripe, acme, operation.id)
-    wait(2 * DAY)
+    stripe.shift_clock(2 * DAY)
+    handler_for("stripe", operation.merchant).ask_time()
 
     assert send().json()["payment"]["reference"] == payment
     assert stripe.summary(acme.account).charges == 1
