@@ -4,34 +4,18 @@ from __future__ import annotations
 
 from typing import Any
 
-from django import forms
 from django.db.models import QuerySet
 from django.http import HttpRequest
 
+from audit.admin import TrailFilters as AuditFilters
 from audit.models import MutationAttempt
 from audit.queries import attempts
 from orders.admin.lists import Column, Filters, Looking
 from orders.admin.showing import by_id, code, link_to_key, merchant_link, moment, outcome_of
 
 
-class TrailFilters(Filters):
-    merchant = forms.CharField(label="Merchant", required=False, max_length=64)
-    order_id = forms.CharField(label="Order", required=False, max_length=64)
-    idempotency_key = forms.CharField(label="Idempotency key", required=False, max_length=255)
-    request_id = forms.CharField(label="Request", required=False, max_length=128)
-    mutation_type = forms.CharField(label="What", required=False, max_length=40)
-    actor = forms.CharField(label="By", required=False, max_length=255)
-
-    def narrow(self, rows: QuerySet[MutationAttempt]) -> QuerySet[MutationAttempt]:
-        """Return the lines that meet what was filled in."""
-        exact = {name: value for name, value in self.cleaned_data.items() if value}
-        if "merchant" in exact:
-            exact["merchant_id"] = exact.pop("merchant")
-        # As the indexes are: they leave out the lines that say nothing there.
-        for name in ("order_id", "idempotency_key", "request_id"):
-            if name in exact:
-                rows = rows.exclude(**{name: ""})
-        return rows.filter(**exact)
+class TrailFilters(AuditFilters, Filters):
+    """The audit app's filters on a back-office list."""
 
 
 class Trail(Looking):
