@@ -101,6 +101,11 @@ class StripeHandler(Handler):
             return None
         return lazy.client.cached_client(self._key, self._address, self._timeout)
 
+    @property
+    def client(self) -> stripe.StripeClient | None:
+        """The SDK client for the merchant's key, or None without a usable key."""
+        return self._client
+
     def provider_url(self, reference: str) -> str:
         """Return the payment's page in the dashboard, in test or live mode; none without a key."""
         if not self._key:
@@ -176,27 +181,28 @@ class StripeHandler(Handler):
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
         """List the PaymentIntents that were created in that time."""
-        yield from lazy.payments.payments_made(self._client_to_read(), begin, end)
+        yield from lazy.payments.payments_made(self.client_to_read(), begin, end)
 
     def payments_reversed(self, begin: datetime, end: datetime) -> Iterator[str]:
         """List the PaymentIntents whose refunds and disputes began or changed in that time."""
-        yield from lazy.payments.payments_reversed(self._client_to_read(), begin, end)
+        yield from lazy.payments.payments_reversed(self.client_to_read(), begin, end)
 
     def reservations_ended(self, begin: datetime, end: datetime) -> Iterator[str]:
         """List the PaymentIntents that were captured late, canceled or expired in that time."""
-        yield from lazy.payments.reservations_ended(self._client_to_read(), begin, end)
+        yield from lazy.payments.reservations_ended(self.client_to_read(), begin, end)
 
     def balance_transactions(
         self, begin: datetime, end: datetime
     ) -> Iterator[BalanceTransactionData]:
         """List the balance transactions that were created in that time."""
-        yield from lazy.balance.balance_transactions(self._client_to_read(), begin, end)
+        yield from lazy.balance.balance_transactions(self.client_to_read(), begin, end)
 
     def paid_out_with(self, payout: str) -> Iterator[str]:
         """List the balance transactions of a payout."""
-        yield from lazy.balance.paid_out_with(self._client_to_read(), payout)
+        yield from lazy.balance.paid_out_with(self.client_to_read(), payout)
 
-    def _client_to_read(self) -> stripe.StripeClient:
+    def client_to_read(self) -> stripe.StripeClient:
+        """Return the SDK client. Raises `ProviderUnreadable` without a usable key."""
         if self._client is None:
             raise ProviderUnreadable("The merchant has no usable Stripe key.")
         return self._client
