@@ -35,7 +35,12 @@ TOLERANCE = 300  # seconds between a signature's time and ours: Stripe's own def
 
 
 def read_event(raw: bytes, signature: str, secret: str, *, now: datetime) -> ProviderEventData:
-    """Verify an event's signature, five minutes around now, and read it.
+    """Verify an event and read it. Raises `ForgedEvent`."""
+    return _notice(verified(raw, signature, secret, now=now), raw)
+
+
+def verified(raw: bytes, signature: str, secret: str, *, now: datetime) -> dict[str, Any]:
+    """Verify an event's signature, five minutes around now, and return the event.
 
     Raises:
         ForgedEvent: the signature is not of this body, not of this secret, or not of this time.
@@ -47,14 +52,14 @@ def read_event(raw: bytes, signature: str, secret: str, *, now: datetime) -> Pro
     try:
         if not _is_signed(raw, signature, secret):
             raise ForgedEvent("The signature does not match the body.", reason="wrong_signature")
-        event = json.loads(raw)
+        event: dict[str, Any] = json.loads(raw)
         is_thin = event.get("object") == "v2.core.event"
     except (ValueError, AttributeError) as error:  # no JSON, or no object
         raise ForgedEvent("The event cannot be read.", reason="unreadable") from error
     _refuse_other_times(signature, now=now)
     if is_thin:
         raise ForgedEvent(THIN_EVENT, reason="unreadable")
-    return _notice(event, raw)
+    return event
 
 
 def _is_signed(raw: bytes, signature: str, secret: str) -> bool:

@@ -211,8 +211,13 @@ class StripeHandler(Handler):
         self, raw: bytes, headers: Mapping[str, str], *, now: datetime
     ) -> ProviderEventData:
         """Verify `Stripe-Signature` over the raw bytes, five minutes around now, and read it."""
+        secret = self.signing_secret("webhook_secret")
+        return lazy.events.read_event(raw, headers.get("Stripe-Signature", ""), secret, now=now)
+
+    def signing_secret(self, *names: str) -> str:
+        """Return the first of these secrets that is set. Raises `ForgedEvent` without one."""
         try:
-            secret = self._stored.value("webhook_secret")
+            secret = next(filter(None, map(self._stored.value, names)), "")
         except SecretUnreadable as error:
             log.exception("stripe_webhook_secret_unreadable", merchant=self._merchant.id)
             message = "The merchant's signing secret cannot be read."
@@ -220,7 +225,7 @@ class StripeHandler(Handler):
         if not secret:
             message = "The merchant has no signing secret for events."
             raise ForgedEvent(message, reason="no_secret")
-        return lazy.events.read_event(raw, headers.get("Stripe-Signature", ""), secret, now=now)
+        return secret
 
 
 def _unsaved_credentials(merchant: Merchant) -> ProviderCredential | None:
