@@ -8,6 +8,7 @@ from typing import Any
 import requests
 
 from .provider_client import ProviderControl
+from .spending_client import ConnectControl, IssuingControl
 from .summary import Summary
 
 PATIENCE = 600.0  # seconds; longer than any wait that is asked for below
@@ -31,6 +32,14 @@ class SandboxControl:
     def provider(self, handler: str, account: str | None = None) -> ProviderControl:
         """Return the controls that all simulators have, bound to one of them and an account."""
         return ProviderControl(self, handler, account)
+
+    def connect(self, account: str | None = None) -> ConnectControl:
+        """Return the controls of a Stripe account's connected accounts and transfers."""
+        return ConnectControl(self, "stripe", account)
+
+    def issuing(self, account: str | None = None) -> IssuingControl:
+        """Return the controls of a Stripe account's issued cards."""
+        return IssuingControl(self, "stripe", account)
 
     def call(
         self,

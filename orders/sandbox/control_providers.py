@@ -13,6 +13,7 @@ from .simulator import TokenRequest
 TYPES = {
     "payment": str, "dispute": str, "refund": str, "amount": int,
     "inquiry": bool, "won": bool, "succeeded": bool,
+    "connected_account": str, "onboarded": bool, "complete": bool,
 }  # fmt: skip
 TYPE_NAMES = {str: "a string", int: "an integer", bool: "true or false"}
 

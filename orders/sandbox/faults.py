@@ -25,7 +25,7 @@ ACTIONS = {
     "wrong_amount": "acts on another amount than the one asked for",
 }
 HANG_MS = 600_000
-KINDS = ("charge", "capture", "void", "refund", "read", "other")
+KINDS = ("charge", "capture", "void", "refund", "payout", "read", "other")
 
 
 @dataclass(slots=True)

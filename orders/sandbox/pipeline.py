@@ -34,6 +34,9 @@ class Pipeline(ABC):
     @abstractmethod
     def release_key(self) -> None: ...
 
+    async def prepare(self) -> None:  # noqa: B027 - optional
+        """Do what has to wait for another server. `execute` follows without a pause."""
+
     @abstractmethod
     def execute(self) -> Response: ...
 
@@ -60,7 +63,7 @@ class Pipeline(ABC):
             try:
                 await self._wait_default_delay()
                 await self._hold("before")
-                response = self._act()
+                response = await self._act()
             finally:
                 self.release_key()
         elif response.replayed:
@@ -81,13 +84,14 @@ class Pipeline(ABC):
                 return self._fault_response(fault)
         return response
 
-    def _act(self) -> Response:
+    async def _act(self) -> Response:
         """Execute and commit, with nothing else running in between."""
         for fault in self.faults:
             if fault.action in ("error_before", "error_then_complete"):
                 response = self._fault_response(fault)
                 self.commit(response, response)
                 return response
+        await self.prepare()
         response = self.execute()
         stored_errors = (
             self._fault_response(fault)

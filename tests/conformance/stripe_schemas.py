@@ -14,9 +14,18 @@ from orders.sandbox.stripe.forms import parse
 from orders.sandbox.stripe.routes import find
 from tests.orders.sandbox.server import PREVIEW
 
-FILES = (f"api_{API_VERSION}.json", f"shared_tokens_{PREVIEW}.json", "examples_2026-08.json")
+FILES = (
+    f"api_{API_VERSION}.json",
+    f"spending_{API_VERSION}.json",
+    f"shared_tokens_{PREVIEW}.json",
+    "examples_2026-08.json",
+)
 # The schema files omit these resources. Their field names are checked against the SDK's types.
 SDK_ROUTES = {
+    "accounts": (sdk.AccountListParams, "list of Account"),
+    "accounts/*": (sdk.AccountRetrieveParams, "Account"),
+    "issuing/cardholders": (sdk.issuing.CardholderListParams, "list of Issuing.Cardholder"),
+    "transfers/*/reversals": (sdk.TransferReversalListParams, "list of TransferReversal"),
     "account": (sdk.AccountRetrieveCurrentParams, "Account"),
     "balance": (sdk.BalanceRetrieveParams, "Balance"),
     "balance_transactions/*": (sdk.BalanceTransactionRetrieveParams, "BalanceTransaction"),
@@ -33,8 +42,18 @@ SDK_ROUTES = {
         "Radar.EarlyFraudWarning",
     ),
 }
+SDK_WRITES = {
+    "accounts": (sdk.AccountCreateParams, "Account"),
+    "account_links": (sdk.AccountLinkCreateParams, "AccountLink"),
+    "issuing/cardholders": (sdk.issuing.CardholderCreateParams, "Issuing.Cardholder"),
+    "test_helpers/issuing/transactions/create_unlinked_refund": (
+        sdk.test_helpers.issuing.TransactionCreateUnlinkedRefundParams,
+        "Issuing.Transaction",
+    ),
+}
 SDK_OBJECTS = (
     stripe.Account,
+    stripe.AccountLink,
     stripe.Balance,
     stripe.Payout,
     stripe.Review,
@@ -78,22 +97,27 @@ def close_enum(schema):
 
 class StripeSchemas:
     def __init__(self, folder):
-        stable, preview, self.examples = (
+        stable, spending, preview, self.examples = (
             json.loads((folder / name).read_text(), object_hook=close_enum) for name in FILES
         )
-        self.definitions = {**stable["$defs"], **preview["$defs"]}
+        self.definitions = {**stable["$defs"], **spending["$defs"], **preview["$defs"]}
         for sdk_type in SDK_OBJECTS:
             self.definitions[definition_name(sdk_type.OBJECT_NAME)] = from_sdk(sdk_type)
-        self.definitions["BalanceTransaction"]["properties"]["source"]["anyOf"].append(
-            ref("Payout")
+        self.definitions["BalanceTransaction"]["properties"]["source"]["anyOf"].extend(
+            [ref("Payout"), ref("Transfer")]
         )
+        # Errors are checked against a payment's, whose codes omit this one of Connect.
+        error = self.definitions["PaymentIntent.LastPaymentError"]
+        error["properties"]["code"]["enum"].append("insufficient_capabilities_for_transfer")
         self.operations = {
             (method.upper(), re.sub(r"\{\w+\}", "*", path.removeprefix("/v1/"))): operation
-            for path, methods in {**stable["paths"], **preview["paths"]}.items()
+            for document in (stable, spending, preview)
+            for path, methods in document["paths"].items()
             for method, operation in methods.items()
         }
-        for path, (params, returns) in SDK_ROUTES.items():
-            self.operations["GET", path] = {"params": from_sdk(params), "returns": returns}
+        for method, routes in (("GET", SDK_ROUTES), ("POST", SDK_WRITES)):
+            for path, (params, returns) in routes.items():
+                self.operations[method, path] = {"params": from_sdk(params), "returns": returns}
 
     def route(self, exchange):
         """Return the method and path pattern. Raises for a route that Stripe does not have."""

@@ -9,8 +9,10 @@ import pytest
 from jsonschema import ValidationError
 
 from orders.sandbox.stripe import disputes, intent_params
+from orders.sandbox.stripe.issuing.actions import ADDRESS
 from orders.sandbox.stripe.routes import API
-from tests.orders.sandbox.server import PREVIEW, Till, error_of
+from tests.orders.sandbox.receiver import receiver
+from tests.orders.sandbox.server import PREVIEW, RETURN_URL, Till, error_of
 
 
 @pytest.fixture
@@ -71,19 +73,70 @@ def reverse_payments(till, control):
     control.open_review(till.pay().id)
 
 
+def pay_connected_account(till, control):
+    account = till.post("accounts", type="express", capabilities={"transfers": {"requested": True}})
+    urls = {"return_url": RETURN_URL, "refresh_url": RETURN_URL}
+    till.post("account_links", account=account["id"], type="account_onboarding", **urls)
+    control.connect(till.key).finish_onboarding(account["id"])
+    transfer = till.post(
+        "transfers", amount=900, currency="usd", destination=account["id"], transfer_group="op_1"
+    )
+    till.post(f"transfers/{transfer['id']}/reversals", amount=100)
+    till.get(f"transfers/{transfer['id']}/reversals")
+
+
+def use_issued_card(till, control):
+    cardholder = till.post("issuing/cardholders", name="Ada", billing={"address": ADDRESS})["id"]
+    card = till.post(
+        "issuing/cards",
+        cardholder=cardholder,
+        currency="usd",
+        type="virtual",
+        lifecycle_controls={"cancel_after": {"payment_count": 9}},
+        spending_controls={"spending_limits": [{"amount": 5000, "interval": "all_time"}]},
+    )["id"]
+    path = "test_helpers/issuing/authorizations"
+    till.post(path, card=card, amount=100)
+    till.post(f"issuing/cards/{card}", status="active", metadata={"operation": "op_1"})
+    till.post("ephemeral_keys", issuing_card=card, nonce="nonce")
+    held = f"{path}/{till.post(path, card=card, amount=1000)['id']}"
+    till.post(f"{held}/increment", increment_amount=9000)
+    till.post(f"{held}/reverse", reverse_amount=100)
+    till.post(f"{held}/expire")
+    [capture] = till.post(f"{held}/capture", capture_amount=500)["transactions"]
+    till.post(f"test_helpers/issuing/transactions/{capture['id']}/refund")
+    for name in ("create_force_capture", "create_unlinked_refund"):
+        till.post(f"test_helpers/issuing/transactions/{name}", card=card, amount=100)
+    with receiver() as endpoint:
+        control.issuing(till.key).configure_authorizations(url=endpoint.url)
+        till.post(path, card=card, amount=100)
+
+
 def test_every_route_and_event_type(till, stripe, traffic):
-    for scenario in (use_payment_methods, make_payments, reverse_payments):
+    for scenario in (
+        use_payment_methods,
+        make_payments,
+        reverse_payments,
+        pay_connected_account,
+        use_issued_card,
+    ):
         scenario(till, stripe)
     for path in (
+        "accounts",
         "balance_transactions",
         "charges",
         "disputes",
         "events",
+        "issuing/authorizations",
+        "issuing/cardholders",
+        "issuing/cards",
+        "issuing/transactions",
         "payment_intents",
         "payouts",
         "radar/early_fraud_warnings",
         "refunds",
         "reviews",
+        "transfers",
     ):
         till.get(f"{path}/{till.get(path, limit=100)['data'][0]['id']}")
     till.get("account")
@@ -92,7 +145,7 @@ def test_every_route_and_event_type(till, stripe, traffic):
     till.get("charges", expand=["data.refunds.data.balance_transaction"])
 
     assert traffic.validate() == {" ".join(route) for route in API}
-    source = "".join(path.read_text() for path in Path(disputes.__file__).parent.glob("*.py"))
+    source = "".join(path.read_text() for path in Path(disputes.__file__).parent.rglob("*.py"))
     event_types = set(re.findall(r'emit\(\s*"([\w.]+)"', source))
     assert len(event_types) > 20
     assert event_types <= {event["type"] for event in stripe.events(till.key)}
@@ -130,6 +183,16 @@ def test_errors(till, stripe, traffic):
     error_of(400, till.pay)
 
     assert len(traffic.validate(requests=False)) == 4
+
+
+def test_transfer_errors(till, stripe, traffic):
+    connect = stripe.connect(till.key)
+    connect.configure(insufficient_balance=True)
+    for account in ("acct_x", connect.create_account(onboarded=False), connect.create_account()):
+        error_of(400, till.post, "transfers", amount=900, currency="usd", destination=account)
+    error_of(403, till.get, "accounts/acct_x")
+
+    assert traffic.validate() == {"POST transfers", "GET accounts/*"}
 
 
 @pytest.mark.parametrize("action", ["Create", "Update", "Confirm"])

@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import hashlib
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, cast
 
 from ..clock import Clock
 from ..encoding import encoded
 from ..identifiers import new_id
+from .connect.records import ConnectedAccount, Transfer, TransferReversal
 from .errors import no_such
 from .idempotency import Keys
+from .issuing.records import Authorization, Cardholder, CardTransaction, IssuedCard, IssuingSettings
 from .records import (
+    PREFIXES_BY_TYPE,
     TYPES_BY_PREFIX,
     AccountOptions,
     BalanceTransaction,
@@ -137,6 +140,13 @@ class Account:
         self.fraud_warnings: Shelf[FraudWarning] = self.shelves[FraudWarning]
         self.restricted_keys: Shelf[RestrictedKey] = self.shelves[RestrictedKey]
         self.deferred: Shelf[DeferredRequest] = self.shelves[DeferredRequest]
+        self.connected: Shelf[ConnectedAccount] = self.shelves[ConnectedAccount]
+        self.transfers: Shelf[Transfer] = self.shelves[Transfer]
+        self.cardholders: Shelf[Cardholder] = self.shelves[Cardholder]
+        self.cards: Shelf[IssuedCard] = self.shelves[IssuedCard]
+        self.authorizations: Shelf[Authorization] = self.shelves[Authorization]
+        self.card_transactions: Shelf[CardTransaction] = self.shelves[CardTransaction]
+        self._card_activity: dict[str, dict[str, Authorization | CardTransaction]] = {}
         self.events: Shelf[Event] = Shelf()
         self.refunds_of: dict[str, list[str]] = {}
         self.requests = self.replays = self.conflicts = 0
@@ -146,6 +156,33 @@ class Account:
     @property
     def options(self) -> AccountOptions:
         return self.shelves[AccountOptions].get(self.id) or AccountOptions(self.id)
+
+    @property
+    def issuing(self) -> IssuingSettings:
+        return next(iter(self.shelves[IssuingSettings]), None) or IssuingSettings()
+
+    def activity_of(self, card_id: str) -> Iterable[Authorization | CardTransaction]:
+        return self._card_activity.get(card_id, {}).values()
+
+    def render(self, record: Record) -> Document:
+        """Return the API object, with the objects that Stripe always embeds in it."""
+        document = render(record)
+        if isinstance(record, IssuedCard):
+            document["cardholder"] = render(self.cardholders[record.cardholder])
+        elif isinstance(record, Authorization):
+            document["card"] = self.render(self.cards[record.card])
+            document["transactions"] = [
+                render(self.card_transactions[object_id]) for object_id in record.transactions
+            ]
+        elif isinstance(record, Transfer):
+            reversals, newest = self.shelves[TransferReversal], record.reversal_ids[:-11:-1]
+            document["reversals"] = {
+                "object": "list",
+                "data": [render(reversals[object_id]) for object_id in newest],
+                "has_more": len(newest) < len(record.reversal_ids),
+                "url": f"/v1/transfers/{record.id}/reversals",
+            }
+        return document
 
     def journal_entry(self) -> dict[str, Any]:
         return entry_of(self, self.changed.values(), self.keys.changed, self.happened)
@@ -160,6 +197,8 @@ class Account:
         shelf = self.shelves[type(record)]
         if isinstance(record, Refund) and shelf.get(record.id) is None:
             self.refunds_of.setdefault(record.charge, []).append(record.id)
+        elif isinstance(record, Authorization | CardTransaction):
+            self._card_activity.setdefault(record.card, {})[record.id] = record
         shelf.put(record)
 
     def emit(
@@ -172,7 +211,9 @@ class Account:
     ) -> None:
         """Record an event that carries the object as it is now."""
         now = self.clock.now()
-        event = event_document(event_type, render(record), now)
+        event = event_document(event_type, self.render(record), now)
+        if isinstance(record, ConnectedAccount):
+            event["account"] = record.id
         event["request"].update(id=request_id, idempotency_key=idempotency_key)
         self.happened.append(Event(event["id"], now, event_type, encoded(event)))
         self.put_event(self.happened[-1])
@@ -200,7 +241,7 @@ def entry_of(
 ) -> dict[str, Any]:
     entry: dict[str, Any] = {"a": account.key}
     for record in records:
-        entry.setdefault(record.id.partition("_")[0], []).append(record)
+        entry.setdefault(PREFIXES_BY_TYPE[type(record)], []).append(record)
     if results:
         entry["keys"] = results
     if events:

@@ -84,6 +84,8 @@ def _kind(arrival: Arrival) -> str:
         return "read"
     if arrival.path == "/v1/refunds":
         return "refund"
+    if arrival.path == "/v1/transfers":
+        return "payout"
     if not arrival.path.startswith("/v1/payment_intents"):
         return "other"
     if arrival.params.get("confirm") == "true":

@@ -16,6 +16,15 @@ INVALID, LIMITED, FORBIDDEN = "sk_test_invalid", "sk_test_ratelimited", "sk_test
 # For each kind of object: the resource that a restricted key needs, and its name in the error.
 PERMISSIONS = {
     "account": ("account", "accounts_kyc_basic"),
+    "account_link": ("account_links", "account_link"),
+    "authorization": ("issuing_authorizations", "issuing_authorization"),
+    "card": ("issuing_cards", "issuing_card"),
+    "card_details": ("issuing_card_details", "issuing_card_number"),
+    "cardholder": ("issuing_cardholders", "issuing_cardholder"),
+    "ephemeral_key": ("ephemeral_keys", "ephemeral_key"),
+    "transaction": ("issuing_transactions", "issuing_transaction"),
+    "transfer": ("transfers", "transfer"),
+    "transfer_reversal": ("transfers", "transfer"),
     "balance": ("balance", "balance"),
     "balance_transaction": ("balance", "balance"),
     "source": ("balance", "balance_transaction_source"),

@@ -11,6 +11,7 @@ from ..identifiers import new_id
 from . import lists
 from .accounts import Account
 from .calls import Call
+from .connect.records import Transfer
 from .forms import only
 from .records import BalanceTransaction, Charge, Dispute, Payout, Refund
 from .rendering import Document, render
@@ -52,9 +53,17 @@ def dispute_won(account: Account, dispute: Dispute) -> None:
     dispute.balance_transactions.append(render(transaction))
 
 
+def transferred(account: Account, transfer: Transfer) -> str:
+    return _add(account, transfer, -transfer.amount, "transfer", "transfer").id
+
+
+def transfer_reversed(account: Account, transfer: Transfer, amount: int) -> str:
+    return _add(account, transfer, amount, "transfer_refund", "transfer_reversal").id
+
+
 def _add(
     account: Account,
-    source: Charge | Refund | Dispute | Payout,
+    source: Charge | Refund | Dispute | Payout | Transfer,
     amount: int,
     kind: str,
     category: str,

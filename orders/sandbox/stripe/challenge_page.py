@@ -11,23 +11,9 @@ from ..world import World
 from . import charging
 from .accounts import accounts_in
 from .calls import Call
+from .hosted_pages import hosted_page
 from .records import PaymentIntent
 
-PAGE = """<!doctype html>
-<html lang="en"><meta charset="utf-8"><title>3-D Secure test page</title>
-<meta name="viewport" content="width=device-width, initial-scale=1"><link rel="icon" href="data:,">
-<style>
-body {{ font: 1rem/1.5 system-ui, sans-serif; margin: 0; color: #1a1f36; background: #f6f8fa }}
-main {{ max-width: 30rem; margin: 10vh auto; padding: 1rem; overflow-wrap: anywhere }}
-form {{ display: flex; flex-wrap: wrap; gap: .75rem }}
-button {{ flex: auto; font: inherit; padding: .75rem 1rem; border: 1px solid #3d3db8;
-  border-radius: .4rem; color: #3d3db8; background: #fff; cursor: pointer }}
-button[value=complete] {{ color: #fff; background: #3d3db8 }}
-</style>
-<main><h1>3-D Secure test page</h1>
-<p>The sandbox shows this page in place of the card's bank. No money moves.</p>
-{content}</main></html>
-"""
 FORM = """<p>Payment: {payment}</p><form method="post">
 <button name="result" value="complete">Complete authentication</button>
 <button name="result" value="fail">Fail authentication</button></form>"""
@@ -66,9 +52,4 @@ def _return_url(intent: PaymentIntent) -> str:
 
 
 def _page(content: str, status: int = 200) -> web.Response:
-    return web.Response(
-        status=status,
-        text=PAGE.format(content=content),
-        content_type="text/html",
-        headers={"Cache-Control": "no-store"},
-    )
+    return hosted_page("3-D Secure test page", "the card's bank", content, status)

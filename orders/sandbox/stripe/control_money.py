@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from typing import Any
 
+from ..state import DEMO
 from ..world import World
 from . import balance, charging, disputes, radar, refunds, settling
 from .accounts import Account, accounts_in
 from .calls import Call
 from .commands import Command
 from .errors import Refused, cannot, invalid
-from .forms import metadata, one_of, only, string
+from .forms import from_json, metadata, one_of, only, string
 from .records import Charge
 from .rendering import render
 from .routes import API, find
@@ -40,11 +41,25 @@ async def complete_deferred(command: Command) -> Any:
         call = Call(account, object_id, request.form, request.id, request.key)
         call.version, call.origin = request.version, request.origin
         try:
+            await endpoint.prepare(command.world, call)
             results.append(endpoint(call))
         except Refused as refused:
             results.append({"error": refused.error})
         command.world.commit(account)
     return {"data": results}
+
+
+async def dashboard_request(command: Command) -> Any:
+    """Call the endpoint at `url` with `params`, bypassing faults and the request log."""
+    account = command.world.providers["stripe"].account(command.text("account") or DEMO)
+    endpoint, object_id = find(API, command.text("method") or "POST", f"/v1/{command.body['url']}")
+    params = from_json(dict(command.body.get("params", {})))
+    call = Call(account, object_id, params, origin=command.world.origin)
+    try:
+        await endpoint.prepare(command.world, call)
+        return endpoint(call)
+    finally:
+        command.world.commit(account)
 
 
 async def open_review(command: Command) -> Any:
@@ -182,6 +197,7 @@ TABLE = {
     ("POST", "disputes/*"): move_dispute,
     ("POST", "refunds/*"): end_refund,
     ("POST", "dashboard/refund"): refund_outside,
+    ("POST", "dashboard/request"): dashboard_request,
     ("POST", "expire/*"): expire,
     ("POST", "payouts"): pay_out,
 }

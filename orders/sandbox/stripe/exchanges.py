@@ -14,10 +14,10 @@ from ..pipeline import Pipeline
 from ..world import World
 from .accounts import Account
 from .calls import Call
+from .endpoints import Endpoint
 from .errors import Refused, key_in_use, rate_limited, server_error
 from .idempotency import fingerprint
 from .records import DeferredRequest, Kept
-from .routes import Endpoint
 
 log = logging.getLogger(__name__)
 
@@ -41,6 +41,8 @@ class Exchange(Pipeline):
     faults: list[Fault] = field(default_factory=list)
     origin: str = ""
     _digest: str = ""
+    _call: Call = field(init=False)
+    _refused: Refused | None = None
     _original: str | None = None
 
     async def answer(self) -> Reply:
@@ -107,9 +109,9 @@ class Exchange(Pipeline):
         )
         self.account.save(request)
 
-    def execute(self) -> Reply:
+    async def prepare(self) -> None:
         arrival = self.arrival
-        call = Call(
+        self._call = Call(
             self.account,
             self.object_id,
             arrival.params,
@@ -120,7 +122,16 @@ class Exchange(Pipeline):
             self.origin,
         )
         try:
-            return Reply(200, encoded(self.endpoint(call)))
+            await self.endpoint.prepare(self.world, self._call)
+        except Refused as refused:
+            self._refused = refused
+
+    def execute(self) -> Reply:
+        arrival = self.arrival
+        if self._refused is not None:
+            return refusal(self._refused)
+        try:
+            return Reply(200, encoded(self.endpoint(self._call)))
         except Refused as refused:
             return refusal(refused)
         except Exception:

@@ -36,6 +36,11 @@ EXPANDABLE: dict[str, dict[str, str]] = {
     "payment_method": {"customer": "customer"},
     "balance_transaction": {"source": "source"},
     "source": _PAYMENT,
+    "transfer": {"balance_transaction": "balance_transaction", "destination": "account"},
+    "transfer_reversal": {"balance_transaction": "balance_transaction", "transfer": "transfer"},
+    "card": {"cardholder": "cardholder", "cvc": "card_details", "number": "card_details"},
+    "authorization": {"card": "card", "cardholder": "cardholder"},
+    "transaction": {"authorization": "authorization", "card": "card", "cardholder": "cardholder"},
 }
 
 
@@ -60,7 +65,9 @@ def expand(account: Account, document: Document, path: str) -> None:
     value = document.get(name)
     if name == "customer" and isinstance(value, str) and account.customers.get(value) is None:
         return  # version 0.1.0 stored any string
-    if isinstance(value, str):
+    if name in ("cvc", "number"):
+        document[name] = _reveal(account, document["id"], name)
+    elif isinstance(value, str):
         value = document[name] = _object(account, value)
     elif name == "refunds" and value is None:
         url = f"/v1/charges/{document['id']}/refunds"
@@ -75,4 +82,14 @@ def _object(account: Account, object_id: str) -> Document:
     prefix = object_id.partition("_")[0]
     if prefix == "pm":
         return render(payment_methods.find(account, object_id))
-    return render(account.shelves[TYPES_BY_PREFIX[prefix]][object_id])
+    if prefix == "acct":
+        return render(account.connected[object_id])
+    return account.render(account.shelves[TYPES_BY_PREFIX[prefix]][object_id])
+
+
+def _reveal(account: Account, card_id: str, name: str) -> str:
+    """Return an issued card's `number` or `cvc`, and record that it was requested."""
+    card = account.cards[card_id]
+    card.revealed = True
+    account.save(card)
+    return "123" if name == "cvc" else f"400000999000{card.last4}"

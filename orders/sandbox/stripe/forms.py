@@ -37,6 +37,15 @@ def parse(encoded_form: str) -> tuple[Form, tuple[tuple[str, str], ...]]:
     return form, tuple(pairs)
 
 
+def from_json(value: Any) -> Any:
+    """Return JSON parameters as `parse` would, had they been form-encoded. Nulls are omitted."""
+    if isinstance(value, list):
+        value = {str(index): item for index, item in enumerate(value)}
+    if isinstance(value, dict):
+        return {name: from_json(item) for name, item in value.items() if item is not None}
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
 def _decoded(text: str) -> str:
     if "+" in text:
         text = text.replace("+", " ")
@@ -129,6 +138,14 @@ def integer(form: Form, name: str, *, least: int | None = None) -> int | None:
             code="parameter_invalid_integer",
         )
     return number
+
+
+def positive(form: Form, name: str, *, default: int | None = None) -> int:
+    """Return a positive integer, which is required unless it has a default."""
+    value = integer(form, name, least=1) or default
+    if value is None:
+        raise missing(name)
+    return value
 
 
 def boolean(form: Form, name: str) -> bool:

@@ -64,10 +64,12 @@ def filters(form: Form, *names: str) -> Callable[[Any], bool]:
     return lambda record: all(getattr(record, name) == value for name, value in wanted)
 
 
-def filtered(shelf: Shelf[Any], form: Form, *names: str, url: str) -> Document:
+def filtered(
+    shelf: Shelf[Any], form: Form, *names: str, url: str, show: Callable[[Any], Document] = render
+) -> Document:
     """Return one page of a list that can be filtered by the named fields."""
     only(form, COMMON.union(names))
-    return page(shelf, form, url=url, show=render, matches=filters(form, *names))
+    return page(shelf, form, url=url, show=show, matches=filters(form, *names))
 
 
 def page_of_payment(shelf: Shelf[Any], form: Form, *, url: str) -> Document:

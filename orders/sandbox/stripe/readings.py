@@ -10,7 +10,7 @@ from .calls import Call
 from .errors import invalid
 from .forms import exclusive, many, only, string
 from .records import Record
-from .rendering import Document, render, render_event
+from .rendering import Document, render_event
 
 MAX_EVENT_TYPES = 20
 
@@ -20,7 +20,8 @@ def retriever(record_type: type[Record]) -> Callable[[Call], Document]:
 
     def retrieve(call: Call) -> Document:
         only(call.form, ())
-        return render(call.account.shelves[record_type].require(record_type.object, call.id))
+        shelf = call.account.shelves[record_type]
+        return call.account.render(shelf.require(record_type.object, call.id))
 
     return retrieve
 

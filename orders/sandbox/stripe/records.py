@@ -9,10 +9,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
-
-def internal(default: Any = None) -> Any:
-    """Declare a field that the journal stores and the API does not show under this name."""
-    return field(default=default, metadata={"internal": True})
+from .connect import records as connect
+from .fields import internal
+from .issuing import records as issuing
 
 
 @dataclass(slots=True)
@@ -325,11 +324,16 @@ class Kept:
 Record = (
     PaymentIntent | Charge | Refund | Dispute | BalanceTransaction | Payout | Customer
     | PaymentMethod | Token | SharedToken | Review | FraudWarning | AccountOptions | RestrictedKey
-    | DeferredRequest
+    | DeferredRequest | connect.ConnectRecord | issuing.IssuingRecord
 )  # fmt: skip
+# The keys of journal entries. Each is the prefix of its ids, except `connected` (`acct_…`).
 TYPES_BY_PREFIX: dict[str, type[Record]] = {
     "pi": PaymentIntent, "ch": Charge, "re": Refund, "dp": Dispute, "txn": BalanceTransaction,
     "po": Payout, "cus": Customer, "pm": PaymentMethod, "tok": Token, "spt": SharedToken,
     "prv": Review, "issfr": FraudWarning, "acct": AccountOptions, "rk": RestrictedKey,
-    "req": DeferredRequest,
+    "req": DeferredRequest, "connected": connect.ConnectedAccount, "acctlink": connect.AccountLink,
+    "tr": connect.Transfer, "trr": connect.TransferReversal, "ich": issuing.Cardholder,
+    "ic": issuing.IssuedCard, "iauth": issuing.Authorization, "ipi": issuing.CardTransaction,
+    "issuing": issuing.IssuingSettings,
 }  # fmt: skip
+PREFIXES_BY_TYPE = {record_type: prefix for prefix, record_type in TYPES_BY_PREFIX.items()}

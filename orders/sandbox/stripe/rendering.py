@@ -9,6 +9,9 @@ from typing import Any
 import orjson
 
 from . import method_details
+from .connect import records as connect
+from .fields import nulls
+from .issuing import records as issuing
 from .records import (
     TYPES_BY_PREFIX,
     BalanceTransaction,
@@ -29,12 +32,7 @@ from .records import (
 Document = dict[str, Any]
 ARN = "acquirer_reference_number"
 
-
-def _nulls(names: str, **values: Any) -> Document:
-    return {**dict.fromkeys(names.split()), **values}
-
-
-_EVIDENCE = _nulls(
+_EVIDENCE = nulls(
     "access_activity_log billing_address cancellation_policy cancellation_policy_disclosure "
     "cancellation_rebuttal customer_communication customer_email_address customer_name "
     "customer_purchase_ip customer_signature duplicate_charge_documentation "
@@ -46,13 +44,13 @@ _EVIDENCE = _nulls(
 )
 # Fields of features that the sandbox does not simulate.
 _CONSTANT: dict[type[Record], Document] = {
-    PaymentIntent: _nulls(
+    PaymentIntent: nulls(
         "application application_fee_amount customer_account managed_payments on_behalf_of "
         "payment_method_configuration_details payment_method_options payment_record processing "
         "source",
         livemode=False,
     ),
-    Charge: _nulls(
+    Charge: nulls(
         "application application_fee application_fee_amount calculated_statement_descriptor "
         "failure_balance_transaction on_behalf_of receipt_number receipt_url source "
         "source_transfer statement_descriptor statement_descriptor_suffix transfer_data "
@@ -61,18 +59,18 @@ _CONSTANT: dict[type[Record], Document] = {
         fraud_details={},
         livemode=False,
     ),
-    Refund: _nulls("customer_account receipt_number source_transfer_reversal transfer_reversal"),
-    Dispute: _nulls(
+    Refund: nulls("customer_account receipt_number source_transfer_reversal transfer_reversal"),
+    Dispute: nulls(
         "intended_submission_method",
         enhanced_eligibility_types=[],
         evidence=_EVIDENCE,
         livemode=False,
         metadata={},
     ),
-    BalanceTransaction: _nulls(
+    BalanceTransaction: nulls(
         "description exchange_rate", balance_type="payments", status="available"
     ),
-    Payout: _nulls(
+    Payout: nulls(
         "application_fee application_fee_amount description destination "
         "failure_balance_transaction failure_code failure_message original_payout payout_method "
         "reversed_by statement_descriptor trace_id",
@@ -82,15 +80,15 @@ _CONSTANT: dict[type[Record], Document] = {
         source_type="card",
         type="bank_account",
     ),
-    Customer: _nulls(
+    Customer: nulls(
         "default_source shipping",
         balance=0,
-        invoice_settings=_nulls("custom_fields default_payment_method footer rendering_options"),
+        invoice_settings=nulls("custom_fields default_payment_method footer rendering_options"),
         livemode=False,
     ),
-    PaymentMethod: _nulls("customer_account", livemode=False),
-    SharedToken: _nulls("agent_details usage_details", livemode=False),
-    Review: _nulls("billing_zip ip_address ip_address_location session", livemode=False),
+    PaymentMethod: nulls("customer_account", livemode=False),
+    SharedToken: nulls("agent_details usage_details", livemode=False),
+    Review: nulls("billing_zip ip_address ip_address_location session", livemode=False),
     FraudWarning: {"livemode": False},
 }
 _SHOWN = {
@@ -104,6 +102,7 @@ _SHOWN = {
 OURS = {field.name for record_type in _CONSTANT for field in fields(record_type)} - {
     name for record_type in _CONSTANT for name in _SHOWN[record_type]
 }
+_CONSTANT.update({**connect.CONSTANT, **issuing.CONSTANT})
 
 
 def render(record: Record) -> Document:
@@ -159,7 +158,7 @@ def _dispute(dispute: Dispute, document: Document) -> None:
 
 def _balance_transaction(transaction: BalanceTransaction, document: Document) -> None:
     fee = {"type": "stripe_fee", "amount": transaction.fee, "currency": transaction.currency}
-    document["fee_details"] = [_nulls("application description", **fee)] if transaction.fee else []
+    document["fee_details"] = [nulls("application description", **fee)] if transaction.fee else []
 
 
 def _payout(payout: Payout, document: Document) -> None:

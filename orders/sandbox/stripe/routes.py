@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Mapping
 from typing import TypeVar
 
 from ..routing import match
 from . import (
     balance,
     disputes,
-    expansion,
     payment_intents,
     payment_methods,
     radar,
@@ -19,36 +17,14 @@ from . import (
     settling,
     shared_tokens,
 )
-from .calls import Call
+from .connect import routes as connect
+from .endpoints import Endpoint
 from .errors import Refused
-from .forms import Form, many
+from .issuing import routes as issuing
 from .readings import retriever
 from .records import BalanceTransaction, Charge, Customer, Dispute, FraudWarning, Review
-from .rendering import Document
 
 T = TypeVar("T")
-
-
-@dataclass(frozen=True, slots=True)
-class Endpoint:
-    execute: Callable[[Call], Document]
-    returns: str  # a kind of object, as `expansion` names it
-    preview: bool = False
-
-    def expanded(self, form: Form) -> list[str]:
-        """Return the kinds of object that a request expands, or raise Refused 400."""
-        paths = many(form, "expand")
-        return [kind for path in paths for kind in expansion.targets(self.returns, path)]
-
-    def __call__(self, call: Call) -> Document:
-        if self.preview and not call.is_preview:
-            raise Refused(404, "Unrecognized request URL: it needs a preview Stripe-Version.")
-        self.expanded(call.form)  # before any money moves
-        document = self.execute(call)
-        for path in many(call.form, "expand"):
-            expansion.expand(call.account, document, path)
-        return document
-
 
 API: dict[tuple[str, str], Endpoint] = {
     ("GET", "account"): Endpoint(readings.retrieve_account, "account"),
@@ -100,6 +76,8 @@ API: dict[tuple[str, str], Endpoint] = {
     ("POST", "test_helpers/shared_payment/granted_tokens/*/revoke"): Endpoint(
         shared_tokens.revoke, "shared_token", preview=True
     ),
+    **connect.API,
+    **issuing.API,
 }
 
 

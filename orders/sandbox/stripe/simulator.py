@@ -17,7 +17,13 @@ from . import actions, api, challenge_page, control, dashboard, journal_entries,
 from .accounts import Account, Accounts
 from .authentication import identify
 from .charging import CHALLENGE_PATH
+from .connect import actions as connect_actions
+from .connect import onboarding_page
+from .connect.accounts import ONBOARDING_PATH
 from .control_money import expire_all_due
+from .issuing import actions as issuing_actions
+from .issuing.authorizations import time_out_undecided
+from .issuing.records import REQUEST_EVENT
 from .records import Event, Refund
 from .signatures import signature, webhook_headers
 
@@ -43,6 +49,8 @@ class StripeSimulator(Provider[Account]):
             return dashboard.payment_page(self.world, path)
         if path.startswith(CHALLENGE_PATH):
             return await challenge_page.serve(self.world, request)
+        if path.startswith(ONBOARDING_PATH):
+            return await onboarding_page.serve(self.world, request)
         return web.Response(status=404, body=NOT_FOUND, content_type="application/json")
 
     def account(self, name: str) -> Account:
@@ -67,7 +75,8 @@ class StripeSimulator(Provider[Account]):
         self.world.journal.write(account)
         account.changed, account.happened, account.keys.changed = {}, [], []
         for event in events:
-            self.world.webhooks.offer(account, event)
+            if event.type != REQUEST_EVENT:  # which has an endpoint of its own
+                self.world.webhooks.offer(account, event)
         for record in records.values():
             if isinstance(record, Refund):
                 self._end_later(account, record)
@@ -85,6 +94,8 @@ class StripeSimulator(Provider[Account]):
         for account in self.all_accounts():
             for refund in account.refunds:
                 self._end_later(account, refund)
+            time_out_undecided(account)
+            self.commit(account)
 
     def _end_later(self, account: Account, refund: Refund) -> None:
         delay_ms = self.world.settings.refund_settles_after_ms
@@ -129,4 +140,5 @@ class StripeSimulator(Provider[Account]):
         return event.body, webhook_headers(signature(event.body, secret, self.world.clock.now()))
 
     def actions(self) -> dict[str, Callable[..., Any]]:
-        return {function.__name__: function for function in actions.ACTIONS}
+        functions = (*actions.ACTIONS, *connect_actions.ACTIONS, *issuing_actions.ACTIONS)
+        return {function.__name__: function for function in functions}

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from orders.sandbox.client import SandboxControl
+from orders.sandbox.spending_client import IssuingControl
 from tests.orders.sandbox.server import Till, running_sandbox
 
 
@@ -33,6 +34,11 @@ def control(url: str) -> Iterator[SandboxControl]:
 @pytest.fixture
 def till(url: str, control: SandboxControl) -> Till:
     return Till(url)
+
+
+@pytest.fixture
+def issuing(control: SandboxControl, till: Till) -> IssuingControl:
+    return control.issuing(till.key)
 
 
 @pytest.fixture

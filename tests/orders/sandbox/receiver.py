@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Condition, Thread
 from typing import Any
@@ -21,6 +21,9 @@ class Receiver:
     def __init__(self) -> None:
         self.received: list[tuple[bytes, str]] = []
         self.answers: list[int] = []  # statuses for the next ones; then 200
+        self.body = b""
+        self.headers: dict[str, str] = {}
+        self.before_answer: Callable[[], Any] = lambda: None
         self.came = Condition()
         self.url = ""
 
@@ -54,10 +57,15 @@ def receiver() -> Iterator[Receiver]:
         def do_POST(self) -> None:
             body = self.rfile.read(int(self.headers["Content-Length"]))
             status = one.take(body, self.headers["Stripe-Signature"])
+            one.before_answer()
             self.send_response(status)
-            self.send_header("Content-Length", "0")
+            for name, value in one.headers.items():
+                self.send_header(name, value)
+            self.send_header("Content-Length", str(len(one.body)))
             self.send_header("Connection", "close")
             self.end_headers()
+            with suppress(ConnectionError):  # the sender has timed out
+                self.wfile.write(one.body)
 
         def log_message(self, *_: Any) -> None:
             return

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 import stripe
 
+from orders.sandbox.spending_client import IssuingControl
 from tests import threads
 from tests.processes import free_port, running
 
@@ -121,6 +122,19 @@ class Till:
         return list(self.client.v1.payment_intents.list(params={"limit": 100}).auto_paging_iter())
 
 
+def issue_card(issuing: IssuingControl, **params: Any) -> str:
+    """Return the id of an active card of a new cardholder."""
+    defaults = {"currency": "usd", "type": "virtual", "status": "active"}
+    params = {**defaults, "cardholder": issuing.create_cardholder(), **params}
+    return str(issuing.request("POST", "issuing/cards", **params)["id"])
+
+
+def outcome(authorization: dict[str, Any]) -> tuple[bool, str]:
+    """Return whether the latest request of an authorization was approved, and why."""
+    request = authorization["request_history"][-1]
+    return request["approved"], request["reason"]
+
+
 def refusal(error: stripe.StripeError) -> dict[str, Any]:
     """Return the error envelope's inside."""
     body: Any = error.json_body
@@ -128,7 +142,7 @@ def refusal(error: stripe.StripeError) -> dict[str, Any]:
     return told
 
 
-def error_of(status: int, call: Callable[..., Any], *args: Any, **params: Any) -> dict[str, Any]:
+def error_of(status: int, call: Callable[..., Any], /, *args: Any, **params: Any) -> dict[str, Any]:
     """Make a call that must fail with this HTTP status, and return its error object."""
     with pytest.raises(stripe.StripeError) as caught:
         call(*args, **params)

@@ -1,0 +1,1 @@
+"""Stripe Connect: connected accounts, their onboarding, and transfers to them."""

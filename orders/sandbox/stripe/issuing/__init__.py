@@ -1,0 +1,1 @@
+"""Stripe Issuing: cardholders, virtual cards, authorizations and transactions."""
