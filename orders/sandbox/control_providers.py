@@ -14,6 +14,7 @@ TYPES = {
     "payment": str, "dispute": str, "refund": str, "amount": int,
     "inquiry": bool, "won": bool, "succeeded": bool,
     "connected_account": str, "onboarded": bool, "complete": bool,
+    "authorization": str, "approved": bool,
 }  # fmt: skip
 TYPE_NAMES = {str: "a string", int: "an integer", bool: "true or false"}
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from .provider_client import ProviderControl
+from .provider_client import ProviderControl, SignedEvent
 
 Document = dict[str, Any]
 AUTHORIZATIONS = "test_helpers/issuing/authorizations"
@@ -81,6 +81,19 @@ class IssuingControl(StripeControl):
     def authorize(self, card: str, amount: int, **params: Any) -> Document:
         """Use a card, and return the authorization once it is decided."""
         return self.request("POST", AUTHORIZATIONS, card=card, amount=amount, **params)
+
+    def pending_request(self, authorization: str) -> SignedEvent:
+        """Return an authorization's latest request, signed with the endpoint's secret."""
+        return next(
+            event
+            for event in reversed(self.events())
+            if event.type == "issuing_authorization.request"
+            and authorization.encode() in event.body
+        )
+
+    def decide(self, authorization: str, *, approved: bool | None) -> Document:
+        """End a request under `delivery="manual"`. None lets it time out."""
+        return self.act("decide_authorization", authorization=authorization, approved=approved)
 
     def increment(self, authorization: str, amount: int) -> Document:
         path = f"{AUTHORIZATIONS}/{authorization}/increment"

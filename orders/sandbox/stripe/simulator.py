@@ -136,6 +136,8 @@ class StripeSimulator(Provider[Account]):
         return account.events.items
 
     def sign(self, account: Account, event: Event, secret: str = "") -> Signed:
+        if event.type == REQUEST_EVENT:
+            secret = account.issuing.secret
         secret = secret or self._webhook_secret(account)
         return event.body, webhook_headers(signature(event.body, secret, self.world.clock.now()))
 

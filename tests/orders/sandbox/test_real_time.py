@@ -9,8 +9,9 @@ from functools import partial
 from threading import Barrier, Event
 
 import pytest
+import stripe
 
-from orders.sandbox.client import SandboxControl
+from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests.orders.sandbox.receiver import SECRET, receiver
 from tests.orders.sandbox.server import at_once, issue_card, outcome, running_sandbox
 from tests.patience import PATIENCE
@@ -106,6 +107,25 @@ def test_slow_response_times_out(issuing, endpoint, card):
 def test_delivery_failures(issuing, endpoint, card, delivery, expected, sent):
     issuing.configure_authorizations(delivery=delivery)
     assert (outcome(issuing.authorize(card, 700)), len(endpoint.received)) == (expected, sent)
+
+
+@pytest.mark.parametrize(
+    ("approved", "reason"),
+    [(True, "webhook_approved"), (False, "webhook_declined"), (None, "webhook_timeout")],
+)
+def test_manual_delivery_waits_for_a_decision(issuing, card, approved, reason):
+    issuing.configure_authorizations(delivery="manual", secret=SECRET)
+    authorization = issuing.authorize(card, 0)["id"]
+    request = issuing.pending_request(authorization)
+    event = stripe.Webhook.construct_event(
+        request.body, request.headers["Stripe-Signature"], SECRET
+    )
+    assert event.data.object.pending_request.amount == 0
+
+    assert outcome(issuing.decide(authorization, approved=approved)) == (bool(approved), reason)
+
+    with pytest.raises(SandboxRefused, match="not waiting"):
+        issuing.decide(authorization, approved=True)
 
 
 def test_partial_approval_needs_a_controllable_amount(issuing, endpoint, card):

@@ -8,8 +8,8 @@ from typing import Any
 from ...state import derived_secret
 from ..accounts import Account
 from ..calls import Call
-from . import cardholders
-from .real_time import DELIVERIES
+from . import authorizations, cardholders
+from .real_time import DELIVERIES, responded, timed_out
 
 ADDRESS = {
     "line1": "1 Market Street",
@@ -47,9 +47,21 @@ def configure_issuing(account: Account, **changes: Any) -> dict[str, Any]:
     return {name: getattr(settings, name) for name in SETTINGS}
 
 
+def decide_authorization(
+    account: Account, authorization: str, approved: bool | None = None
+) -> dict[str, Any]:
+    """End a request that was delivered manually. Without `approved` it times out."""
+    record = account.authorizations.require("issuing authorization", authorization)
+    if record.pending_request is None or account.issuing.delivery != "manual":
+        raise ValueError(f"{authorization} is not waiting for a manual decision")
+    decision = timed_out(account.issuing) if approved is None else responded(approved)
+    authorizations.record_decision(account, record, decision)
+    return account.render(record)
+
+
 def revealed_cards(account: Account) -> dict[str, list[str]]:
     """List the cards whose `number` or `cvc` any request has expanded."""
     return {"cards": [card.id for card in account.cards if card.revealed]}
 
 
-ACTIONS = (cardholder, configure_issuing, revealed_cards)
+ACTIONS = (cardholder, configure_issuing, decide_authorization, revealed_cards)

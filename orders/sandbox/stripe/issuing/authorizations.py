@@ -11,7 +11,7 @@ from ..accounts import Account
 from ..calls import Call
 from ..currencies import check_currency
 from ..errors import cannot
-from ..forms import boolean, names, one_of, only, positive, string
+from ..forms import boolean, integer, missing, names, one_of, only, positive, string
 from ..rendering import Document
 from . import real_time, transactions
 from .cards import named_card
@@ -30,7 +30,9 @@ async def create(world: World, call: Call) -> None:
     form = call.form
     only(form, CREATE)
     card = named_card(call)
-    amount = positive(form, "merchant_amount" if "merchant_amount" in form else "amount")
+    amount = integer(form, "merchant_amount" if "merchant_amount" in form else "amount", least=0)
+    if amount is None:
+        raise missing("amount")
     currency = string(form, "merchant_currency") or string(form, "currency") or card.currency
     method = one_of(form, "authorization_method", METHODS) or "online"
     authorization = Authorization(
@@ -66,11 +68,11 @@ async def _request(world: World, call: Call, authorization: Authorization, amoun
         "merchant_currency": authorization.merchant_currency,
         "network_risk_score": None,
     }
-    decision = await real_time.decide(world, call.account, authorization)
-    _record_decision(call.account, authorization, decision)
+    if decision := await real_time.decide(world, call.account, authorization):
+        record_decision(call.account, authorization, decision)
 
 
-def _record_decision(account: Account, authorization: Authorization, decision: Decision) -> None:
+def record_decision(account: Account, authorization: Authorization, decision: Decision) -> None:
     request, now = dict(authorization.pending_request or {}), account.clock.now()
     is_first, amount = not authorization.request_history, request["amount"]
     if request.pop("is_amount_controllable") and decision.approved and decision.amount:
@@ -116,11 +118,11 @@ def time_out_undecided(account: Account) -> None:
     """End the requests that were waiting for the endpoint when the sandbox stopped."""
     for authorization in account.authorizations:
         if authorization.pending_request is not None:
-            _record_decision(account, authorization, real_time.timed_out(account.issuing))
+            record_decision(account, authorization, real_time.timed_out(account.issuing))
 
 
 def show(call: Call) -> Document:
-    """Return the authorization that `create` or `increment` has just decided."""
+    """Return the authorization that `create` or `increment` has just requested."""
     return call.account.render(call.account.authorizations[call.id])
 
 

@@ -23,6 +23,7 @@ DELIVERIES = (
     "late",  # the endpoint gets the request, and its response counts as too late
     "lost",  # the endpoint gets no request, which then times out
     "network_fallback",  # the card network approves without asking Stripe
+    "manual",  # the request is only listed as an event, and waits for `decide_authorization`
 )
 
 
@@ -34,21 +35,22 @@ class Decision:
     amount: int | None = None  # of a partial approval
 
 
-async def decide(world: World, account: Account, authorization: Authorization) -> Decision:
-    """Decide the `pending_request`. Other requests run while the endpoint is being asked."""
+async def decide(world: World, account: Account, authorization: Authorization) -> Decision | None:
+    """Decide the `pending_request`, unless delivery is manual. Other requests run meanwhile."""
     settings, request = account.issuing, authorization.pending_request
     assert request is not None
     if settings.delivery == "network_fallback":
         return Decision(True, "network_fallback")
     if reason := _decline_reason(account, authorization, request["amount"]):
         return Decision(False, reason)
+    if settings.delivery == "manual":
+        _announce(account, authorization)
+        return None
     if settings.url is None:
         return Decision(True, "card_active")
     if settings.delivery == "lost":
         return timed_out(settings)
-    account.save(authorization)
-    account.emit(REQUEST_EVENT, authorization)
-    body = account.happened[-1].body
+    body = _announce(account, authorization)
     world.commit(account)
     headers = webhook_headers(signature(body, settings.secret, account.clock.now()))
     timeout = aiohttp.ClientTimeout(total=settings.timeout_ms / 1000)
@@ -64,6 +66,17 @@ async def decide(world: World, account: Account, authorization: Authorization) -
     except SEND_ERRORS as error:
         return Decision(settings.on_timeout == "approve", "webhook_error", str(error))
     return timed_out(settings) if settings.delivery == "late" else decision
+
+
+def _announce(account: Account, authorization: Authorization) -> bytes:
+    """Make the undecided authorization readable, and return the body of its request event."""
+    account.save(authorization)
+    account.emit(REQUEST_EVENT, authorization)
+    return account.happened[-1].body
+
+
+def responded(approved: bool, amount: int | None = None) -> Decision:
+    return Decision(approved, "webhook_approved" if approved else "webhook_declined", amount=amount)
 
 
 def timed_out(settings: IssuingSettings) -> Decision:
@@ -101,4 +114,4 @@ def _parse(reply: aiohttp.ClientResponse, body: bytes) -> Decision:
     amount = document.get("amount")
     if amount is not None and (type(amount) is not int or amount <= 0):
         raise ValueError("`amount` must be a positive integer.")
-    return Decision(approved, "webhook_approved" if approved else "webhook_declined", amount=amount)
+    return responded(approved, amount)
