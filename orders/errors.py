@@ -31,10 +31,20 @@ REFUSALS: dict[str, Kind] = {
     "idempotency_key_invalid": Kind(400, "The Idempotency-Key header is invalid"),
     "payment_method_unknown": Kind(400, "The provider does not recognise this payment method"),
     "payment_method_unusable": Kind(400, "The payment method cannot be used"),
+    "provider_rejected": Kind(400, "The provider rejected the request"),
     "unauthenticated": Kind(401, "A valid API key is required"),
     "payment_declined": Kind(402, "The payment was declined"),
     "payment_requires_action": Kind(402, "The payment requires action from the buyer"),
     "forbidden": Kind(403, "The API key does not have the required permission"),
+    "mandate_required": Kind(403, "This API key requires a mandate"),
+    "mandate_not_yours": Kind(403, "The mandate does not belong to this agent"),
+    "mandate_revoked": Kind(403, "The mandate was revoked"),
+    "mandate_suspended": Kind(403, "The mandate is suspended"),
+    "mandate_expired": Kind(403, "The mandate has expired"),
+    "mandate_not_started": Kind(403, "The mandate has not started yet"),
+    "mandate_scope_mismatch": Kind(403, "The mandate does not cover this payment"),
+    "confirmation_required": Kind(403, "A person must approve this request"),
+    "confirmation_invalid": Kind(403, "The confirmation intent cannot be used for this request"),
     "not_found": Kind(404, "The resource was not found"),
     "method_not_allowed": Kind(405, "The HTTP method is not allowed for this resource"),
     "idempotency_key_reused": Kind(409, "This idempotency key was used for a different request"),
@@ -45,6 +55,10 @@ REFUSALS: dict[str, Kind] = {
     "amount_changed": Kind(409, "The amount does not match the expected amount"),
     "invalid_transition": Kind(409, "The order's status does not allow this action"),
     "refund_exceeds_captured": Kind(409, "The refund exceeds the refundable amount"),
+    "mandate_limit_exceeded": Kind(409, "The payment exceeds a limit of the mandate"),
+    "payout_reference_used": Kind(409, "Another payout to the beneficiary has this reference"),
+    "beneficiary_not_ready": Kind(409, "The beneficiary cannot receive payouts"),
+    "confirmation_pending": Kind(409, "The confirmation intent is awaiting approval", True, 5),
     "idempotency_request_in_progress": Kind(
         409, "A request with this idempotency key is still in progress", True, 2
     ),
@@ -88,6 +102,14 @@ class ProblemDocument(Document):
         | None
     ) = OPTIONAL
     decline_code: Annotated[str, "The provider's reason for the decline."] = OPTIONAL
+    mandate_id: Annotated[str, "The id of the related mandate."] = OPTIONAL
+    card_id: Annotated[str, "The id of the related card."] = OPTIONAL
+    payout_id: Annotated[str, "The id of the related payout."] = OPTIONAL
+    payout_status: Annotated[str, "The status of the related payout."] = OPTIONAL
+    limit_type: Annotated[str, "The name of the exceeded limit, such as `max_per_day`."] = OPTIONAL
+    limit: Annotated[int, "That limit, in minor units or as a number of purchases."] = OPTIONAL
+    left: Annotated[int, "How much of that limit is left, in the same unit."] = OPTIONAL
+    resets_at: Annotated[str | None, "When that limit's next period starts."] = OPTIONAL
     amount_refundable: Annotated[int, "The refundable amount, in minor units."] = OPTIONAL
     amount_total: Annotated[int, "For `amount_changed`: the actual amount."] = OPTIONAL
     expected_amount_total: Annotated[int, "For `amount_changed`: the expected amount."] = OPTIONAL

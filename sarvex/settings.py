@@ -251,6 +251,11 @@ _PROVIDERS = {
     "shop_pay": ("orders.handlers.shop_pay.ShopPayHandler", "SHOPIFY_API_BASE"),
 }
 PAYMENT_HANDLERS = {name: path for name, (path, _) in _PROVIDERS.items()}
+CARD_ISSUERS = {"stripe": "orders.handlers.stripe.issuing.StripeIssuer"}
+PAYOUT_PROVIDERS = {
+    "stripe": "orders.handlers.stripe.connect.StripePayouts",
+    "paypal": "orders.handlers.paypal.payouts.PayPalPayouts",
+}
 API_BASE_SETTINGS = {name: setting for name, (_, setting) in _PROVIDERS.items()}
 # Empty means the provider itself. Beside a running `make run`, the default is its sandbox.
 _API_BASES = {

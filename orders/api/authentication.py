@@ -92,6 +92,7 @@ def _look_up(digest: str) -> Principal:
         actor=key.actor,
         api_key_id=key.id,
         idempotency_required=key.merchant.idempotency == Merchant.Idempotency.REQUIRED,
+        requires_mandate=key.requires_mandate,
     )
 
 

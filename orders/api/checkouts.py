@@ -111,6 +111,8 @@ class CompleteCheckout(Endpoint):
                 expected_amount_total=fields.get("expected_amount_total"),
                 buyer=fields.get("buyer"),
                 base_url=_base_url(request) if payment and payment.return_url else "",
+                mandate_id=fields.get("mandate", ""),
+                requires_mandate=principal.requires_mandate,
                 respond_async=respond_async,
                 now=now,
             )

@@ -14,6 +14,7 @@ from idempotency.fingerprints import Uncanonical, fingerprint
 from orders.api.problems import request_id_of
 from orders.base.json_documents import time_text
 from orders.core.access import Principal
+from orders.core.confirmations import HEADER, Confirmation
 from orders.errors import Invalid, Refusal
 
 RESERVED = "sarvex:"
@@ -137,6 +138,14 @@ def claim_from(
         traceparent=getattr(request, "traceparent", ""),
         content="" if subject else content(actor=""),
     )
+
+
+def confirmation_from(
+    request: HttpRequest, *, action: str, subject: str = "", body: Any
+) -> Confirmation:
+    """Return a request that widens spending, with the intent that its header names."""
+    intent_id = request.headers.get(HEADER, "").strip().replace("\0", " ")
+    return Confirmation(action=action, subject=subject, body=body, intent_id=intent_id)
 
 
 def prefers_async(request: HttpRequest) -> bool:

@@ -273,6 +273,7 @@ class CompleteInput(Members):
     """Parameters for completing a checkout. `payment` is required unless the total is zero."""
 
     payment = PaymentInput(required=False)
+    mandate = Text(required=False, most=40)
     expected_amount_total = Amount(required=False)
     buyer = Buyer(required=False)
 

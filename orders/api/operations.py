@@ -80,7 +80,7 @@ class CancelOperation(Endpoint):
             self.principal,
             key="",
             route="cancel_operation",
-            subject=operation.checkout_id,
+            subject=operation.subject_id,
             path={"operation_id": operation_id},
             body={},
         )

@@ -31,6 +31,15 @@ WITH_A_KEY = (
     "idempotency_key_reused",
     "idempotency_request_in_progress",
 )
+WITH_A_MANDATE = (
+    "mandate_not_yours",
+    "mandate_revoked",
+    "mandate_suspended",
+    "mandate_expired",
+    "mandate_not_started",
+    "mandate_scope_mismatch",
+    "mandate_limit_exceeded",
+)
 
 
 class Success(NamedTuple):

@@ -17,7 +17,15 @@ from orders.api.inputs import (
     CompleteInput,
     NothingInput,
 )
-from orders.api.responses import EVERYWHERE, WITH_A_BODY, WITH_A_KEY, answers, ok, page
+from orders.api.responses import (
+    EVERYWHERE,
+    WITH_A_BODY,
+    WITH_A_KEY,
+    WITH_A_MANDATE,
+    answers,
+    ok,
+    page,
+)
 from orders.core.documents import (
     CheckoutSessionDocument,
     MutationDocument,
@@ -160,6 +168,8 @@ COMPLETE_CHECKOUT: dict[str, Any] = {
             "amount_changed",
             "checkout_in_progress",
             "payment_handler_unavailable",
+            "mandate_required",
+            *WITH_A_MANDATE,
             *WITH_A_KEY,
             *WITH_A_BODY,
         ),

@@ -1,87 +1,28 @@
-"""The API's addresses. Ids that cannot be ours are not found before anything is asked."""
+"""The API's routes."""
 
 from __future__ import annotations
 
-from django.urls import path, register_converter
+from django.urls import path
 
 from orders.api import (
     anomalies,
+    cards,
     checkouts,
+    confirmations,
     evidence,
     idempotency_keys,
+    mandates,
     mutations,
     operations,
     order_verbs,
     orders,
+    payouts,
     provider_events,
     purchases,
     webhooks,
 )
+from orders.api.path_ids import M
 
-
-class _Text:
-    regex: str
-
-    def to_python(self, value: str) -> str:
-        """Return the id as it stands in the path."""
-        return value
-
-    def to_url(self, value: str) -> str:
-        """Return the id as it stands in a path."""
-        return value
-
-
-class CheckoutId(_Text):
-    """`cs_` and 32 hex digits."""
-
-    regex = "cs_[0-9a-f]{32}"
-
-
-class OrderId(_Text):
-    """24 hex digits."""
-
-    regex = "[0-9a-f]{24}"
-
-
-class PurchaseId(_Text):
-    """An order's id, or its checkout's."""
-
-    regex = f"(?:{CheckoutId.regex}|{OrderId.regex})"
-
-
-class OperationId(_Text):
-    """`op_` and 32 hex digits."""
-
-    regex = "op_[0-9a-f]{32}"
-
-
-class WebhookEndpointId(_Text):
-    """`we_` and 32 hex digits."""
-
-    regex = "we_[0-9a-f]{32}"
-
-
-class WebhookDeliveryId(_Text):
-    """`wd_` and 32 hex digits."""
-
-    regex = "wd_[0-9a-f]{32}"
-
-
-class MerchantId(_Text):
-    """What `create_merchant` takes."""
-
-    regex = "[a-z0-9][a-z0-9_-]{0,62}"
-
-
-register_converter(CheckoutId, "checkout")
-register_converter(OrderId, "order")
-register_converter(PurchaseId, "purchase")
-register_converter(OperationId, "operation")
-register_converter(MerchantId, "merchant")
-register_converter(WebhookEndpointId, "webhook_endpoint")
-register_converter(WebhookDeliveryId, "webhook_delivery")
-
-M = "merchants/<merchant:merchant_id>"
 WEBHOOK_ENDPOINT = f"{M}/webhook-endpoints/<webhook_endpoint:endpoint_id>"
 WEBHOOK_DELIVERY = f"{M}/webhook-deliveries/<webhook_delivery:delivery_id>"
 
@@ -119,5 +60,9 @@ urlpatterns = [
     path(f"{WEBHOOK_ENDPOINT}/redeliver", webhooks.RedeliverToWebhookEndpoint.as_view()),
     path(f"{M}/webhook-deliveries", webhooks.ListWebhookDeliveries.as_view()),
     path(f"{WEBHOOK_DELIVERY}/redeliver", webhooks.RedeliverWebhook.as_view()),
+    *mandates.urlpatterns,
+    *confirmations.urlpatterns,
+    *cards.urlpatterns,
+    *payouts.urlpatterns,
     path(f"{M}/idempotency-keys/<path:key>", idempotency_keys.ReadIdempotencyKey.as_view()),
 ]

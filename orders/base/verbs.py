@@ -28,6 +28,18 @@ VERBS = {
     "capture": Verb("capture", "captured", "captured", "capture", "Capture", "Capturing the money"),
     "refund": Verb("refund", "refunded", "refunded", "refund", "Refund", "A refund"),
     "void": Verb("release", "released", "voided", "void", "Release", "Voiding the order"),
+    "payout": Verb("payout", "paid out", "", "payout", "Payout", "A payout"),
+    "onboarding": Verb(
+        "onboarding", "created", "", "onboarding", "Onboarding", "Creating the beneficiary"
+    ),
+    "card_issue": Verb("card issue", "issued", "", "card_issue", "Card issue", "Creating the card"),
+    "activate": Verb(
+        "activation", "activated", "", "activate", "Activation", "Activating the card"
+    ),
+    "freeze": Verb("freeze", "sent", "", "freeze", "Freeze", "Freezing the card"),
+    "unfreeze": Verb("unfreeze", "unfrozen", "", "unfreeze", "Unfreeze", "Unfreezing the card"),
+    "close": Verb("closure", "sent", "", "close", "Closure", "Closing the card"),
+    "card_spend": Verb("card payment", "spent", "", "card_spend", "Card payment", "A card payment"),
     "confirm": Verb(
         "confirmation", "", "confirmed", "confirm", "Confirming", "Confirming the order"
     ),

@@ -18,8 +18,9 @@ from orders.core.checkout_rules import (
     refuse_unsupported_payment,
 )
 from orders.core.checkouts import read_checkout
+from orders.core.mandate_rules import Spend, refuse_without_mandate
 from orders.errors import Refusal
-from orders.models import CheckoutSession, Operation
+from orders.models import CheckoutSession, Mandate, Operation
 from orders.models.orders import Order, derive_order_id
 from orders.payments import keys
 from orders.payments.hand_offs import new_link
@@ -54,6 +55,7 @@ class ChargeSnapshot:
     paid_by: CheckoutSeen | None
     hand_off_url: str = ""
     needs_recovery: bool = False
+    mandate: Mandate | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,6 +67,8 @@ class Charge:
     expected_amount_total: int | None = None
     buyer: dict[str, Any] | None = None
     base_url: str = ""
+    mandate_id: str = ""
+    requires_mandate: bool = False
 
     def read(self, turn: Turn) -> ChargeSnapshot:
         """Lock the checkout and read its state.
@@ -98,6 +102,7 @@ class Charge:
             paid_by=read_checkout(paid_by) if paid_by else None,
             hand_off_url=new_link(claim, base_url=self.base_url) if self.payment.return_url else "",
             needs_recovery=may_be_paid_already(turn, locked),
+            mandate=turn.mandate,
         )
 
     def decide(self, seen: ChargeSnapshot) -> Plan:
@@ -105,7 +110,8 @@ class Charge:
 
         Raises:
             NeedsRecovery, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
-            CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid
+            CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid,
+            MandateRequired, MandateNotYours
         """
         if seen.needs_recovery:
             raise NeedsRecovery
@@ -114,6 +120,7 @@ class Charge:
         refuse_other_amount(checkout, self.expected_amount_total)
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
+        refuse_without_mandate(self.mandate_id, seen.mandate, is_required=self.requires_mandate)
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
         return self._plan(seen)
@@ -143,6 +150,8 @@ class Charge:
             preconditions=PASSED,
             changed=[checkout],
             earlier=seen.earlier,
+            mandate=seen.mandate,
+            spend=Spend(skus=checkout.skus) if seen.mandate else None,
         )
 
     def note(self, claim: Claim, refusal: Refusal) -> None:

@@ -24,6 +24,8 @@ def complete_checkout(
     expected_amount_total: int | None,
     buyer: dict[str, Any] | None,
     base_url: str = "",
+    mandate_id: str = "",
+    requires_mandate: bool = False,
     respond_async: bool = False,
     now: datetime,
 ) -> Answer:
@@ -38,8 +40,8 @@ def complete_checkout(
     Raises:
         KeyReused, RequestInProgress: the key belongs to a different or unfinished request.
         NotFound, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
-        CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid: nothing was begun,
-            and the key is free.
+        CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid, MandateError: nothing
+            was begun, and the key is free.
     """
     if payment is not None:
         request = charge.Charge(
@@ -47,6 +49,8 @@ def complete_checkout(
             expected_amount_total=expected_amount_total,
             buyer=buyer,
             base_url=base_url or settings.SARVEX_URL,
+            mandate_id=mandate_id,
+            requires_mandate=requires_mandate,
             now=now,
         )
         pay = partial(move_money, request, respond_async=respond_async, now=now)
@@ -57,6 +61,11 @@ def complete_checkout(
         except charge.NothingToCharge:
             pass
     complete = partial(
-        complete_free_checkout, expected_amount_total=expected_amount_total, buyer=buyer, now=now
+        complete_free_checkout,
+        expected_amount_total=expected_amount_total,
+        buyer=buyer,
+        mandate_id=mandate_id,
+        requires_mandate=requires_mandate,
+        now=now,
     )
     return complete(claim) if claim.key else complete_without_key(claim, complete, now=now)

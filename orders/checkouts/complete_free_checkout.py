@@ -22,6 +22,12 @@ from orders.core.checkout_rules import (
 )
 from orders.core.checkouts import read_checkout
 from orders.core.documents import order_document
+from orders.core.mandate_rules import (
+    Spend,
+    refuse_out_of_scope,
+    refuse_without_mandate,
+    usable_mandate,
+)
 from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import Order
@@ -32,9 +38,17 @@ from orders.payments.new_orders import create_order
 
 
 def complete_free_checkout(
-    claim: Claim, *, expected_amount_total: int | None, buyer: dict[str, Any] | None, now: datetime
+    claim: Claim,
+    *,
+    expected_amount_total: int | None,
+    buyer: dict[str, Any] | None,
+    mandate_id: str = "",
+    requires_mandate: bool = False,
+    now: datetime,
 ) -> Answer:
     """Create the order at most once; 200 with the order.
+
+    A mandate must allow the items. Nothing is spent, so its limits are not used.
 
     Raises:
         Invalid: the total is not zero, so the request needs a payment.
@@ -54,6 +68,12 @@ def complete_free_checkout(
         refuse_other_amount(checkout, expected_amount_total)
         if paid_by := paid_by_another(checkout):
             refuse_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)
+        mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
+        refuse_without_mandate(mandate_id, mandate, is_required=requires_mandate)
+        if mandate:
+            usable_mandate(mandate, actor=claim.actor, now=key.told_at)
+            spend = Spend(skus=checkout.skus)
+            refuse_out_of_scope(mandate, spend, currency=checkout.currency, handler="")
         refuse_after_restore(checkout.merchant)
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
@@ -73,6 +93,7 @@ def complete_free_checkout(
             id=order_id,
             merchant=checkout.merchant,
             buyer=buyer or checkout.buyer,
+            mandate=mandate,
         )
         entry = audit_lines.of_order(
             order, "create", origin=origin, to_status=Order.Status.CREATED, preconditions=PASSED
@@ -83,7 +104,8 @@ def complete_free_checkout(
 
     while True:
         try:
-            return keys.finish(claim, keys.change_once(claim, complete, now=now), now=now)
+            response = keys.change_once(claim, complete, mandate_id=mandate_id, now=now)
+            return keys.finish(claim, response, now=now)
         except Refusal as error:
             order_id = error.members.get("order_id") or ""
             keys.note_checkout_refusal(

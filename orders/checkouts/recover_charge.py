@@ -16,6 +16,7 @@ from idempotency.fingerprints import fingerprint
 from orders.checkouts.charge import Charge, ChargeSnapshot
 from orders.core.charge_details import Payment
 from orders.core.checkout_rules import refuse_other_amount
+from orders.core.mandate_rules import may_use
 from orders.models import Operation, OrphanCharge
 from orders.payments.accept import accept, move_money
 from orders.payments.keyless import complete_without_key
@@ -68,8 +69,11 @@ class RecoveringCharge(Charge):
         """Continue a checkout that the payment already holds, even if it has expired since."""
         if not (isinstance(seen, RecoverySnapshot) and seen.takes_up):
             return super().decide(seen)
-        refuse_other_amount(seen.checkout.checkout, self.expected_amount_total)
-        return self._plan(seen)
+        checkout, mandate = seen.checkout.checkout, seen.mandate
+        refuse_other_amount(checkout, self.expected_amount_total)
+        # No mandate can stop money that has moved, but only the caller's own can count it.
+        counts = mandate and may_use(mandate, seen.actor) and mandate.currency == checkout.currency
+        return self._plan(replace(seen, mandate=mandate if counts else None))
 
 
 def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> Answer:
@@ -92,6 +96,7 @@ def take_up_charge(operation_id: str, *, actor: str, now: datetime) -> None:
     charge = RecoveringCharge(
         payment=Payment(handler=stray.handler, token=stray.handler_request["token"]),
         buyer=stray.handler_request.get("buyer"),
+        mandate_id=stray.mandate_id or "",
         stray=stray,
         now=now,
     )

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from django.db.models import QuerySet
 
 from orders.errors import NotFound
-from orders.models import ApiKey, CheckoutSession, Operation, Order
+from orders.models import ApiKey, CheckoutSession, Mandate, Operation, Order
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -19,6 +19,7 @@ class Principal:
     actor: str
     api_key_id: int
     idempotency_required: bool = True
+    requires_mandate: bool = False
 
     @property
     def is_agent(self) -> bool:
@@ -60,3 +61,19 @@ def operation(principal: Principal, operation_id: str) -> Operation:
     if rows is None:
         raise NotFound("No such operation.")
     return rows
+
+
+def mandates(principal: Principal) -> QuerySet[Mandate]:
+    """Return the mandates that the caller may see: all of its merchant's, or an agent's own."""
+    visible = Mandate.objects.filter(merchant_id=principal.merchant_id)
+    return (
+        visible.filter(agent=principal.actor.partition(":")[2]) if principal.is_agent else visible
+    )
+
+
+def mandate(principal: Principal, mandate_id: str) -> Mandate:
+    """Return one mandate that the caller may see. Raises `NotFound`."""
+    visible = mandates(principal).filter(id=mandate_id).first()
+    if visible is None:
+        raise NotFound("No such mandate.")
+    return visible

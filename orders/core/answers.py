@@ -28,9 +28,9 @@ RETRY_AFTER_A_PERSON = "3600"
 RETRY_AFTER = "5"  # seconds: the first look at an unknown outcome comes about then
 
 
-def done(document: dict[str, Any]) -> Answer:
-    """Return the 200 of something that is done; it becomes final when it is stored."""
-    return Answer(status=200, body=orjson.dumps(document), headers={"Content-Type": JSON_TYPE})
+def done(document: dict[str, Any], *, status: int = 200) -> Answer:
+    """Return the response for something that is done; it becomes final when it is stored."""
+    return Answer(status=status, body=orjson.dumps(document), headers={"Content-Type": JSON_TYPE})
 
 
 def answer_of(operation: Operation) -> Answer:
@@ -106,7 +106,9 @@ def declined(operation: Operation, outcome: Outcome) -> Answer:
     if outcome.code == AMOUNT_NOT_ALLOWED:
         field = "amount_total" if operation.type == Operation.Type.CHARGE else "amount"
         code, members = "invalid_request", {"errors": {field: [outcome.message]}}
-    if operation.type != Operation.Type.CHARGE:
+    if not operation.amount:
+        code = "provider_rejected"
+    if operation.type != Operation.Type.CHARGE and operation.order_id:
         members["order_id"] = operation.order_id
     return Answer(
         status=REFUSALS[code].status,

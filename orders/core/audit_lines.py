@@ -10,6 +10,8 @@ from audit.models import MutationAttempt
 from audit.record import line_at_once, new_mutation_id
 from idempotency.answers import Claim
 from orders.base.verbs import VERBS
+from orders.core.documents import spending_ids
+from orders.core.mandate_rules import MandateError
 from orders.models import ApiKey, ExternalMovement, Operation, Order
 
 Phase = MutationAttempt.Phase
@@ -32,11 +34,13 @@ class Origin:
 
 
 def _about(operation: Operation, **facts: Any) -> MutationAttempt:
+    if ids := spending_ids(operation):
+        facts["handler_response"] = facts.get("handler_response", {}) | ids
     return MutationAttempt(
         mutation_id=operation.mutation_id,
         mutation_type=VERBS[operation.type].trail,
         merchant_id=operation.merchant_id,
-        checkout_session_id=operation.checkout_id,
+        checkout_session_id=operation.checkout_id or "",
         order_id=operation.planned_order_id,
         operation_id=operation.id,
         idempotency_key=operation.idempotency_key,
@@ -224,7 +228,7 @@ def refused(
 ) -> MutationAttempt:
     """Somebody asked for a change that the state of things does not allow."""
     if operation is not None:
-        checkout_session_id, order_id = operation.checkout_id, operation.planned_order_id
+        checkout_session_id, order_id = operation.checkout_id or "", operation.planned_order_id
     of_claim = claim.subject if claim.subject.startswith("cs_") else ""
     return line_at_once(
         mutation_type,
@@ -240,6 +244,22 @@ def refused(
         handler_response={"code": code},
         error_message=reason,
     )
+
+
+def denied_by_mandate(
+    claim: Claim, error: MandateError, *, mutation_type: str, now: datetime
+) -> MutationAttempt:
+    """A mandate, or the lack of one, did not allow a spend."""
+    entry = refused(
+        claim,
+        mutation_type=mutation_type,
+        code=error.code,
+        reason=error.reason,
+        preconditions=[{"name": "allowed_by_mandate", "passed": False}],
+        now=now,
+    )
+    entry.handler_response |= error.members
+    return entry
 
 
 def decided(
@@ -260,7 +280,7 @@ def decided(
         mutation_type,
         now=now,
         **_claim_fields(claim),
-        checkout_session_id=subject.checkout_id if subject else "",
+        checkout_session_id=(subject.checkout_id if subject else "") or "",
         order_id=order.id if order else operation.planned_order_id if operation else "",
         operation_id=operation.id if operation else "",
         from_status=from_status,

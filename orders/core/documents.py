@@ -87,6 +87,7 @@ class OrderDocument(Document):
     fraud_warning: Annotated[
         str, "Not returned to agents. Check before shipping. Values: review, early_fraud_warning."
     ] = OPTIONAL
+    mandate_id: Annotated[str, "Present if the order was paid under a mandate."] = OPTIONAL
     capture_failed: Annotated[
         bool, "Present if the provider failed the capture later, so the order is not paid."
     ] = OPTIONAL
@@ -100,6 +101,8 @@ def order_document(order: Order, **given: Any) -> dict[str, Any]:
     """Return an order as the API shows it."""
     if order.capture_failed:
         given["capture_failed"] = True
+    if order.mandate_id:
+        given["mandate_id"] = order.mandate_id
     return OrderDocument.of(order, **given)
 
 
@@ -127,7 +130,7 @@ class OperationSummaryDocument(Document):
 
 
 class OperationDocument(Document):
-    """An attempt to charge, capture, void or refund a payment at a provider."""
+    """An attempt to change a payment, card, beneficiary or payout at a provider."""
 
     object: Literal["operation"]
     id: str
@@ -140,7 +143,9 @@ class OperationDocument(Document):
     handler_key: str
     reference: str | None
     order_id: str | None
-    checkout_session_id: str = source("checkout_id")
+    checkout_session_id: Annotated[
+        str | None, "Null only for operations on a card, beneficiary or payout."
+    ] = source("checkout_id")
     idempotency_key: str
     retry_count: int
     error: OperationErrorDocument | None = source(lambda row: row if row.error_code else None)
@@ -156,6 +161,10 @@ class OperationDocument(Document):
     decline_code: Annotated[
         str, "Declines only. Agents get generic_decline for fraud-related reasons."
     ] = OPTIONAL
+    mandate_id: Annotated[str, "Present if a mandate allowed it."] = OPTIONAL
+    card_id: Annotated[str, "Card operations only."] = OPTIONAL
+    beneficiary_id: Annotated[str, "Onboarding only."] = OPTIONAL
+    payout_id: Annotated[str, "Payouts only."] = OPTIONAL
     reason: Annotated[str | None, "Refunds only."] = OPTIONAL
     reversed_at: Annotated[
         datetime | None, "Refunds only. The time when the refund was reversed."
@@ -166,6 +175,14 @@ class OperationWithOrderDocument(OperationDocument):
     """A capture, void or refund, including its order."""
 
     order: OrderDocument = GIVEN
+
+
+def spending_ids(operation: Operation) -> dict[str, str]:
+    """Return the ids of the operation's mandate and subject, other than a checkout."""
+    ids = {"mandate_id": operation.mandate_id} if operation.mandate_id else {}
+    if not operation.checkout_id:
+        ids[f"{operation.subject_field}_id"] = operation.subject_id
+    return ids
 
 
 def operation_document(
@@ -181,6 +198,7 @@ def operation_document(
     }
     if operation.decline_code:
         given["decline_code"] = visible_code(operation.decline_code, for_merchant=for_merchant)
+    given |= spending_ids(operation)
     if operation.type == Operation.Type.REFUND:
         given = {
             "reason": operation.handler_request.get("reason") or None,

@@ -21,7 +21,7 @@ from orders.core.documents import (
     order_document,
 )
 from orders.core.purchase_signs import Sign
-from orders.models import ExternalMovement, Operation, Order
+from orders.models import Beneficiary, Card, ExternalMovement, Mandate, Operation, Order, Payout
 
 # A provider tells its time in whole seconds: looked at earlier, what is over may not seem so.
 WHOLE_SECONDS = timedelta(seconds=2)
@@ -32,6 +32,10 @@ ORDER_UPDATED = "sync.order.updated"
 REFUND_UPDATED = "sync.refund.updated"
 OPERATION_INDETERMINATE = "sync.operation.indeterminate"
 OPERATION_UPDATED = "sync.operation.updated"
+MANDATE_UPDATED = "sync.mandate.updated"
+CARD_UPDATED = "sync.card.updated"
+BENEFICIARY_UPDATED = "sync.beneficiary.updated"
+PAYOUT_UPDATED = "sync.payout.updated"
 # What merchants are told, by webhooks and in their stream of events.
 FOR_MERCHANTS = (
     ORDER_CREATED,
@@ -39,6 +43,10 @@ FOR_MERCHANTS = (
     REFUND_UPDATED,
     OPERATION_INDETERMINATE,
     OPERATION_UPDATED,
+    MANDATE_UPDATED,
+    CARD_UPDATED,
+    BENEFICIARY_UPDATED,
+    PAYOUT_UPDATED,
 )
 
 
@@ -166,6 +174,25 @@ def external_event(movement: ExternalMovement, order: Order, *, traceparent: str
         subject=order.id,
         sequence=order.event_sequence,
         payload=lambda: ExternalMovementWithOrderDocument.of(movement, order=_order_payload(order)),
+        traceparent=traceparent,
+    )
+
+
+def resource_event(
+    topic: str,
+    resource: Mandate | Card | Beneficiary | Payout,
+    document: Callable[[], dict[str, Any]],
+    *,
+    traceparent: str = "",
+) -> OutboxEvent:
+    """A new or locked resource changed. Write it with the event, which raises its sequence."""
+    resource.event_sequence += 1
+    return _event(
+        topic,
+        merchant=resource.merchant_id,
+        subject=resource.id,
+        sequence=resource.event_sequence,
+        payload=document,
         traceparent=traceparent,
     )
 

@@ -1,9 +1,11 @@
-"""Row locks, always taken in the order key, checkout, operation, order.
+"""Row locks, always taken in the order mandate, key, subject, operation, order.
+
+An operation's subject is its checkout, card, beneficiary or payout.
 
 They are NO KEY locks: a row that is written elsewhere and refers to a locked one (an operation to
 its checkout) shares its key, which nobody changes, and does not wait. It would wait out of order.
 
-The two statements that every purchase needs are compiled once for the process: the ORM would
+The statements that purchases need are compiled once for the process: the ORM would
 compile them anew for every request, for longer than PostgreSQL takes to answer them.
 """
 
@@ -11,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from datetime import timedelta
 from functools import lru_cache
 from itertools import islice
 from typing import Any, TypeVar
@@ -23,6 +26,7 @@ from idempotency.models import IdempotencyRecord
 from idempotency.rows import remembered
 from orders.models import (
     CheckoutSession,
+    Mandate,
     Merchant,
     Operation,
     Order,
@@ -36,7 +40,22 @@ Statement = tuple[str, tuple[Any, ...]]
 
 # What the statements are compiled with, in the place of ids.
 CHECKOUT, MERCHANT, OPERATION, PLANNED_ORDER = ":checkout", ":merchant", ":operation", ":order"
-HANDLER = ":handler"
+HANDLER, MANDATE = ":handler", ":mandate"
+
+
+def limit_waiting(timeout: timedelta) -> None:
+    """Make the open transaction fail rather than wait longer than this for a lock."""
+    with connection.cursor() as cursor:
+        milliseconds = str(timeout // timedelta(milliseconds=1))
+        cursor.execute("SELECT set_config('lock_timeout', %s, true)", [milliseconds])
+
+
+def mandate(*, merchant_id: str, mandate_id: str) -> Mandate | None:
+    """Lock a merchant's mandate; None when there is no such mandate. An empty id costs no query."""
+    if not mandate_id:
+        return None
+    values = _first_row(_mandate_statement(), {MANDATE: mandate_id, MERCHANT: merchant_id})
+    return None if values is None else _next_object(Mandate, values)
 
 
 def merchant(merchant_id: str) -> Merchant | None:
@@ -105,20 +124,30 @@ def checkout(*, merchant_id: str, checkout_id: str) -> CheckoutSession | None:
 
 
 def operation(operation_id: str) -> Operation:
-    """Lock an operation with its key and checkout, in that order, with one statement.
+    """Lock an operation's key, its subject and the operation, in that order.
 
-    PostgreSQL locks the rows of one result row in the order in which `FOR NO KEY UPDATE OF` names
-    the tables. Raises `Operation.DoesNotExist`.
+    With a checkout that takes one statement: PostgreSQL locks the rows of one result row in the
+    order in which `FOR NO KEY UPDATE OF` names the tables. Raises `Operation.DoesNotExist`.
     """
     values = _first_row(_operation_statement(), {OPERATION: operation_id})
     if values is None:
-        raise Operation.DoesNotExist(operation_id)
+        return _operation_without_checkout(operation_id)
     locked = _next_object(Operation, values)
     # In the order in which the model names them: that is how the ORM selects them.
     locked.merchant = _next_object(Merchant, values)
     locked.checkout = _next_object(CheckoutSession, values)
     locked.record = _next_object(IdempotencyRecord, values)
     return locked
+
+
+def _operation_without_checkout(operation_id: str) -> Operation:
+    subject = Operation.objects.only("type").get(id=operation_id).subject_field
+    rows = Operation.objects.select_for_update(of=("record", subject, "self"), no_key=True)
+    rows = rows.select_related("record", subject, "merchant")
+    locked = rows.get(id=operation_id, **{f"{subject}__status__isnull": False})
+    remembered(locked.record)
+    remembered(getattr(locked, subject))
+    return remembered(locked)
 
 
 def order(order_id: str) -> Order:
@@ -167,11 +196,17 @@ def _checkout_statement() -> Statement:
 
 
 @lru_cache(maxsize=1)
+def _mandate_statement() -> Statement:
+    rows = Mandate.objects.select_for_update(no_key=True)
+    return rows.filter(merchant_id=MERCHANT, id=MANDATE).query.sql_with_params()
+
+
+@lru_cache(maxsize=1)
 def _operation_statement() -> Statement:
     return (
         Operation.objects.select_for_update(of=("record", "checkout", "self"), no_key=True)
         .select_related("record", "checkout", "merchant")
-        .filter(id=OPERATION)
+        .filter(id=OPERATION, checkout__status__isnull=False)  # an outer join cannot be locked
         .query.sql_with_params()
     )
 

@@ -95,6 +95,8 @@ class Outcome(Storable):
     # Allow-listed fields only: they are stored in the audit log and shown to users.
     response: dict[str, Any] = field(default_factory=dict)
     under_review: bool = False  # the provider opened a fraud review of this charge
+    # Allow-listed facts about a card, beneficiary or payout. Not stored with the operation.
+    details: dict[str, Any] = field(default_factory=dict)
     # The fields below qualify an `UNKNOWN` result.
     # The provider has the request, and it is pending on the `BUYER` or the `PROVIDER`.
     waiting_for: str = ""
@@ -234,6 +236,9 @@ class ProviderEventData(Storable):
     # The event may change the payment's captured or released amount. Sarvex looks up the capture
     # or void that `operation_id` names, if any, and reads the payment.
     modifies: bool = False
+    # What `reference` names if it is not about a payment: `card`, `card_authorization`,
+    # `card_transaction`, `payout` or `beneficiary`.
+    resource: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

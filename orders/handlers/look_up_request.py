@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
+from typing import Any
 
 from orders.clock import Stopwatch
 
@@ -42,6 +43,9 @@ class LookUpRequest:
     prepared: str = ""  # of a charge: the id that `prepare_charge` returned
     capture: bool = True  # of a charge: whether it was sent with automatic capture
     handler_key: str = ""
+    type: str = ""  # the operation's type
+    # Of an operation on a card, beneficiary or payout: the stored request.
+    details: dict[str, Any] = field(default_factory=dict)
     metadata: dict[str, str] = field(default_factory=dict)  # as it was sent
     # `cancel_charge` may have been called, so a success can still be undone by that request.
     cancel_requested: bool = False

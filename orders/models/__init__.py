@@ -3,23 +3,28 @@
 from __future__ import annotations
 
 from orders.models.balance_transactions import BalanceReading, BalanceTransaction
+from orders.models.cards import Card
 from orders.models.checkouts import CheckoutSession
 from orders.models.comments import Comment
 from orders.models.comparison_runs import ComparisonRun
+from orders.models.confirmations import ConfirmationIntent
 from orders.models.external_movements import ExternalMovement
 from orders.models.findings import AnomalyRun, Finding
 from orders.models.intended_repeats import IntendedRepeat
 from orders.models.mails import Mail
+from orders.models.mandates import Mandate
 from orders.models.merchant_events import MerchantEvent, MerchantEventStream
 from orders.models.merchants import ApiKey, Member, Merchant
 from orders.models.operations import Operation
 from orders.models.orders import Order
 from orders.models.orphan_charges import OrphanCharge
+from orders.models.payouts import Beneficiary, Payout
 from orders.models.provider_accounts import ProviderAccount
 from orders.models.provider_comparisons import ProviderComparison
 from orders.models.provider_credentials import ProviderCredential
 from orders.models.provider_events import ProviderEvent
 from orders.models.refund_requests import RefundRequest
+from orders.models.reservations import MandateDay, Reservation
 from orders.models.saved_views import SavedView
 from orders.models.search import NameWord
 from orders.models.shipments import ShipmentBatch, ShipmentLine
@@ -30,13 +35,18 @@ __all__ = [
     "ApiKey",
     "BalanceReading",
     "BalanceTransaction",
+    "Beneficiary",
+    "Card",
     "CheckoutSession",
     "Comment",
     "ComparisonRun",
+    "ConfirmationIntent",
     "ExternalMovement",
     "Finding",
     "IntendedRepeat",
     "Mail",
+    "Mandate",
+    "MandateDay",
     "Member",
     "Merchant",
     "MerchantEvent",
@@ -45,11 +55,13 @@ __all__ = [
     "Operation",
     "Order",
     "OrphanCharge",
+    "Payout",
     "ProviderAccount",
     "ProviderComparison",
     "ProviderCredential",
     "ProviderEvent",
     "RefundRequest",
+    "Reservation",
     "SavedView",
     "ShipmentBatch",
     "ShipmentLine",

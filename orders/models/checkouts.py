@@ -174,6 +174,11 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
         spelt = f"{self.merchant_id}:{self.merchant_order_id}"  # no merchant's id has a colon
         return sha256(spelt.encode()).hexdigest()[:16]
 
+    @property
+    def skus(self) -> list[str]:
+        """Each line item's SKU; empty for an item without one."""
+        return [item.get("sku", "") for item in self.line_items]
+
     def provider_metadata(self, request_digits: str) -> dict[str, str]:
         """Return what a provider keeps with a movement of the checkout's money, besides its names.
 

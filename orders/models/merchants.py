@@ -75,6 +75,8 @@ class Merchant(models.Model):
         default=OrderPayments.ONE,
         db_default=OrderPayments.MANY,
     )
+    # Whether an API request that widens spending needs a person's confirmation.
+    requires_confirmation = models.BooleanField(default=False, db_default=False)
     # Where the merchant's days begin and end, for its people; the API uses UTC.
     time_zone = models.CharField(max_length=64, default="UTC", validators=[known_time_zone])
     # What support may refund of one order without a second person: currency → minor units. Nothing
@@ -170,6 +172,8 @@ class ApiKey(models.Model):
     name = models.CharField(max_length=100)
     prefix = models.CharField(max_length=40)
     hash = models.CharField(max_length=64)
+    # Whether this agent key can complete a checkout only under a mandate.
+    requires_mandate = models.BooleanField(default=False, db_default=False)
     # The actor who was shown its secret; empty where nobody wrote it down.
     created_by = models.CharField(max_length=255, blank=True, default="", db_default="")
     created_at = models.DateTimeField(db_default=Now())

@@ -10,17 +10,40 @@ import uuid6
 from django.conf import settings
 from django.db import models
 from django.db.models import Case, Exists, F, OuterRef, Q, QuerySet, When
+from django.db.models.functions import Coalesce
 from django.db.models.lookups import IsNull
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
 from idempotency.models import IdempotencyRecord
 from orders.models.buyers import RequestedBuyerEmail
+from orders.models.cards import Card
 from orders.models.checkouts import CheckoutSession
+from orders.models.mandates import Mandate
 from orders.models.merchants import Merchant
 from orders.models.orders import Order
+from orders.models.payouts import Beneficiary, Payout
 from orders.models.provider_credentials import ProviderCredential
 
 AMBIGUOUS = re.compile(r":(\d+|capture|refund|void)$")
+
+Subject = CheckoutSession | Card | Beneficiary | Payout
+CARD_WRITES = ("card_issue", "activate", "freeze", "unfreeze", "close")
+# Each subject's foreign key, and the operation types that have it.
+SUBJECTS = {
+    "checkout": ("charge", "capture", "refund", "void"),
+    "card": (*CARD_WRITES, "card_spend"),
+    "beneficiary": ("onboarding",),
+    "payout": ("payout",),
+}
+SUBJECT_FIELDS = {name: field for field, names in SUBJECTS.items() for name in names}
+WITHOUT_AMOUNT = (*CARD_WRITES, "onboarding")
+# These create their subject at the provider.
+CREATIONS = ("card_issue", "onboarding", "payout")
+
+
+def _has_only(subject: str) -> Q:
+    columns = {f"{field}__isnull": field != subject for field in SUBJECTS}
+    return ~Q(type__in=SUBJECTS[subject]) | Q(**columns)
 
 
 def new_operation_id() -> str:
@@ -43,7 +66,9 @@ def handler_key(*, merchant: str, key: str, generation: int, step: str = "", lon
 
 
 class Operation(ConcurrentTransitionMixin, models.Model):
-    """One intended movement of money, at one provider, under one key that never changes.
+    """One intended write at one provider, under one key that never changes.
+
+    Its subject is a checkout, card, beneficiary or payout, depending on its type.
 
     `handler_key` goes to the provider with every send. A try that is proven not to have
     been sent ends `failed`; the next one is a row of its own with `retry_count` one higher and
@@ -51,12 +76,20 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     """
 
     class Type(models.TextChoices):
-        """Which way the money goes."""
+        """What the provider is asked to do."""
 
         CHARGE = "charge"
         CAPTURE = "capture"
         REFUND = "refund"
         VOID = "void"
+        PAYOUT = "payout"
+        ONBOARDING = "onboarding"  # creates a beneficiary's account
+        CARD_ISSUE = "card_issue"
+        ACTIVATE = "activate"
+        FREEZE = "freeze"
+        UNFREEZE = "unfreeze"
+        CLOSE = "close"
+        CARD_SPEND = "card_spend"  # requested by the provider, so Sarvex sends nothing
 
     class Status(models.TextChoices):
         """accepted → submitting → succeeded, failed or indeterminate → succeeded or failed."""
@@ -105,7 +138,20 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     # By what the buyer's bank finds a refund.
     trace_reference = models.CharField(max_length=100, blank=True, default="", db_default="")
     checkout = models.ForeignKey(
-        CheckoutSession, on_delete=models.PROTECT, related_name="operations"
+        CheckoutSession, on_delete=models.PROTECT, related_name="operations", null=True
+    )
+    card = models.ForeignKey(
+        Card, on_delete=models.PROTECT, related_name="operations", null=True, db_index=False
+    )
+    beneficiary = models.ForeignKey(
+        Beneficiary, on_delete=models.PROTECT, related_name="operations", null=True, db_index=False
+    )
+    payout = models.ForeignKey(
+        Payout, on_delete=models.PROTECT, related_name="operations", null=True, db_index=False
+    )
+    # The mandate that allows it. With an amount, the operation also has a reservation.
+    mandate = models.ForeignKey(
+        Mandate, on_delete=models.PROTECT, related_name="operations", null=True, db_index=False
     )
     order = models.ForeignKey(Order, on_delete=models.PROTECT, related_name="operations", null=True)
     planned_order_id = models.CharField(max_length=24)
@@ -192,9 +238,38 @@ class Operation(ConcurrentTransitionMixin, models.Model):
                 condition=~Q(token_digest="") & ~Q(status__in=["failed", "cancelled"]),
                 name="one_live_charge_per_exclusive_token",
             ),
-            models.CheckConstraint(condition=Q(amount__gte=1), name="operations_move_something"),
+            models.UniqueConstraint(
+                Coalesce("card", "beneficiary", "payout"),
+                condition=Q(type__in=CREATIONS) & ~Q(status__in=["failed", "cancelled"]),
+                name="one_live_creation_per_subject",
+            ),
+            models.UniqueConstraint(
+                fields=["merchant", "handler", "type", "reference"],
+                condition=Q(type__in=CREATIONS, status="succeeded") & ~Q(reference=""),
+                name="one_creation_per_provider_reference",
+            ),
+            models.UniqueConstraint(
+                fields=["card"],
+                condition=Q(type__in=CARD_WRITES, status__in=["submitting", "indeterminate"]),
+                name="one_open_write_per_card",
+            ),
+            *(
+                models.CheckConstraint(
+                    condition=_has_only(subject), name=f"{subject}_operations_have_their_subject"
+                )
+                for subject in SUBJECTS
+            ),
             models.CheckConstraint(
-                condition=Q(type="charge") | Q(order__isnull=False),
+                condition=Q(mandate__isnull=False) | ~Q(type__in=["payout", "card_spend"]),
+                name="payouts_and_card_spends_have_a_mandate",
+            ),
+            models.CheckConstraint(
+                condition=(Q(amount__gte=1) & ~Q(type__in=WITHOUT_AMOUNT))
+                | Q(amount=0, type__in=WITHOUT_AMOUNT),
+                name="operations_move_something",
+            ),
+            models.CheckConstraint(
+                condition=~Q(type__in=["capture", "refund", "void"]) | Q(order__isnull=False),
                 name="captures_voids_and_refunds_have_an_order",
             ),
             models.CheckConstraint(
@@ -246,6 +321,14 @@ class Operation(ConcurrentTransitionMixin, models.Model):
                 name="operations_misconfigured",
             ),
             models.Index(fields=["root_id", "retry_count"], name="operations_by_root"),
+            *(
+                models.Index(
+                    fields=[subject, "id"],
+                    condition=Q(**{f"{subject}__isnull": False}),
+                    name=f"operations_by_{subject}",
+                )
+                for subject in ("card", "beneficiary", "payout")
+            ),
             models.Index(
                 F("merchant"),
                 RequestedBuyerEmail("handler_request"),
@@ -328,12 +411,31 @@ class Operation(ConcurrentTransitionMixin, models.Model):
 
     def is_of(self, amount: int | None, currency: str) -> bool:
         """Whether the provider's amount is the one that was to be moved."""
-        return (amount, currency) == (self.amount, self.currency)
+        return not self.amount or (amount, currency) == (self.amount, self.currency)
+
+    @property
+    def subject_field(self) -> str:
+        """The name of the foreign key to its subject."""
+        return SUBJECT_FIELDS[self.type]
+
+    @property
+    def subject_id(self) -> str:
+        return str(getattr(self, f"{self.subject_field}_id"))
+
+    @property
+    def purchase(self) -> CheckoutSession:
+        """The checkout of a charge, capture, void or refund."""
+        assert self.checkout is not None, f"a {self.type} has no checkout"
+        return self.checkout
+
+    @property
+    def has_reservation(self) -> bool:
+        return self.mandate_id is not None and self.amount > 0
 
     @property
     def buyer(self) -> dict[str, Any]:
         """The buyer of a charge: from the payment, or else from the basket."""
-        buyer: dict[str, Any] = self.handler_request.get("buyer") or self.checkout.buyer
+        buyer: dict[str, Any] = self.handler_request.get("buyer") or self.purchase.buyer
         return buyer
 
     @property
@@ -344,11 +446,13 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     @property
     def provider_metadata(self) -> dict[str, str]:
         """What the provider keeps with its movement, so that its lists can be searched for it."""
+        is_purchase = self.subject_field == "checkout"
+        subject = "order" if is_purchase else self.subject_field
         return {
             # The first try's id on every try: what the provider sees never changes.
             "sarvex_operation": self.root_id,
             "sarvex_merchant": self.merchant_id,
-            "sarvex_order": self.planned_order_id,
+            f"sarvex_{subject}": self.planned_order_id if is_purchase else self.subject_id,
             # Only those that were begun with them have them.
             **self.handler_request.get("metadata", {}),
         }
@@ -356,7 +460,7 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     @property
     def names_itself(self) -> bool:
         """Whether `reference` is its own movement's, and not that of the payment it belongs to."""
-        return self.type in (self.Type.CHARGE, self.Type.REFUND)
+        return self.type in (self.Type.CHARGE, self.Type.REFUND, *CREATIONS)
 
     @property
     def takes_up_a_lost_one(self) -> bool:

@@ -16,6 +16,7 @@ from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
 from orders.models.buyers import BuyerEmail
 from orders.models.checkouts import CheckoutSession
+from orders.models.mandates import Mandate
 from orders.models.merchants import Merchant
 
 
@@ -142,6 +143,10 @@ class Order(ConcurrentTransitionMixin, models.Model):
     provider_seen_at = models.DateTimeField(null=True)
     # How the provider had the payment then, where that is not what we have and cannot become it.
     provider_differs = models.CharField(max_length=100, blank=True, default="", db_default="")
+    # The mandate that its charge used.
+    mandate = models.ForeignKey(
+        Mandate, on_delete=models.PROTECT, related_name="orders", null=True, db_index=False
+    )
     created_at = models.DateTimeField(db_default=Now())
     updated_at = models.DateTimeField(db_default=Now())
 

@@ -19,6 +19,7 @@ from orders.handlers.look_up_request import CLOCK_SLACK, LATEST_ARRIVAL, Span, j
 from orders.models import Operation, ProviderEvent
 from orders.payments import untimed
 from orders.payments.accounts import account_of, known_account
+from orders.payments.movements import SUBJECT_MOVEMENTS
 
 NOT_SEEN_YET = "not_seen_yet"
 PROVIDER_ERROR = "provider_error"
@@ -82,7 +83,10 @@ def _doubt(
 ) -> str:
     """Return why an absence proves nothing, or nothing when it does."""
     is_untimed = operation.provider_sent_at is None
-    if operation.type not in handler.proof.absence:
+    movement = SUBJECT_MOVEMENTS.get(operation.type)
+    if not (
+        movement.proves_absence(operation) if movement else operation.type in handler.proof.absence
+    ):
         return NO_PROOF if age >= settings.SARVEX_STALE_AFTER else NOT_SEEN_YET
     if absent_at is None:
         return TIME_UNKNOWN
@@ -92,8 +96,8 @@ def _doubt(
     if is_untimed and untimed.had_key_conflict(operation):
         return KEY_CONFLICT
     # Whoever was shown the payment of a capture, void or refund has looked at its account.
-    is_charge = operation.type == Operation.Type.CHARGE
-    if is_charge and (doubt := doubt_of_account(operation, handler)):
+    needs_account = movement or operation.type == Operation.Type.CHARGE
+    if needs_account and (doubt := doubt_of_account(operation, handler)):
         return doubt
     if _events_about(operation).exists():
         return "event_seen"

@@ -5,7 +5,7 @@ What is asked for says what it reads and how it decides; everything else is the 
 
 from __future__ import annotations
 
-from datetime import datetime
+from datetime import datetime, timedelta
 from typing import TypeVar
 
 from django.db import IntegrityError, InterfaceError, OperationalError, connection, transaction
@@ -17,14 +17,14 @@ from idempotency.claims import ClaimedKey, State, claim_key, take_again
 from idempotency.rows import write
 from orders.base.constraints import violated_rule
 from orders.clock import Stopwatch
-from orders.core import audit_lines, events
+from orders.core import audit_lines, events, locks
 from orders.core.answers import under_way
 from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.base import Handler
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.models.operations import handler_key, new_operation_id
+from orders.models.operations import Subject, handler_key, new_operation_id
 from orders.models.orders import request_digits
 from orders.payments import exclusive_tokens, keys
 from orders.payments.equal_requests import answer_equal_request
@@ -32,6 +32,7 @@ from orders.payments.merchant_orders import ONE_PAYMENT
 from orders.payments.orphans import taken_up
 from orders.payments.plans import AskFirst, Intent, MoneyRequest, Plan, Turn
 from orders.payments.provider_time import begin_sending
+from orders.payments.reservations import reserve
 from orders.payments.submit import submit
 
 Seen = TypeVar("Seen")
@@ -65,7 +66,7 @@ def move_money(
             if operation.retry_count:
                 again = "taken_up" if operation.reference else "sent_again"
                 arrivals.remember(claim, again, now=now)
-            if respond_async:
+            if operation.status == Operation.Status.ACCEPTED:
                 return under_way(operation)
             answer = submit(accepted, actor=claim.actor)
         if answer is not None:
@@ -77,19 +78,29 @@ def move_money(
 
 
 def accept(
-    request: MoneyRequest[Seen], claim: Claim, *, respond_async: bool = False, now: datetime
+    request: MoneyRequest[Seen],
+    claim: Claim,
+    *,
+    respond_async: bool = False,
+    lock_timeout: timedelta | None = None,
+    now: datetime,
 ) -> Intent | ClaimedKey:
     """Lock, decide, write: the intent stands before any money moves. Or say how the key stands.
 
     The operation is `submitting` already when the caller is about to send it, and `accepted` when a
     worker will. Where the answer to COMMIT was lost, what was committed is read and not guessed: an
     intent that is found is ours to send, since nobody else knows of it.
+
+    Waiting longer than `lock_timeout` for any one lock raises `ServiceUnavailable`.
     """
     operation_id = new_operation_id()
     while True:
         begun_at = Stopwatch.now()
         try:
             with transaction.atomic(durable=True):
+                if lock_timeout:
+                    locks.limit_waiting(lock_timeout)
+                mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=request.mandate_id)
                 key = claim_key(claim, operation_id=operation_id)
                 keys.refuse_other_meaning(claim, key)
                 earlier = None
@@ -100,17 +111,17 @@ def accept(
                     if not is_free:
                         return key
                     earlier = Operation.objects.get(id=key.operation_id)
-                turn = Turn(claim=claim, key=key, operation_id=operation_id, earlier=earlier)
+                turn = Turn(
+                    claim=claim,
+                    key=key,
+                    operation_id=operation_id,
+                    earlier=earlier,
+                    mandate=mandate,
+                )
                 plan = request.decide(request.read(turn))
-                refuse_after_restore(plan.checkout.merchant)
-                handler = handler_for(plan.handler, plan.checkout.merchant)
-                operation = _operation(turn, plan, handler, now=now)
-                if not respond_async:
-                    begin_sending(operation, handler, at=key.told_at)
-                line = audit_lines.attempted(operation, plan.preconditions)
-                write([*plan.changed, operation, line, events.order_intent(operation)])
-                if operation.reference:
-                    taken_up(operation)
+                operation, handler = _save(
+                    turn, plan, is_queued=respond_async or plan.queued, now=now
+                )
             return Intent(operation=operation, handler=handler, begun_at=begun_at)
         except AskFirst as missing:
             connection.close()
@@ -122,6 +133,26 @@ def accept(
             return _read_again(operation_id, begun_at=begun_at)
 
 
+def _save(turn: Turn, plan: Plan, *, is_queued: bool, now: datetime) -> tuple[Operation, Handler]:
+    """Write the operation with its reservation, audit entry and outbox event."""
+    subject = plan.checkout or plan.subject
+    assert subject is not None, "a plan has a checkout or another subject"
+    if not (plan.spend and plan.spend.is_unapproved):  # which sends nothing
+        refuse_after_restore(subject.merchant)
+    handler = handler_for(plan.handler, subject.merchant)
+    operation = _operation(turn, plan, subject, handler, now=now)
+    rows = [*plan.changed, operation]
+    if plan.spend:
+        rows += reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.told_at)
+    if not is_queued:
+        begin_sending(operation, handler, at=turn.key.told_at, is_inbound=plan.inbound)
+    line = audit_lines.attempted(operation, plan.preconditions)
+    write([*rows, line, events.order_intent(operation)])
+    if operation.reference:
+        taken_up(operation)
+    return operation, handler
+
+
 def _raise_unless_lost_race(error: IntegrityError) -> None:
     """Return only if another checkout paid the merchant's order first: the next read sees it."""
     if violated_rule(error) == exclusive_tokens.RULE:
@@ -130,16 +161,22 @@ def _raise_unless_lost_race(error: IntegrityError) -> None:
         raise error
 
 
-def _operation(turn: Turn, plan: Plan, handler: Handler, *, now: datetime) -> Operation:
+def _operation(
+    turn: Turn, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
+) -> Operation:
     """Return the operation as a worker will send it."""
-    claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, plan.checkout.merchant
+    claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, subject.merchant
     digits = request_digits(merchant=claim.merchant, key=claim.key, generation=key.generation)
+    metadata = (
+        plan.checkout.provider_metadata(digits) if plan.checkout else {"sarvex_request": digits}
+    )
+    metadata |= plan.handler_request.get("metadata", {}) if plan.subject else {}
     operation = Operation(
         id=turn.operation_id,
         merchant=merchant,
         type=plan.type,
         amount=plan.amount,
-        currency=plan.checkout.currency,
+        currency=subject.currency,
         handler=plan.handler,
         handler_key=handler_key(
             merchant=claim.merchant,
@@ -147,11 +184,8 @@ def _operation(turn: Turn, plan: Plan, handler: Handler, *, now: datetime) -> Op
             generation=key.generation,
             longest=handler.longest_key,
         ),
-        handler_request={
-            **plan.handler_request,
-            "metadata": plan.checkout.provider_metadata(digits),
-        },
-        checkout=plan.checkout,
+        handler_request={**plan.handler_request, "metadata": metadata},
+        mandate=plan.mandate,
         order=plan.order,
         planned_order_id=plan.planned_order_id,
         record_id=key.record_id,
@@ -164,7 +198,8 @@ def _operation(turn: Turn, plan: Plan, handler: Handler, *, now: datetime) -> Op
         traceparent=claim.traceparent,
         created_at=now,
     )
-    if handler.capabilities.exclusive_tokens:
+    setattr(operation, operation.subject_field, subject)
+    if plan.checkout and handler.capabilities.exclusive_tokens:
         operation.token_digest = exclusive_tokens.digest(plan)
     if earlier is not None:
         _go_on_from(earlier, operation, plan)

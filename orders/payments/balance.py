@@ -19,6 +19,7 @@ from orders.core.events import order_updated
 from orders.core.transitions import ends_refunded, preconditions, step
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order, OrphanCharge
 from orders.models.orders import all_money_is_back, is_in_stock
+from orders.payments.reservations import follow_order
 from orders.search.searchable_fields import shipping_search
 
 
@@ -95,6 +96,7 @@ def voided(order: Order, *, origin: Origin) -> Rows:
     )
     charge.released_at = origin.now
     charge.save(update_fields=["released_at"])
+    follow_order(order)
     return [line, *order_updated(order, origin=origin)]
 
 
@@ -201,6 +203,7 @@ def count_external(order: Order, *, origin: Origin) -> Rows:
 def _balanced(order: Order, *, origin: Origin) -> Rows:
     """Tell the payment's status anew, and end the order once all its money is back for good."""
     order.tell_payment_status()
+    follow_order(order)
     steps: Rows = []
     if ends_refunded(order):
         steps.append(step(order, order.refund, Order.Status.REFUNDED, origin=origin))

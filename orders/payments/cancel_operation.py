@@ -15,9 +15,11 @@ from idempotency.rows import write
 from orders.core import audit_lines, events, locks
 from orders.core.answers import done
 from orders.core.documents import operation_and_order_document
+from orders.core.mandate_rules import MandateError
 from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Refusal
 from orders.models import Operation
+from orders.payments import reservations
 from orders.payments.movements import MOVEMENTS
 
 
@@ -73,10 +75,33 @@ def _cancel(operation_id: str, claim: Claim, *, now: datetime) -> Answer:
             violations=["The operation is recovering a transaction that has already happened."],
         )
     refuse_after_restore(operation.merchant)
+    return _cancel_locked(operation, claim, now=now)
+
+
+def cancel_for_mandate(
+    operation: Operation, error: MandateError, *, actor: str, now: datetime
+) -> None:
+    """Cancel a locked, accepted operation that its mandate no longer allows."""
+    operation.error_code, operation.error_message = error.code, f"Not sent. {error.reason}"
+    claim = Claim(
+        merchant=operation.merchant_id,
+        key="",
+        actor=actor,
+        fingerprint="",
+        route="cancel_operation",
+        subject=operation.subject_id,
+        request_id=operation.request_id,
+        traceparent=operation.traceparent,
+    )
+    _cancel_locked(operation, claim, now=now)
+
+
+def _cancel_locked(operation: Operation, claim: Claim, *, now: datetime) -> Answer:
     operation.cancel()
     operation.settled_at = now
     write([operation])  # before it is asked what else holds the checkout
     rows = MOVEMENTS[operation.type].fail(operation, None, now=now)
+    rows += reservations.release(operation)
     if operation.type != Operation.Type.REFUND:  # A refund has its own event.
         rows.append(events.operation_updated(operation))
     decision = audit_lines.decided(

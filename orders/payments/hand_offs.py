@@ -19,10 +19,11 @@ from orders.handlers.base import BUYER, Outcome, Result
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
-from orders.models import Operation
+from orders.models import Mandate, Operation
 from orders.payments import absences
 
 EXPIRED = "authentication_expired"
+MANDATE_STOPPED = "mandate_stopped"
 
 
 def new_link(claim: Claim, *, base_url: str) -> str:
@@ -46,7 +47,15 @@ def deadline(operation: Operation) -> datetime:
     """Return when the buyer's time to authenticate ends, by the database's clock."""
     assert operation.submitted_at is not None, "only a submitted charge is handed off"
     timeout: timedelta = settings.SARVEX_BUYER_ACTION_TIMEOUT
-    return operation.action_expires_at or operation.submitted_at + timeout
+    expires_at = operation.action_expires_at or operation.submitted_at + timeout
+    stopped_at = _stopped_at(operation)
+    return min(expires_at, stopped_at) if stopped_at else expires_at
+
+
+def _stopped_at(operation: Operation) -> datetime | None:
+    """Return when the operation's mandate was suspended or revoked, if it is."""
+    mandate = operation.mandate
+    return mandate.updated_at if mandate and mandate.status != Mandate.Status.ACTIVE else None
 
 
 def must_cancel(operation: Operation, outcome: Outcome, *, now: datetime) -> bool:
@@ -112,6 +121,9 @@ def explain_expiry(operation: Operation, outcome: Outcome, *, now: datetime) -> 
     is_abandoned = outcome.result is Result.DECLINED and outcome.decline_code == "abandoned"
     if not (is_abandoned and operation.hand_off_url and deadline(operation) <= now):
         return outcome
+    if _stopped_at(operation):
+        message = "The mandate was stopped before the buyer authenticated the payment."
+        return replace(outcome, code=MANDATE_STOPPED, decline_code=MANDATE_STOPPED, message=message)
     return replace(
         outcome,
         code=EXPIRED,

@@ -16,9 +16,10 @@ from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, answered, claim_key, key_to_answer
 from idempotency.models import IdempotencyRecord
 from idempotency.rows import Rows, write
-from orders.core import audit_lines
+from orders.core import audit_lines, locks
 from orders.core.audit_lines import Origin
 from orders.core.checkout_rules import BROKEN_BY
+from orders.core.mandate_rules import MandateError
 from orders.errors import Refusal
 from orders.payments.repeats import repeated_answer
 
@@ -101,17 +102,22 @@ class Change:
 
 
 def change_once(
-    claim: Claim, change: Callable[[ClaimedKey | None], Change], *, now: datetime
+    claim: Claim,
+    change: Callable[[ClaimedKey | None], Change],
+    *,
+    mandate_id: str = "",
+    now: datetime,
 ) -> Answer:
     """Change something at most once for the claim's key, and answer; all in one transaction.
 
     `change` is called with the key, or None for a claim without one. It locks, decides, and returns
-    what is to be written.
+    what is to be written. A mandate that it locks must be named, to be locked before the key.
 
     Raises:
         KeyReused, and what `change` raises: then the key is free.
     """
     with transaction.atomic(durable=True):
+        locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
         key = claim_key(claim, operation_id="") if claim.key else None
         if key is not None:
             refuse_other_meaning(claim, key)
@@ -169,7 +175,9 @@ def note_checkout_refusal(
     A wrong address is no mutation.
     """
     line = None
-    if refusal.code in BROKEN_BY:
+    if isinstance(refusal, MandateError):
+        line = audit_lines.denied_by_mandate(claim, refusal, mutation_type=mutation_type, now=now)
+    elif refusal.code in BROKEN_BY:
         line = audit_lines.refused(
             claim,
             mutation_type=mutation_type,

@@ -13,7 +13,9 @@ from orders.core import audit_lines, events
 from orders.core.answers import answer_of
 from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
 from orders.models import CheckoutSession, Operation
+from orders.payments import reservations
 from orders.payments.double_charges import update_charged_twice
+from orders.payments.movements import SUBJECT_MOVEMENTS
 from orders.payments.movements.base import provider_origin
 from orders.payments.movements.charge import close_again, hold_stray
 
@@ -49,7 +51,7 @@ def can_have_order(operation: Operation, amount: int | None, currency: str) -> b
     return (
         operation.status != Operation.Status.SUCCEEDED
         and operation.is_of(amount, currency)
-        and operation.checkout.status not in closed
+        and operation.purchase.status not in closed
     )
 
 
@@ -63,7 +65,7 @@ def record_late_outcome(
     has ended otherwise is marked.
     """
     newest = remembered(operation.newest_try())
-    newest.checkout = operation.checkout
+    setattr(newest, operation.subject_field, getattr(operation, operation.subject_field))
     if newest.is_final:
         if _contradicts(newest, outcome):
             _keep_hold(newest, outcome, actor=actor, now=now)
@@ -102,6 +104,15 @@ def _is_failed_refund(operation: Operation, outcome: Outcome) -> bool:
     )
 
 
+def _amount(operation: Operation, outcome: Outcome) -> int:
+    """Return how much moved, or the operation's amount if the provider's is not comparable."""
+    return (
+        outcome.amount
+        if outcome.amount and outcome.currency == operation.currency
+        else operation.amount
+    )
+
+
 def _keep_hold(operation: Operation, outcome: Outcome, *, actor: str, now: datetime) -> None:
     """Keep hold of money that moved although the operation had ended otherwise.
 
@@ -133,8 +144,10 @@ def _keep_hold(operation: Operation, outcome: Outcome, *, actor: str, now: datet
         operation, response=response_for_audit(outcome, operation, actor), now=now
     )
     is_charge = operation.type == Operation.Type.CHARGE
-    rows: Rows = [operation, line]
-    if is_charge or not had_moved:
+    rows: Rows = [operation, line, *reservations.count_late(operation, _amount(operation, outcome))]
+    if movement := SUBJECT_MOVEMENTS.get(operation.type):
+        rows += movement.contradicted(operation, outcome, now=now)
+    if is_charge or movement or not had_moved:
         rows.append(events.payment_check(operation))
     if not had_moved:
         rows.append(events.operation_updated(operation))
@@ -142,7 +155,7 @@ def _keep_hold(operation: Operation, outcome: Outcome, *, actor: str, now: datet
     if not is_charge:
         return
     if had_moved:
-        close_again(operation.checkout)
+        close_again(operation.purchase)
     else:
         hold_stray(operation)
-    update_charged_twice(operation.checkout_id, origin=provider_origin(operation, now=now))
+    update_charged_twice(operation.subject_id, origin=provider_origin(operation, now=now))

@@ -26,7 +26,7 @@ def made_meanwhile(operation: Operation) -> Outcome | None:
     if operation.reference:
         return None
     if operation.type == Operation.Type.CHARGE:
-        others = OrphanCharge.held_for(operation.checkout)
+        others = OrphanCharge.held_for(operation.purchase)
         is_paid_for = others.exclude(request_digits=digits_of(operation)).exists()
         return PAID_FOR if is_paid_for else None
     if operation.type == Operation.Type.REFUND:

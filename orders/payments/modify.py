@@ -51,6 +51,7 @@ class Modification:
     hold: Hold
     now: datetime
     request: dict[str, Any] = field(default_factory=dict)
+    mandate_id: str = ""  # the order's charge holds the reservation
 
     def read(self, turn: Turn) -> OrderSeen:
         """Lock the order. Raises `NotFound`."""

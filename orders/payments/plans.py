@@ -9,9 +9,10 @@ from idempotency.answers import Claim
 from idempotency.claims import ClaimedKey
 from idempotency.rows import Rows
 from orders.clock import Stopwatch
+from orders.core.mandate_rules import Spend
 from orders.errors import Refusal
 from orders.handlers.base import Handler
-from orders.models import CheckoutSession, Operation, Order
+from orders.models import Beneficiary, Card, CheckoutSession, Mandate, Operation, Order, Payout
 
 Seen = TypeVar("Seen")
 
@@ -31,38 +32,54 @@ class AskFirst(Exception):
 class Turn:
     """The caller's turn to act under a key: it is new, or `earlier` under it was not sent.
 
-    `operation_id` is what the operation will be called.
+    `operation_id` is what the operation will be called. `mandate` is the request's mandate, locked;
+    None if it names none or the merchant has no such mandate.
     """
 
     claim: Claim
     key: ClaimedKey
     operation_id: str
     earlier: Operation | None = None
+    mandate: Mandate | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
     """What is to be done, once nothing stands in its way.
 
-    `amount` is in minor units of the checkout's currency. `changed` is written with the operation:
-    the checkout that is being paid for, the balance that holds a refund. `earlier` is the try that
-    the operation goes on from; one that the provider made after all is taken up, and not sent.
+    A plan has either a `checkout` or a `subject`, and `amount` is in minor units of its currency.
+    `changed` is written with the operation: the checkout that is being paid for, the balance that
+    holds a refund. `earlier` is the previous attempt, which has the same subject; if the provider
+    made it after all, the operation takes it over and is not sent.
     """
 
     type: Operation.Type
     amount: int
     handler: str
     handler_request: dict[str, Any]
-    checkout: CheckoutSession
-    planned_order_id: str
     preconditions: list[dict[str, Any]]
     changed: Rows
+    checkout: CheckoutSession | None = None
+    subject: Card | Beneficiary | Payout | None = None
+    planned_order_id: str = ""
     order: Order | None = None
     earlier: Operation | None = None
+    # The locked mandate that allows it. With `spend`, accept checks it and reserves the amount.
+    mandate: Mandate | None = None
+    spend: Spend | None = None
+    # A worker submits it, even if the caller is waiting.
+    queued: bool = False
+    # The provider is the caller: the operation starts in `submitting`, and nothing is sent.
+    inbound: bool = False
 
 
 class MoneyRequest(Protocol, Generic[Seen]):
     """What somebody asks to be done with money."""
+
+    @property
+    def mandate_id(self) -> str:
+        """The mandate to lock before the key; empty for none."""
+        ...
 
     def read(self, turn: Turn) -> Seen:
         """Lock what the request is about, and read what its decision needs; writes nothing."""

@@ -29,7 +29,7 @@ from orders.handlers.base import (
 )
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
-from orders.payments import balance, fraud_warnings, reconcile
+from orders.payments import balance, fraud_warnings, reconcile, reservations
 from orders.payments.discrepancies import discrepancy
 from orders.payments.double_charges import update_charged_twice
 from orders.payments.external_movements import MOVED_NOTHING, apply_dispute_terms, apply_external
@@ -92,13 +92,14 @@ def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: da
         return NOTHING_NEW
     if payment.is_all_back != (operation.contradiction_ended_at is not None):
         operation.contradiction_ended_at = now if payment.is_all_back else None
-        write([operation, audit_lines.contradiction_followed(operation, now=now)])
+        entry = audit_lines.contradiction_followed(operation, now=now)
+        write([operation, entry, *reservations.follow_late_payment(operation)])
         if operation.status in MOVED_NOTHING and not payment.is_all_back:
             hold_stray(operation)
         else:
-            balance.reopen_unless_held(operation.checkout)
-            write([operation.checkout, *follow_money(operation.checkout)])
-        update_charged_twice(operation.checkout_id, origin=provider_origin(operation, now=now))
+            balance.reopen_unless_held(operation.purchase)
+            write([operation.purchase, *follow_money(operation.purchase)])
+        update_charged_twice(operation.subject_id, origin=provider_origin(operation, now=now))
     state = "all of it is back" if payment.is_all_back else "some of it is not back"
     return f"contradicts the operation, and {state}"
 

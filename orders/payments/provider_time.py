@@ -20,16 +20,18 @@ class TimeNotAsked(AskFirst):
         self.handler.ask_time()
 
 
-def begin_sending(operation: Operation, handler: Handler, *, at: Any) -> None:
+def begin_sending(
+    operation: Operation, handler: Handler, *, at: Any, is_inbound: bool = False
+) -> None:
     """Make an operation one that is about to be sent, from the database's time `at` on.
 
     The provider's time is kept with it; where the provider does not tell it, no absence ever proves
-    that the operation did not arrive.
+    that the operation did not arrive. It is not asked for while the provider waits (`is_inbound`).
 
     Raises:
         TimeNotAsked: this process has yet to hear it, or its own clock was set since.
     """
-    if handler.credentials and handler.clock.is_worth_asking:
+    if not is_inbound and handler.credentials and handler.clock.is_worth_asking:
         raise TimeNotAsked(handler)
     operation.begin()
     operation.submitted_at, operation.credentials = at, handler.credentials

@@ -171,7 +171,7 @@ def look_up_request_for(
 
     Without `with_itself` it is searched for what earlier tries under its key have come to.
     """
-    at, now = Stopwatch.now(), database_now()
+    at, now, checkout = Stopwatch.now(), database_now(), operation.checkout
     return LookUpRequest(
         operation_id=operation.root_id,
         reference=operation.reference or reference,
@@ -184,7 +184,9 @@ def look_up_request_for(
         hands_off=bool(operation.hand_off_url or operation.action_expires_at),
         token=operation.handler_request.get("token", ""),
         prepared=operation.prepared,
-        capture=operation.checkout.capture == CheckoutSession.Capture.AUTOMATIC,
+        capture=checkout is None or checkout.capture == CheckoutSession.Capture.AUTOMATIC,
+        type=operation.type,
+        details={} if checkout else operation.handler_request,
         handler_key=operation.handler_key,
         metadata=operation.provider_metadata,
         cancel_requested=operation.cancel_requested_at is not None,
@@ -213,7 +215,7 @@ def _proven_answer(operation: Operation, request: LookUpRequest, *, now: datetim
 def _outcome_for(operation: Operation, request: LookUpRequest, *, now: datetime) -> Outcome:
     """Ask about the operation, or first find what somebody else has sent under its key."""
     is_taken = operation.error_code in KEYS_TAKEN and operation.names_itself
-    if not is_taken or request.reference:
+    if not is_taken or request.reference or not operation.checkout_id:
         return _proven_answer(operation, request, now=now)
     handler = handler_for(operation.handler, operation.merchant)
     recognised = lost_requests.recognise(operation, request, handler, now=now)

@@ -12,8 +12,11 @@ from idempotency.answers import Answer
 from idempotency.claims import ClaimedKey
 from orders.core.checkouts import checkout_as_it_stands
 from orders.core.documents import operation_and_order_document, operation_document, order_document
+from orders.core.mandate_documents import mandate_document
+from orders.core.mandate_usage import read_usage
 from orders.errors import problem
-from orders.models import CheckoutSession, Operation, Order
+from orders.models import CheckoutSession, Mandate, Operation, Order
+from orders.payments.movements import SUBJECT_MOVEMENTS
 
 FIRST_REFUSAL = 400  # the lowest status that says that something was not done
 
@@ -41,6 +44,8 @@ def _document_now(key: ClaimedKey, answer: Answer, *, actor: str, now: datetime)
     checkout = CheckoutSession.objects.filter(id=key.result_id).first()
     if checkout is not None:
         return orjson.dumps(checkout_as_it_stands(checkout, actor=actor, now=now))
+    if mandate := Mandate.objects.filter(id=key.result_id).first():
+        return orjson.dumps(mandate_document(mandate, read_usage(mandate.id, now=key.told_at)))
     order = Order.objects.filter(id=key.result_id).first()
     return None if order is None else orjson.dumps(order_document(order))
 
@@ -50,6 +55,8 @@ def _success_now(operation: Operation) -> dict[str, Any]:
     succeeded = operation.status == Operation.Status.SUCCEEDED
     if succeeded and operation.type == Operation.Type.CHARGE and operation.order is not None:
         return order_document(operation.order)
+    if succeeded and (movement := SUBJECT_MOVEMENTS.get(operation.type)):
+        return movement.document(operation)
     return operation_and_order_document(operation, operation.order)
 
 

@@ -25,6 +25,7 @@ from orders.core.answers import declined, done, nothing_was_sent
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
 from orders.models import Operation, Order
+from orders.payments import reservations
 from orders.payments.late_outcomes import record_late_outcome, response_for_audit
 from orders.payments.lost_requests import held_for_another
 from orders.payments.movements import MOVEMENTS
@@ -36,7 +37,11 @@ TRIES = 3
 NOT_SENT = "not_sent"
 FIRST_LOOK = timedelta(seconds=5)
 LATEST_LOOK = timedelta(hours=4)
-ONE_MOVEMENT_ONE_OPERATION = ("one_operation_per_provider_reference", "one_order_per_payment")
+ONE_MOVEMENT_ONE_OPERATION = (
+    "one_operation_per_provider_reference",
+    "one_creation_per_provider_reference",
+    "one_order_per_payment",
+)
 # Always equal: a charge and its order are one commit.
 CHARGES = Counter("sarvex_charges_succeeded_total", "Charges that ended with their money moved.")
 ORDERS = Counter("sarvex_orders_created_total", "Orders that were made for charges.")
@@ -105,7 +110,7 @@ def settle_locked(operation: Operation, outcome: Outcome, *, actor: str, now: da
         from_status=effect.from_status,
         to_status=effect.to_status,
     )
-    answer = done(effect.document)
+    answer = done(effect.document, status=effect.status)
     key = answered(operation.record, answer, effect.result_id, settings.SARVEX_REPLAY_WINDOW)
     count = partial(_count, operation.type, new_orders=_new_orders(effect.rows))
     write([operation, key, line, *effect.rows])
@@ -141,6 +146,7 @@ def _moved_nothing(operation: Operation, outcome: Outcome, *, actor: str, now: d
             operation.provider_sent_at = None
     operation.fail()
     rows = MOVEMENTS[operation.type].fail(operation, outcome, now=now)
+    rows += reservations.release(operation)
     if operation.type != Operation.Type.REFUND:  # which has an event of its own
         rows.append(events.operation_updated(operation))
     line = audit_lines.completed(operation, response=response_for_audit(outcome, operation, actor))

@@ -12,9 +12,10 @@ from django.utils import timezone
 
 from idempotency.answers import Answer
 from idempotency.rows import later, write
-from orders.clock import Stopwatch
+from orders.clock import Stopwatch, database_now
 from orders.core import locks
 from orders.core.answers import under_way
+from orders.core.mandate_rules import why_unusable
 from orders.core.restore_rules import refuse_after_restore
 from orders.handlers.base import (
     KEY_SPENT,
@@ -28,8 +29,9 @@ from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
 from orders.models import Operation
 from orders.payments import absences, reconcile
+from orders.payments.cancel_operation import cancel_for_mandate
 from orders.payments.made_meanwhile import made_meanwhile
-from orders.payments.movements import MOVEMENTS
+from orders.payments.movements import MOVEMENTS, SUBJECT_MOVEMENTS
 from orders.payments.plans import AskFirst, Intent
 from orders.payments.prepared_charges import TOO_LATE
 from orders.payments.provider_time import begin_sending
@@ -169,17 +171,23 @@ def _under_spent_key(operation: Operation, error: Outcome) -> Outcome:
 
 
 def submit_accepted(operation_id: str) -> bool:
+    """Do `submit_queued` for the operation with this id."""
+    return submit_queued(Operation.objects.get(id=operation_id))
+
+
+def submit_queued(queued: Operation) -> bool:
     """Send an operation that was accepted to be sent later; whether it was ours to send.
 
     Committing `submitting` is the point of no return: of those who would send it and those who
-    would cancel it exactly one finds it `accepted`.
+    would cancel it exactly one finds it `accepted`. That commit holds the mandate's lock, and an
+    operation whose mandate has stopped or expired is cancelled instead.
 
     Raises:
         ClosedAfterRestore: it may have been sent before, and waits until that is known.
     """
     while True:
         try:
-            intent = _begin(operation_id)
+            intent = _begin(queued)
         except AskFirst as missing:
             connection.close()
             missing.ask()
@@ -191,12 +199,21 @@ def submit_accepted(operation_id: str) -> bool:
 
 
 @transaction.atomic(durable=True)
-def _begin(operation_id: str) -> Intent | None:
+def _begin(queued: Operation) -> Intent | None:
     begun_at = Stopwatch.now()
-    operation = locks.operation(operation_id)
+    mandate = locks.mandate(merchant_id=queued.merchant_id, mandate_id=queued.mandate_id or "")
+    operation = locks.operation(queued.id)
     if operation.status != Operation.Status.ACCEPTED:
         return None
     refuse_after_restore(operation.merchant)
+    if mandate and not operation.reference:  # with a reference, its money has moved already
+        now = database_now()
+        if error := why_unusable(mandate, now=now):
+            cancel_for_mandate(operation, error, actor="system:mandate", now=now)
+            return None
+    movement = SUBJECT_MOVEMENTS.get(operation.type)
+    if movement and not movement.is_ready(operation):
+        return None
     handler = handler_for(operation.handler, operation.merchant)
     begin_sending(operation, handler, at=later())
     write([operation])

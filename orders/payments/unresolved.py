@@ -13,6 +13,7 @@ from orders.core.answers import under_way
 from orders.handlers.base import BUYER, NO_SUCH_ID, OTHER_PAYMENT, PROVIDER, REFUND_PENDING, Outcome
 from orders.models import Operation
 from orders.payments import hand_offs
+from orders.payments.movements import SUBJECT_MOVEMENTS
 from orders.payments.movements.charge import keep_findable
 
 REFERENCE_TAKEN = "reference_taken"
@@ -40,7 +41,9 @@ def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) 
         rows += [unresolved(operation.record), entry]
         if is_charge:
             keep_findable(operation)
-            rows.append(operation.checkout)
+            rows.append(operation.purchase)
+    if movement := SUBJECT_MOVEMENTS.get(operation.type):
+        rows += movement.unresolved(operation, outcome, now=now)
     if is_first or operation.waiting_for != waited_for:
         event = events.operation_updated if operation.is_waiting else events.operation_indeterminate
         rows.append(event(operation))

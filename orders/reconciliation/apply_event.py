@@ -6,6 +6,7 @@ while an older response about its operation may still be in flight.
 
 from __future__ import annotations
 
+from orders.cards import events as card_events
 from orders.clock import database_now
 from orders.core.audit_lines import Origin
 from orders.errors import ServiceUnavailable
@@ -21,6 +22,7 @@ from orders.payments.provider_changes import (
     sync_payment,
 )
 from orders.payments.settle import settle
+from orders.payouts import events as payout_events
 from orders.reconciliation.compare_payment import MONEY, compare_payment
 
 ALL_BACK = "the provider took it besides, and all of it is back"
@@ -38,9 +40,12 @@ def apply_event(
     Raises:
         EventNotSettledYet, ProviderSilent: try again later.
     """
+    actor = f"system:{event.handler}-event"
+    if notice.resource:
+        package = card_events if notice.resource.startswith("card") else payout_events
+        return package.apply_event(merchant, event.handler, notice, actor=actor)
     if notice.outcome is None and not (notice.reverses or notice.modifies or notice.fraud_signal):
         return "nothing that moves money here"
-    actor = f"system:{event.handler}-event"
     operation = _operation_of(merchant, event.handler, notice)
     effects = []
     order = _order_paid_by(merchant, event.handler, notice.payment)
@@ -197,7 +202,7 @@ def _operation_of(merchant: Merchant, handler: str, notice: ProviderEventData) -
     if not root_id:
         return None
     operation = Operation.objects.filter(
-        merchant=merchant, handler=handler, root_id=root_id
+        merchant=merchant, handler=handler, root_id=root_id, checkout__isnull=False
     ).first()
     return operation.newest_try() if operation else None
 

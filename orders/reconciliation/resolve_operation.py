@@ -179,7 +179,9 @@ def _check_reference(operation: Operation, reference: str) -> None:
     if not operation.names_itself:
         return
     handler = handler_for(operation.handler, operation.merchant)
-    begins, pattern = handler.id_prefixes[operation.type], handler.capabilities.id_pattern
+    begins, pattern = handler.id_prefixes.get(operation.type, ("",)), None
+    if operation.checkout_id:
+        pattern = handler.capabilities.id_pattern
     example = f", such as {begins[0]}…" if begins[0] else ""
     if not (reference or operation.reference):
         raise Invalid(
@@ -238,7 +240,8 @@ def _resolve(
     is_word_alone = (
         provider_outcome.result is Result.UNKNOWN and provider_outcome.code != NO_SUCH_ID
     )
-    if is_word_alone and (verdict == SUCCEEDED or operation.type == Operation.Type.REFUND):
+    is_checked = operation.type == Operation.Type.REFUND or not operation.checkout_id
+    if is_word_alone and (verdict == SUCCEEDED or is_checked):
         # The payment is read whole once its provider can tell, and what differs stands out.
         rows.append(events.payment_check(operation, due_in=2 * settings.SARVEX_STALE_AFTER))
     answer = done(operation_document(operation))
@@ -282,6 +285,7 @@ def _outcome(operation: Operation, verdict: str, reference: str, outcome: Outcom
         amount=operation.amount,
         captured_amount=captured_amount,
         payment_method=outcome.payment_method,
+        details=outcome.details,
         currency=operation.currency,
         response=response,
     )

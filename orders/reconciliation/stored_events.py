@@ -34,6 +34,7 @@ def store(
         "operation_id": notice.operation_id,
         "outcome": outcome and {name: getattr(outcome, name) for name in OUTCOME_FIELDS},
         "merchant_id": notice.merchant_id,
+        "resource": notice.resource,
     }
     event, _ = ProviderEvent.objects.get_or_create(
         merchant=merchant,
@@ -90,6 +91,7 @@ def notice_of(event: ProviderEvent) -> ProviderEventData:
         modifies=pending.get("modifies", False),
         operation_id=pending["operation_id"],
         merchant_id=pending.get("merchant_id", ""),
+        resource=pending.get("resource", ""),
         outcome=Outcome(**{**outcome, "result": Result(outcome["result"])}) if outcome else None,
         evidence=event.evidence,
         body_sha256=event.body_sha256,

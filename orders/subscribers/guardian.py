@@ -6,6 +6,7 @@ import structlog
 from django.utils import timezone
 
 from idempotency.models import OutboxEvent
+from orders.cards import follow_up as cards
 from orders.checkouts.recover_charge import take_up_charge
 from orders.clock import database_now
 from orders.core.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
@@ -14,6 +15,7 @@ from orders.payments import reconcile, submit
 from orders.payments.double_charges import update_charged_twice
 from orders.payments.movements.base import provider_origin
 from orders.payments.provider_changes import follow_contradiction, read_payment, sync_payment
+from orders.payouts import follow_up as payouts
 
 log = structlog.get_logger(__name__)
 
@@ -30,6 +32,9 @@ def guard_intention(event: OutboxEvent) -> None:
     So is one for which that is asked at its end, as after a person's word.
     """
     operation = Operation.objects.get(id=event.subject)
+    if operation.is_final and not operation.checkout_id:
+        (cards if operation.card_id else payouts).follow_up(operation, actor=ACTOR)
+        return
     if operation.is_final:
         is_late = operation.was_found_late or operation.was_made_before
         is_stray = operation.type == Operation.Type.CHARGE and bool(operation.contradicted_by)
@@ -42,7 +47,7 @@ def guard_intention(event: OutboxEvent) -> None:
             sync_payment(operation.order_id, actor=ACTOR, request_id=operation.request_id)
         return
     if operation.status == Operation.Status.ACCEPTED:
-        submit.submit_accepted(operation.id)
+        submit.submit_queued(operation)
         return
     reconcile.look_up(operation.id, actor=ACTOR, now=database_now())
 
@@ -53,7 +58,7 @@ def _check_extra_payment(operation: Operation) -> None:
     now = database_now()
     follow_contradiction(operation.id, payment, now=now)
     # The checkout's order may be newer than the extra payment.
-    update_charged_twice(operation.checkout_id, origin=provider_origin(operation, now=now))
+    update_charged_twice(operation.subject_id, origin=provider_origin(operation, now=now))
 
 
 def _take_up(operation: Operation) -> None:

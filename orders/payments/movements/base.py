@@ -28,6 +28,7 @@ class Effect:
     result_id: str
     from_status: str = ""
     to_status: str = ""
+    status: int = 200
 
 
 class Movement(Protocol):
@@ -65,6 +66,40 @@ class Movement(Protocol):
         ...
 
 
+class SubjectMovement(Movement, Protocol):
+    """A type of operation whose subject is a card, beneficiary or payout.
+
+    Its `succeed` returns the reservation's change too (`reservations.count`). Every hook but
+    `proves_absence` and `document` runs with the subject locked.
+    """
+
+    def is_ready(self, operation: Operation) -> bool:
+        """Whether an accepted operation can be sent now.
+
+        If not, whatever it waits for must write `events.payment_check` for it.
+        """
+        ...
+
+    def unresolved(self, operation: Operation, outcome: Outcome, *, now: datetime) -> Rows:
+        """Update the subject after each pending or unknown outcome."""
+        ...
+
+    def contradicted(self, operation: Operation, outcome: Outcome, *, now: datetime) -> Rows:
+        """Update the subject: the provider acted although the operation had ended otherwise.
+
+        The money is already counted, and the package's `follow_up` runs next.
+        """
+        ...
+
+    def proves_absence(self, operation: Operation) -> bool:
+        """Whether the provider's look-up for it is complete, so that finding nothing is proof."""
+        ...
+
+    def document(self, operation: Operation) -> dict[str, Any]:
+        """Return the response for a success as it stands now, for a retry after the window."""
+        ...
+
+
 def modification(
     operation: Operation, *, begin_within: timedelta, reason: str = ""
 ) -> ModificationRequest:
@@ -83,7 +118,7 @@ def modification(
 def locked_order(operation: Operation) -> Order:
     """Lock and return the order of a capture, void or refund, with the operation's checkout."""
     order = locks.order(str(operation.order_id))
-    order.checkout, operation.order = operation.checkout, order
+    order.checkout, operation.order = operation.purchase, order
     return order
 
 

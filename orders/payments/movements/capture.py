@@ -63,5 +63,5 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
         return captured_by_others(operation, outcome, confirm=confirm, now=now)
     order = locked_order(operation)
     rows = balance.voided(order, origin=provider_origin(operation, now=now))
-    balance.reopen(operation.checkout)
-    return [*rows, *follow_money(operation.checkout, order)]
+    balance.reopen(operation.purchase)
+    return [*rows, *follow_money(operation.purchase, order)]

@@ -13,7 +13,7 @@ from orders.handlers.base import ChargeRequest, Handler, Outcome
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import CheckoutSession, Operation, Order
-from orders.payments import balance
+from orders.payments import balance, reservations
 from orders.payments.merchant_orders import follow_money
 from orders.payments.movements.base import Effect, origin_of
 from orders.payments.new_orders import create_order
@@ -33,11 +33,11 @@ def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> 
         amount=operation.amount,
         currency=operation.currency,
         token=details["token"],
-        capture=operation.checkout.capture == CheckoutSession.Capture.AUTOMATIC,
+        capture=operation.purchase.capture == CheckoutSession.Capture.AUTOMATIC,
         metadata=operation.provider_metadata,
         begin_within=begin_within,
         method=details.get("method", "card"),
-        customer=operation.checkout.provider_customers.get(operation.handler, ""),
+        customer=operation.purchase.provider_customers.get(operation.handler, ""),
         return_url=f"{link}/return" if link else "",
         description=details.get("description", ""),
         # A charge accepted by an earlier release was sent with neither, and must stay the same.
@@ -50,7 +50,7 @@ def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> 
 
 
 def _shipping(operation: Operation) -> dict[str, str] | None:
-    address, buyer = operation.checkout.shipping_address, operation.checkout.buyer | operation.buyer
+    address, buyer = operation.purchase.shipping_address, operation.purchase.buyer | operation.buyer
     recipient = {field: buyer[field] for field in ("name", "phone") if field in buyer}
     return recipient | address if address else None
 
@@ -62,7 +62,7 @@ def look_up(handler: Handler, request: LookUpRequest) -> Outcome:
 
 def amount_captured(operation: Operation) -> int:
     """Return the whole amount, or nothing where it is only reserved."""
-    automatic = operation.checkout.capture == CheckoutSession.Capture.AUTOMATIC
+    automatic = operation.purchase.capture == CheckoutSession.Capture.AUTOMATIC
     return operation.amount if automatic else 0
 
 
@@ -71,25 +71,31 @@ def may_have_captured(operation: Operation, amount: int) -> bool:
 
     That may be more than was reserved: some accounts can.
     """
-    automatic = operation.checkout.capture == CheckoutSession.Capture.AUTOMATIC
+    automatic = operation.purchase.capture == CheckoutSession.Capture.AUTOMATIC
     return amount == operation.amount or (not automatic and amount >= 0)
 
 
 def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
     """Make the order, confirm it where that is automatic, and complete the checkout."""
     order, rows = create_order(
-        operation.checkout,
+        operation.purchase,
         operation,
         origin=origin_of(operation, now=now),
         id=operation.planned_order_id,
         merchant=operation.merchant,
         buyer=operation.buyer,
         amount_captured=outcome.captured_amount,
+        mandate_id=operation.mandate_id,
         payment_handler=operation.handler,
         payment_reference=outcome.reference,
         fraud_warning=Order.FraudWarning.REVIEW if outcome.under_review else "",
     )
     operation.order = order
+    if operation.mandate_id:
+        captured = order.amount_captured
+        rows += reservations.count(
+            operation, held=0 if captured else operation.amount, spent=captured
+        )
     # Its money may have gone back before there was an order, and no event will say so.
     is_late = operation.was_found_late or operation.was_made_before
     if operation.action_expires_at and not order.amount_captured:
@@ -108,24 +114,24 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
 def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
     """Open the checkout again, unless it is held by money that another key has moved."""
     if operation.takes_up_a_lost_one:
-        balance.give_up_lost_charges(operation.checkout)
-    balance.reopen_unless_held(operation.checkout, ended_charge=operation)
+        balance.give_up_lost_charges(operation.purchase)
+    balance.reopen_unless_held(operation.purchase, ended_charge=operation)
     keep_findable(operation)
-    return [operation.checkout]
+    return [operation.purchase]
 
 
 def keep_findable(operation: Operation) -> None:
     """Have a checkout without an order found by what its charge was tried with."""
     note_names([operation.buyer.get("name")])
-    words = checkout_search(operation.checkout, operation)
-    known = operation.checkout.search or ""
+    words = checkout_search(operation.purchase, operation)
+    known = operation.purchase.search or ""
     if len(known) < MAX_SEARCH_LENGTH:
-        operation.checkout.search = f"{known} {words}"
+        operation.purchase.search = f"{known} {words}"
 
 
 def hold_stray(operation: Operation) -> None:
     """Keep others from charging for the checkout of a charge that was made after all."""
-    checkout = operation.checkout
+    checkout = operation.purchase
     if checkout.status == CheckoutSession.Status.OPEN:
         checkout.begin()
     write([checkout, *follow_money(checkout)])

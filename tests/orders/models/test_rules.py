@@ -35,11 +35,12 @@ INVARIANTS = {
     },
 }
 
-# These reject nothing; see test_provider_credentials.py.
+# These reject nothing; see test_provider_credentials.py and tests/orders/mandates.
 COPYING_TRIGGERS = {
     "new_stripe_keys_are_copied",
     "changed_stripe_keys_are_copied",
     "stripe_keys_are_copied_back",
+    "reservations_are_summed",
 }
 
 

@@ -16,7 +16,16 @@ from tests.orders.payments.test_rows_written import partial_refund, purchase
 from tests.shop import Shop
 
 HOUSE = Path(__file__).parents[3]
-FOLDERS = ("checkouts", "fulfilment", "refunds", "payments", "handlers")
+FOLDERS = (
+    "checkouts",
+    "fulfilment",
+    "refunds",
+    "mandates",
+    "cards",
+    "payouts",
+    "payments",
+    "handlers",
+)
 ROAD = tuple(f"orders/{folder}/" for folder in FOLDERS)
 # A refund has one more step: `hold_refund` checks the amount against the handler's limits.
 MOST = {purchase: 15, partial_refund: 16}

@@ -1,0 +1,94 @@
+"""Use a person's approval in the transaction that accepts the approved request."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from idempotency.answers import Claim
+from idempotency.fingerprints import fingerprint
+from idempotency.rows import Rows, remembered
+from orders.base.actor_names import PEOPLE
+from orders.core import audit_lines
+from orders.errors import Refusal
+from orders.models import ConfirmationIntent, Merchant
+
+HEADER = "Confirmation-Intent-ID"
+Status = ConfirmationIntent.Status
+
+
+class ConfirmationRequired(Refusal):
+    code = "confirmation_required"
+
+
+class ConfirmationPending(Refusal):
+    code = "confirmation_pending"
+
+
+class ConfirmationInvalid(Refusal):
+    code = "confirmation_invalid"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Confirmation:
+    """A request that widens spending, and the id in its header (empty if it has none).
+
+    `body` is the JSON body as it was sent. `subject` is the id of the mandate or card to act on.
+    """
+
+    action: str
+    body: Any
+    subject: str = ""
+    intent_id: str = ""
+
+    def fingerprint_for(self, actor: str) -> str:
+        """Return the digest that an intent must have to cover this request."""
+        path = {"id": self.subject}
+        return fingerprint(method="POST", route=self.action, path=path, actor=actor, body=self.body)
+
+
+def use_confirmation(
+    confirmation: Confirmation | None,
+    claim: Claim,
+    *,
+    merchant: Merchant,
+    used_for: str,
+    now: datetime,
+) -> Rows:
+    """Lock and use the request's intent, and return the rows to write with its effect.
+
+    Call it after the key is claimed, so that a replay never needs an intent. A signed-in person
+    needs none either. `used_for` is the id of the resulting operation or object.
+
+    Raises:
+        ConfirmationRequired, ConfirmationPending, ConfirmationInvalid
+    """
+    if confirmation is None or not confirmation.intent_id:
+        is_api_key = claim.actor.startswith("merchant:") and not claim.actor.endswith(PEOPLE)
+        if merchant.requires_confirmation and is_api_key:
+            raise ConfirmationRequired(
+                "A person must approve this request. Create a confirmation intent for it, and once"
+                f" that is approved, retry with its id in the {HEADER} header."
+            )
+        return []
+    intents = ConfirmationIntent.objects.select_for_update(no_key=True)
+    intent = intents.filter(merchant=merchant, id=confirmation.intent_id).first()
+    if intent is None:
+        raise ConfirmationInvalid("No such confirmation intent.")
+    if intent.fingerprint != confirmation.fingerprint_for(claim.actor):
+        raise ConfirmationInvalid(
+            "The confirmation intent is for a different action, body or API key name."
+        )
+    is_retry = intent.status == Status.USED and intent.idempotency_key == claim.key
+    if is_retry and now < intent.expires_at:
+        return []  # the first attempt was not sent, or this would be a replay
+    status = intent.status_at(now)
+    if status == Status.PENDING:
+        raise ConfirmationPending("The confirmation intent has not been approved yet.")
+    if status != Status.APPROVED:
+        raise ConfirmationInvalid(f"The confirmation intent is {status}. Create a new one.")
+    remembered(intent).use()
+    intent.idempotency_key, intent.used_for = claim.key, used_for
+    facts = {"confirmation_intent": intent.id, "approved_by": intent.decided_by, "for": used_for}
+    return [intent, audit_lines.decided(claim, "use_confirmation", facts=facts, now=now)]

@@ -1,0 +1,113 @@
+"""The API objects for mandates and their reservations."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated, Any, Literal
+
+from orders.base.json_documents import GIVEN, Document, source
+from orders.core.documents import Amount, Currency, OperationDocument, operation_document
+from orders.core.mandate_usage import STATUSES, Usage, amount_left, limits_of, status_of
+from orders.models import Mandate, Reservation
+from orders.models.mandates import LIMITS
+
+Cap = Annotated[int | None, "In minor units of the currency. Null means no limit."]
+
+
+class LimitDocument(Document):
+    """A limit and its use in the current period. Values are in minor units, or a count."""
+
+    type: Annotated[str, f"One of {', '.join(LIMITS)}."]
+    limit: int
+    spent: int
+    held: int
+    left: int
+    resets_at: datetime | None
+
+
+class MandateDocument(Document):
+    """An agent's authority to spend, with its limits and how much of them is used."""
+
+    object: Literal["mandate"]
+    id: str
+    merchant_id: str
+    agent: Annotated[str, "The name of the agent's API key."]
+    description: str | None
+    status: Annotated[str, f"One of {', '.join(STATUSES)}. New values may be added."] = GIVEN
+    currency: Currency
+    spent: Amount = GIVEN
+    held: Annotated[int, "Held by authorisations and unfinished payments, in minor units."] = GIVEN
+    left: Annotated[
+        int | None, "What the limits still allow now, in minor units. Null if they set no cap."
+    ] = GIVEN
+    purchases: Annotated[int, "The number of purchases and payouts, held or spent."] = GIVEN
+    limits: list[LimitDocument] = GIVEN
+    max_per_purchase: Cap
+    max_per_day: Cap
+    max_per_week: Cap
+    max_per_month: Cap
+    max_total: Cap
+    max_purchases: int | None
+    skus: Annotated[list[str], "Empty allows all."]
+    handlers: Annotated[list[str], "Empty allows all."]
+    beneficiaries: Annotated[list[str], "Empty allows no payouts."]
+    refunds_restore: Annotated[bool, "Whether refunded money can be spent again."]
+    not_before: datetime | None
+    expires_at: datetime | None
+    replaces: str | None = source("replaces_id")
+    created_by: str
+    created_at: datetime
+    updated_at: datetime
+
+
+def mandate_document(mandate: Mandate, usage: Usage) -> dict[str, Any]:
+    """Return a mandate as the API shows it."""
+    return MandateDocument.of(
+        mandate,
+        status=status_of(mandate, usage),
+        spent=usage.total.spent,
+        held=usage.total.held,
+        left=amount_left(mandate, usage),
+        purchases=usage.purchases,
+        limits=[LimitDocument.of(limit) for limit in limits_of(mandate, usage)],
+    )
+
+
+class MandateChangeDocument(Document):
+    """The result of suspending, resuming or revoking a mandate."""
+
+    object: Literal["mandate_change"]
+    mandate: MandateDocument = GIVEN
+    cancelled: Annotated[
+        list[OperationDocument], "Queued operations that this request cancelled before submission."
+    ] = GIVEN
+    already_submitted: Annotated[
+        list[OperationDocument],
+        "Operations that were submitted earlier and still hold money. They can still complete.",
+    ] = GIVEN
+    recently_spent: Annotated[
+        list[OperationDocument], "Operations that spent money in the last minute."
+    ] = GIVEN
+
+
+class ReservationDocument(Document):
+    """The part of a mandate that one operation holds or has spent."""
+
+    object: Literal["reservation"]
+    mandate_id: str
+    operation_id: str
+    order_id: str | None = source("operation.order_id")
+    state: Reservation.State
+    amount: Annotated[int, "The amount first reserved, in minor units."]
+    held: Amount
+    spent: Amount = source("total_spent")
+    currency: Currency = source("operation.currency")
+    operation: OperationDocument = GIVEN
+    created_at: datetime
+    updated_at: datetime
+
+
+def reservation_document(reservation: Reservation, *, for_merchant: bool) -> dict[str, Any]:
+    """Return a reservation as the API shows it."""
+    operation = operation_document(reservation.operation, for_merchant=for_merchant)
+    return ReservationDocument.of(reservation, operation=operation)

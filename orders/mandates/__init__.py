@@ -1,0 +1,1 @@
+"""Create, suspend, resume and revoke mandates, and confirm what widens them."""

@@ -1,0 +1,167 @@
+"""Suspend, resume or revoke a mandate, and report what still went through.
+
+Every commit of `submitting` under a mandate holds its lock. A stop holds the same lock, so each
+operation is either cancelled by it or was submitted before it.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from typing import Any
+
+from django.db import connection
+from django.db.models import Q
+from django.db.models.functions import Now
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from idempotency.rows import write
+from orders.cards.follow_mandate import follow_mandate
+from orders.clock import database_now
+from orders.core import audit_lines, events, locks
+from orders.core.answers import done
+from orders.core.confirmations import Confirmation, use_confirmation
+from orders.core.documents import operation_document
+from orders.core.mandate_documents import MandateChangeDocument, mandate_document
+from orders.core.mandate_rules import why_unusable
+from orders.core.mandate_usage import read_usage
+from orders.core.pending import WAITS_FOR_BUYER
+from orders.errors import NotFound, Refusal
+from orders.models import Mandate, Operation
+from orders.payments import keys
+from orders.payments.cancel_operation import cancel_for_mandate
+
+SUSPEND, RESUME, REVOKE = "suspend", "resume", "revoke"
+TARGETS = {
+    SUSPEND: Mandate.Status.SUSPENDED,
+    RESUME: Mandate.Status.ACTIVE,
+    REVOKE: Mandate.Status.REVOKED,
+}
+RECENT = timedelta(minutes=1)
+
+
+class CannotResume(Refusal):
+    """The mandate is revoked or has expired."""
+
+    code = "invalid_transition"
+
+
+def change_mandate(
+    *, claim: Claim, action: str, confirmation: Confirmation | None = None, now: datetime
+) -> Answer:
+    """Suspend, resume or revoke the mandate `claim.subject`; 200 with a `MandateChangeDocument`.
+
+    The status, the cancellations and the stored response are one transaction. Stopping a mandate
+    that is already stopped succeeds and changes nothing. Only resuming uses a confirmation.
+
+    Raises:
+        NotFound, CannotResume, KeyReused, and the errors of `use_confirmation`.
+    """
+
+    def change(key: ClaimedKey | None) -> keys.Change:
+        mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=claim.subject)
+        if mandate is None:
+            raise NotFound("No such mandate.")
+        if action == RESUME:
+            _allow_resume(mandate, claim, confirmation, now=now)
+        return keys.Change(answer=done(apply_change(mandate, action, claim, now=now)))
+
+    try:
+        response = keys.change_once(claim, change, mandate_id=claim.subject, now=now)
+    except Refusal as error:
+        entry = None
+        if isinstance(error, CannotResume):
+            entry = audit_lines.refused(
+                claim,
+                mutation_type="resume_mandate",
+                code=error.code,
+                reason=error.detail,
+                preconditions=[{"name": "resumable", "passed": False}],
+                now=now,
+            )
+            entry.handler_response["mandate_id"] = claim.subject
+        keys.note_refusal(claim, error, entry, now=now)
+        raise
+    return keys.finish(claim, response, now=now)
+
+
+def _allow_resume(
+    mandate: Mandate, claim: Claim, confirmation: Confirmation | None, *, now: datetime
+) -> None:
+    is_revoked = mandate.status == Mandate.Status.REVOKED
+    if is_revoked or (mandate.expires_at and mandate.expires_at <= now):
+        reason = "The mandate was revoked." if is_revoked else "The mandate has expired."
+        raise CannotResume(f"{reason} Create a new one.", violations=[reason])
+    if mandate.status == Mandate.Status.SUSPENDED:
+        merchant = mandate.merchant
+        write(
+            use_confirmation(confirmation, claim, merchant=merchant, used_for=mandate.id, now=now)
+        )
+
+
+def apply_change(mandate: Mandate, action: str, claim: Claim, *, now: datetime) -> dict[str, Any]:
+    """Change a locked mandate and return the report. The caller must lock nothing afterwards."""
+    before, changed_at = mandate.status, database_now()
+    is_changed = before not in (TARGETS[action], Mandate.Status.REVOKED)
+    cancelled: list[Operation] = []
+    if is_changed:
+        getattr(mandate, action)()
+        mandate.updated_at = changed_at
+        write([mandate])
+    if action != RESUME:
+        cancelled = _cancel_queued(mandate, actor=claim.actor, now=now)
+        hand_offs = mandate.operations.filter(WAITS_FOR_BUYER)
+        hand_offs.update(next_look_at=Now())  # the look-up cancels them at the provider
+    follow_mandate(mandate, claim, now=now)
+    with connection.cursor() as cursor:  # so that the sums include the cancellations
+        cursor.execute("SET CONSTRAINTS reservations_are_summed IMMEDIATE")
+    document = mandate_document(mandate, read_usage(mandate.id, now=changed_at))
+    submitted, spent = _went_through(mandate, since=changed_at - RECENT)
+    lists = {"cancelled": cancelled, "already_submitted": submitted, "recently_spent": spent}
+    if is_changed:
+        ids = {name: [operation.id for operation in rows] for name, rows in lists.items()}
+        entry = audit_lines.decided(
+            claim,
+            f"{action}_mandate",
+            from_status=before,
+            to_status=mandate.status,
+            facts={"mandate_id": mandate.id, **ids},
+            now=now,
+        )
+        event = events.resource_event(
+            events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent
+        )
+        write([mandate, entry, event])
+    documents = {
+        name: [operation_document(operation, for_merchant=True) for operation in rows]
+        for name, rows in lists.items()
+    }
+    return MandateChangeDocument.of(mandate, mandate=document, **documents)
+
+
+def _cancel_queued(mandate: Mandate, *, actor: str, now: datetime) -> list[Operation]:
+    """Cancel the stopped mandate's accepted operations that cannot have moved money."""
+    error = why_unusable(mandate, now=now)
+    if error is None or mandate.merchant.restored_since:
+        return []  # after a restore, an accepted operation may have been sent
+    queued = mandate.operations.filter(status=Operation.Status.ACCEPTED).order_by("id")
+    cancelled = []
+    for operation in map(locks.operation, queued.values_list("id", flat=True)):
+        if operation.status == Operation.Status.ACCEPTED and not operation.reference:
+            cancel_for_mandate(operation, error, actor=actor, now=now)
+            cancelled.append(operation)
+    return cancelled
+
+
+def _went_through(mandate: Mandate, *, since: datetime) -> tuple[list[Operation], list[Operation]]:
+    """Return the operations that still hold money, and those that spent some since that time.
+
+    One query reads both, so an operation that settles meanwhile is in one of the lists.
+    """
+    has_spent = Q(spent__gt=0, operation__settled_at__gte=since) | Q(late__gt=0)
+    rows = mandate.reservations.filter(Q(held__gt=0) | Q(has_spent, updated_at__gte=since))
+    reservations = list(rows.select_related("operation").order_by("operation_id"))
+    return (
+        [reservation.operation for reservation in reservations if reservation.held],
+        [reservation.operation for reservation in reservations if not reservation.held],
+    )

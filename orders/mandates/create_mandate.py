@@ -1,0 +1,120 @@
+"""Create a mandate."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass, field, replace
+from datetime import datetime
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from idempotency.rows import Rows, write
+from orders.base.actor_names import is_one_line
+from orders.core import audit_lines, events, locks
+from orders.core.answers import done
+from orders.core.confirmations import Confirmation, use_confirmation
+from orders.core.mandate_documents import mandate_document
+from orders.core.mandate_usage import Usage
+from orders.errors import Invalid, Refusal
+from orders.handlers.registry import known_handlers
+from orders.mandates.change_mandate import REVOKE, apply_change
+from orders.models import Beneficiary, Mandate, Merchant
+from orders.models.mandates import new_mandate_id
+from orders.payments import keys
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Terms:
+    """A new mandate's fields; see `Mandate`. `replaces_id` names a mandate to revoke with it."""
+
+    agent: str
+    currency: str
+    description: str = ""
+    max_per_purchase: int | None = None
+    max_per_day: int | None = None
+    max_per_week: int | None = None
+    max_per_month: int | None = None
+    max_total: int | None = None
+    max_purchases: int | None = None
+    skus: list[str] = field(default_factory=list)
+    handlers: list[str] = field(default_factory=list)
+    beneficiaries: list[str] = field(default_factory=list)
+    refunds_restore: bool = False
+    not_before: datetime | None = None
+    expires_at: datetime | None = None
+    replaces_id: str | None = None
+
+
+def create_mandate(
+    *, claim: Claim, terms: Terms, confirmation: Confirmation | None = None, now: datetime
+) -> Answer:
+    """Create a mandate at most once for the claim's key; 201 with the mandate.
+
+    Raises:
+        Invalid, KeyReused, and the errors of `use_confirmation`.
+    """
+
+    def create(key: ClaimedKey | None) -> keys.Change:
+        replaced = locks.mandate(merchant_id=claim.merchant, mandate_id=terms.replaces_id or "")
+        check_terms(terms, merchant_id=claim.merchant, now=now)
+        mandate = Mandate(
+            id=new_mandate_id(),
+            merchant=Merchant.objects.get(id=claim.merchant),
+            created_by=claim.actor,
+            created_at=now,
+            updated_at=now,
+            **asdict(terms),
+        )
+        rows: Rows = use_confirmation(
+            confirmation, claim, merchant=mandate.merchant, used_for=mandate.id, now=now
+        )
+        document = mandate_document(mandate, Usage(at=now))
+        facts = {"mandate_id": mandate.id} | {name: document[name] for name in _FIELDS}
+        entry = audit_lines.decided(
+            claim, "create_mandate", to_status="active", facts=facts, now=now
+        )
+        event = events.resource_event(
+            events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent
+        )
+        write([mandate, *rows, entry, event])
+        if replaced is not None:
+            apply_change(replaced, REVOKE, claim, now=now)
+        response = done(document, status=201)
+        location = {"Location": f"/merchants/{claim.merchant}/mandates/{mandate.id}"}
+        return keys.Change(
+            answer=replace(response, headers=response.headers | location), result_id=mandate.id
+        )
+
+    try:
+        response = keys.change_once(claim, create, mandate_id=terms.replaces_id or "", now=now)
+    except Refusal as error:
+        keys.note_refusal(claim, error, None, now=now)
+        raise
+    return keys.finish(claim, response, now=now)
+
+
+_FIELDS = [name.removesuffix("_id") for name in Terms.__dataclass_fields__]
+
+
+def check_terms(terms: Terms, *, merchant_id: str, now: datetime) -> None:
+    """Raise `Invalid` if the terms name something that the merchant lacks, or allow no time."""
+    if errors := {name: [message] for name, message in _problems(terms, merchant_id, now=now)}:
+        detail = " ".join(f"{name}: {message}" for name, (message,) in errors.items())
+        raise Invalid(detail, errors=errors)
+
+
+def _problems(terms: Terms, merchant_id: str, *, now: datetime) -> Iterator[tuple[str, str]]:
+    if not is_one_line(terms.agent):
+        yield "agent", "Must be an API key's name: one line, without surrounding spaces."
+    if unknown := set(terms.handlers) - set(known_handlers()):
+        yield "handlers", f"Unknown handler {min(unknown)!r}. Use: {', '.join(known_handlers())}."
+    saved = Beneficiary.objects.filter(merchant_id=merchant_id, id__in=terms.beneficiaries)
+    if unknown := set(terms.beneficiaries) - set(saved.values_list("id", flat=True)):
+        yield "beneficiaries", f"No such beneficiary: {min(unknown)}."
+    if terms.expires_at and terms.expires_at <= now:
+        yield "expires_at", "Must be in the future."
+    elif terms.expires_at and terms.not_before and terms.expires_at <= terms.not_before:
+        yield "expires_at", "Must be after the start."
+    own = Mandate.objects.filter(merchant_id=merchant_id, agent=terms.agent)
+    if terms.replaces_id and not own.filter(id=terms.replaces_id).exists():
+        yield "replaces", "This agent has no such mandate."

@@ -1,0 +1,81 @@
+"""Confirmation intents: a person's single-use approval of one exact request."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+import uuid6
+from django.db import models
+from django_fsm import ConcurrentTransitionMixin, FSMField, transition
+
+from orders.models.merchants import Merchant
+
+# The time to approve an intent, and then the time to use the approval.
+LIFETIME = timedelta(minutes=10)
+EXPIRED = "expired"
+
+
+def new_confirmation_id() -> str:
+    """Return an id that sorts by creation time."""
+    return f"ci_{uuid6.uuid7().hex}"
+
+
+class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
+    """A request that `actor` wants to send, and a person's decision about it."""
+
+    class Action(models.TextChoices):
+        """The requests that widen spending."""
+
+        CREATE_MANDATE = "create_mandate"
+        RESUME_MANDATE = "resume_mandate"
+        CREATE_BENEFICIARY = "create_beneficiary"
+        CREATE_CARD = "create_card"
+        UNFREEZE_CARD = "unfreeze_card"
+
+    class Status(models.TextChoices):
+        PENDING = "pending"
+        APPROVED = "approved"
+        REJECTED = "rejected"
+        USED = "used"
+
+    id = models.CharField(primary_key=True, max_length=40)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="confirmation_intents", db_index=False
+    )
+    actor = models.CharField(max_length=255)
+    action = models.CharField(max_length=30, choices=Action)
+    # The id of the mandate or card to act on; empty if the request creates its object.
+    subject = models.CharField(max_length=40, blank=True, default="")
+    body = models.JSONField()
+    fingerprint = models.CharField(max_length=64)
+    status = FSMField(max_length=10, choices=Status, default=Status.PENDING)
+    decided_by = models.CharField(max_length=255, blank=True, default="")
+    decided_at = models.DateTimeField(null=True)
+    # The key of the request that used it, and the operation or object that resulted.
+    idempotency_key = models.CharField(max_length=255, blank=True, default="")
+    used_for = models.CharField(max_length=40, blank=True, default="")
+    created_at = models.DateTimeField()
+    expires_at = models.DateTimeField()
+
+    class Meta:
+        indexes = [models.Index(fields=["merchant", "-id"], name="confirmations_by_time")]
+
+    def __str__(self) -> str:
+        return self.id
+
+    def status_at(self, now: datetime) -> str:
+        """Return the stored status, or `expired`."""
+        is_open = self.status in (self.Status.PENDING, self.Status.APPROVED)
+        return EXPIRED if is_open and self.expires_at <= now else str(self.status)
+
+    @transition(field=status, source=Status.PENDING, target=Status.APPROVED)
+    def approve(self) -> None:
+        """Allow the request once."""
+
+    @transition(field=status, source=[Status.PENDING, Status.APPROVED], target=Status.REJECTED)
+    def reject(self) -> None:
+        """Deny the request, or withdraw an unused approval."""
+
+    @transition(field=status, source=Status.APPROVED, target=Status.USED)
+    def use(self) -> None:
+        """Record that the request was accepted."""

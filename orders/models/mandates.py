@@ -1,0 +1,104 @@
+"""Mandates: how much an agent may spend, on what, and until when."""
+
+from __future__ import annotations
+
+import uuid6
+from django.db import models
+from django.db.models import F, Q
+from django_fsm import ConcurrentTransitionMixin, FSMField, transition
+
+from orders.models.merchants import Merchant
+
+LIMITS = (
+    "max_per_purchase",
+    "max_per_day",
+    "max_per_week",
+    "max_per_month",
+    "max_total",
+    "max_purchases",
+)
+
+
+def new_mandate_id() -> str:
+    """Return an id that sorts by creation time."""
+    return f"mnd_{uuid6.uuid7().hex}"
+
+
+class Mandate(ConcurrentTransitionMixin, models.Model):
+    """One agent's authority to spend. Its terms never change; a new mandate replaces it.
+
+    Amounts are in minor units of `currency`, and a null limit is no limit. Empty `skus` and
+    `handlers` allow all. Empty `beneficiaries` allows none.
+    """
+
+    class Status(models.TextChoices):
+        """The stored statuses. `orders.core.mandate_usage` derives the others."""
+
+        ACTIVE = "active"
+        SUSPENDED = "suspended"
+        REVOKED = "revoked"
+
+    id = models.CharField(primary_key=True, max_length=40)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="mandates", db_index=False
+    )
+    # The name of the agent's API keys, so a mandate survives key rotation.
+    agent = models.CharField(max_length=100)
+    description = models.CharField(max_length=200, blank=True, default="")
+    status = FSMField(max_length=10, choices=Status, default=Status.ACTIVE)
+    currency = models.CharField(max_length=3)
+    max_per_purchase = models.BigIntegerField(null=True)
+    max_per_day = models.BigIntegerField(null=True)
+    max_per_week = models.BigIntegerField(null=True)
+    max_per_month = models.BigIntegerField(null=True)
+    max_total = models.BigIntegerField(null=True)
+    max_purchases = models.BigIntegerField(null=True)
+    skus = models.JSONField(default=list)
+    handlers = models.JSONField(default=list)
+    beneficiaries = models.JSONField(default=list)
+    refunds_restore = models.BooleanField(default=False)
+    not_before = models.DateTimeField(null=True)
+    expires_at = models.DateTimeField(null=True)
+    replaces = models.ForeignKey(
+        "self", on_delete=models.PROTECT, related_name="replacements", null=True
+    )
+    created_by = models.CharField(max_length=255)
+    created_at = models.DateTimeField()
+    updated_at = models.DateTimeField()
+    event_sequence = models.PositiveIntegerField(default=0)
+
+    class Meta:
+        permissions = [("stop_mandate", "Can suspend and revoke mandates")]
+        constraints = [
+            models.CheckConstraint(
+                condition=Q(*(Q(**{f"{limit}__gte": 1}) for limit in LIMITS)),
+                name="mandate_limits_are_positive",
+            ),
+            models.CheckConstraint(
+                condition=Q(not_before__lt=F("expires_at")), name="mandates_start_before_expiry"
+            ),
+        ]
+        indexes = [
+            models.Index(fields=["merchant", "-id"], name="mandates_by_time"),
+            models.Index(fields=["merchant", "agent", "-id"], name="mandates_by_agent"),
+        ]
+
+    def __str__(self) -> str:
+        return self.id
+
+    @property
+    def actor(self) -> str:
+        """The actor who may use it."""
+        return f"agent:{self.agent}"
+
+    @transition(field=status, source=Status.ACTIVE, target=Status.SUSPENDED)
+    def suspend(self) -> None:
+        """Allow nothing new until it is resumed."""
+
+    @transition(field=status, source=Status.SUSPENDED, target=Status.ACTIVE)
+    def resume(self) -> None:
+        """Allow spending again."""
+
+    @transition(field=status, source=[Status.ACTIVE, Status.SUSPENDED], target=Status.REVOKED)
+    def revoke(self) -> None:
+        """Allow nothing new, permanently."""

@@ -1,0 +1,1 @@
+"""The `SubjectMovement` for card write operations."""

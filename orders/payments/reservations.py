@@ -1,0 +1,107 @@
+"""Reserve part of a mandate when an operation is accepted, and follow its money afterwards.
+
+Only `reserve` needs the mandate's lock. Later changes either make room or record money that has
+already moved, and the lock on the operation's subject guards them.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Any
+
+from django.db.models.functions import Now
+
+from idempotency.rows import Rows, later, remembered
+from orders.core.mandate_rules import Spend, refuse_out_of_scope, refuse_over_limit, usable_mandate
+from orders.core.mandate_usage import day_of, read_usage
+from orders.models import Operation, Order, Reservation
+
+
+def reserve(
+    operation: Operation, spend: Spend, *, earlier: Operation | None, now: datetime
+) -> Rows:
+    """Hold a new operation's amount under its locked mandate. `now` is the database's time.
+
+    An operation that takes over money that has already moved is never refused.
+
+    Raises:
+        MandateError
+    """
+    is_unapproved = spend.is_unapproved or bool(operation.reference)
+    if not is_unapproved:
+        mandate = usable_mandate(operation.mandate, actor=operation.actor, now=now)
+        refuse_out_of_scope(mandate, spend, currency=operation.currency, handler=operation.handler)
+        refuse_over_limit(mandate, read_usage(mandate.id, now=now), spend, amount=operation.amount)
+    reservation = Reservation(
+        operation_id=operation.id,
+        mandate_id=operation.mandate_id,
+        day=day_of(now),
+        amount=operation.amount,
+        held=operation.amount,
+        is_purchase=not spend.increases,
+        is_unapproved=is_unapproved,
+        created_at=now,
+        updated_at=now,
+    )
+    if earlier is None or not earlier.contradicted_by:
+        return [reservation]
+    return [reservation, *count_late(earlier, 0)]
+
+
+def count(operation: Operation, *, held: int = 0, spent: int = 0) -> Rows:
+    """Set how much an operation holds and has spent. The rest of its amount is released."""
+    return _change(operation, held=held, spent=spent)
+
+
+def release(operation: Operation) -> Rows:
+    """Release everything that an operation held, because it moved no money."""
+    return count(operation)
+
+
+def count_late(operation: Operation, amount: int) -> Rows:
+    """Set how much moved after the operation had ended. It counts even above a limit."""
+    return _change(operation, late=amount)
+
+
+def follow_late_payment(charge: Operation) -> Rows:
+    """Stop counting a late payment once all of it is back, or count it again if that fails."""
+    if not charge.has_reservation:
+        return []
+    attempts = Operation.objects.filter(root_id=charge.root_id).exclude(id=charge.id)
+    is_taken_over = attempts.filter(reference=charge.contradicted_by).exists()
+    return count_late(
+        charge, 0 if is_taken_over or charge.contradiction_ended_at else charge.amount
+    )
+
+
+def follow_order(order: Order) -> None:
+    """Save a locked order's capture, void or refund in its charge's reservation."""
+    if order.mandate is None:
+        return
+    charge = order.operations.filter(type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED)
+    is_authorised = order.payment_status == Order.Payment.AUTHORIZED
+    restored = order.amount_refunded if order.mandate.refunds_restore else 0
+    amounts = {
+        "held": order.amount_total if is_authorised else 0,
+        "spent": max(order.amount_captured - restored, 0),
+    }
+    changed = Reservation.objects.filter(operation__in=charge).exclude(**amounts)
+    changed.update(**amounts, updated_at=Now())
+
+
+def _change(operation: Operation, **amounts: int) -> Rows:
+    """Return an update of an operation's reservation that needs no read; none without one.
+
+    A statement can update a row only once, so later changes join one that is still unwritten.
+    """
+    if not operation.has_reservation:
+        return []
+    row: Any = vars(operation).get("_reservation")
+    if row is None:
+        row = vars(operation)["_reservation"] = Reservation(
+            operation_id=operation.id, held=-1, spent=-1, late=-1
+        )
+        row._state.adding = False
+        remembered(row)
+    vars(row).update(amounts, updated_at=later())
+    return [row]

@@ -1,0 +1,1 @@
+"""Beneficiaries and payouts."""
