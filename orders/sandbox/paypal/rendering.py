@@ -15,6 +15,8 @@ PATHS = {
     "captures": "/v2/payments/captures",
     "refunds": "/v2/payments/refunds",
     "disputes": "/v1/customer/disputes",
+    "payouts": "/v1/payments/payouts",
+    "payout_items": "/v1/payments/payouts-item",
 }
 AUTHORIZATION_LIFE = 29 * 86400
 CARD = {"brand": "VISA", "last_digits": "1111", "type": "CREDIT"}

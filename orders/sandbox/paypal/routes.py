@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from ..simulator import Account, Classification, Kind, Request, Response
-from . import orders_api, payments_api, rendering, searches, webhooks
+from . import orders_api, payments_api, payouts_api, rendering, searches, webhooks
 from .formats import Record, find, reject
 
 ROUTE = re.compile(
@@ -28,6 +28,8 @@ def classify(request: Request) -> Classification:
     collection, record_id, verb = _split(request)
     if request.method == "GET":
         return Classification("read")
+    if request.path == payouts_api.PREFIX:
+        return Classification("other", payouts_api.sender_batch_id(request))
     kind = MONEY.get((collection, verb)) if request.method == "POST" else None
     if kind is None:
         return Classification("other")
@@ -36,6 +38,8 @@ def classify(request: Request) -> Classification:
 
 
 def handle(account: Account, request: Request) -> Response:
+    if request.path.startswith(payouts_api.PREFIX):
+        return payouts_api.handle(account, request)
     collection, record_id, verb = _split(request)
     if collection in FEATURES and not account.options[FEATURES[collection]]:
         raise reject(403, "PERMISSION_DENIED")

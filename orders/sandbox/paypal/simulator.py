@@ -19,7 +19,17 @@ from ..simulator import (
     TokenRequest,
     action,
 )
-from . import formats, ledger, oauth, orders_api, payments_api, routes, searches, webhooks
+from . import (
+    formats,
+    ledger,
+    oauth,
+    orders_api,
+    payments_api,
+    payouts_api,
+    routes,
+    searches,
+    webhooks,
+)
 from .formats import Record
 
 
@@ -37,6 +47,9 @@ class PayPalSimulator(Simulator):
         "intent_changes": True,
         "transaction_search": True,
         "disputes": True,
+        "payouts": True,
+        "payout_status": "SUCCESS",  # what a pending item becomes when it is read or settled
+        "payout_balance": None,  # for all payouts in one currency, in minor units
         "report_delay": searches.REPORT_DELAY,
         "report_limit": 10_000,
         "page_size": 500,
@@ -201,8 +214,24 @@ class PayPalSimulator(Simulator):
         ledger.add_row(account, "T1107", record)
 
     @action
+    def list_payouts(self, account: Account) -> Record:
+        """List the batches, oldest first, without processing them."""
+        records = account["payouts"].records.values()
+        return {"payouts": [_payout_summary(record) for record in records]}
+
+    @action
+    def process_payout(self, account: Account, payout: str) -> None:
+        """Process a pending batch, as a read does."""
+        payouts_api.process(account, _record(account, "payouts", payout))
+
+    @action
+    def set_payout_status(self, account: Account, payout: str, status: str) -> None:
+        """Change the item of the batch `payout`."""
+        payouts_api.set_status(account, _record(account, "payouts", payout), status)
+
+    @action
     def settle(self, account: Account, payment: str | None = None) -> None:
-        """End pending payments and refunds. Without `payment`, also refresh the report."""
+        """End pending payments and refunds. Without `payment`, also payouts and the report."""
         for order_id in [payment] if payment else list(account["orders"]):
             order = _record(account, "orders", order_id)
             for collection in ("authorizations", "captures", "refunds"):
@@ -216,6 +245,8 @@ class PayPalSimulator(Simulator):
                         ledger.set_status(account, record, status)
         if payment is None:
             searches.refresh_report(account)
+            for record in account["payouts"].values():
+                payouts_api.process(account, record)
 
 
 def _payment(account: Account, attempt: Record) -> Payment:
@@ -239,6 +270,15 @@ def _payment(account: Account, attempt: Record) -> Payment:
         disputes=sum(item["order"] == order["id"] for item in account["disputes"].values()),
         **facts,
     )
+
+
+def _payout_summary(record: Record) -> Record:
+    return {
+        **{name: record[name] for name in ("id", "item_id", "status", "amount", "currency")},
+        "sender_batch_id": record["header"].get("sender_batch_id"),
+        "recipient_type": record["item"]["recipient_type"],
+        "receiver": record["item"]["receiver"],
+    }
 
 
 def _decline(account: Account, record: Record) -> None:

@@ -28,15 +28,23 @@ def webhook_id(account: Account) -> str:
 
 
 def emit(account: Account, event_type: str, collection: str, record: Record) -> None:
+    resource = rendering.resource(account, collection, record)
+    version = {} if collection == "disputes" else {"resource_version": "2.0"}
+    emit_resource(account, event_type, collection.removesuffix("s"), resource, **version)
+
+
+def emit_resource(
+    account: Account, event_type: str, resource_type: str, resource: Record, **fields: str
+) -> None:
     event_id = f"WH-{new_id()}-{new_id()}"
     event = {
         "id": event_id,
         "event_version": "1.0",
         "create_time": format_time(account.clock.now()),
-        "resource_type": collection.removesuffix("s"),
-        **({} if collection == "disputes" else {"resource_version": "2.0"}),
+        "resource_type": resource_type,
+        **fields,
         "event_type": event_type,
-        "resource": rendering.resource(account, collection, record),
+        "resource": resource,
     }
     account.emit(event_type, orjson.dumps(event), event_id=event_id)
 
