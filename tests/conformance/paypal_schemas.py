@@ -12,6 +12,7 @@ HOST = "http://127.0.0.1"
 FILES = {
     "/v2/checkout/": "orders_v2.json",
     "/v2/payments/": "payments_v2.json",
+    "/v1/payments/": "payouts_v1.json",
     "/v1/reporting/": "transactions_v1.json",
     "/v1/customer/": "disputes_v1.json",
     "/v1/notifications/": "webhooks_v1.json",
@@ -21,6 +22,8 @@ RESOURCE_PATHS = {
     "capture": "/v2/payments/captures/1",
     "refund": "/v2/payments/refunds/1",
     "dispute": "/v1/customer/disputes/1",
+    "payouts": "/v1/payments/payouts/1",
+    "payouts_item": "/v1/payments/payouts-item/1",
 }
 
 

@@ -14,9 +14,15 @@ from openapi_core.exceptions import OpenAPIError
 from paypalserversdk.models.order import Order
 
 from orders.handlers.base import Result
-from orders.handlers.paypal import documents, errors, events, money, outcomes
+from orders.handlers.paypal import batches, documents, errors, events, money, outcomes
 from tests.conformance.paypal_schemas import FILES, PayPalSchemas
 from tests.orders.handlers.paypal.calls import charge_request, handler_of, modification
+from tests.orders.handlers.paypal.payout_calls import (
+    batch_in,
+    batches_of,
+    payout_request,
+    payouts_of,
+)
 from tests.shop import open_shop
 
 
@@ -140,7 +146,7 @@ class TestPayPalsExamples:
         path = "/v1/notifications/verify-webhook-signature"
         example = self.example(schemas, "/v1/notifications/", path)["webhook_event"]
 
-        event = events.parse(handler_of(shop)._client, json.dumps(example).encode(), shop.id)
+        event = events.parse(handler_of(shop).client, json.dumps(example).encode(), shop.id)
 
         assert (event.event_id, event.payment, event.outcome) == (example["id"], "", None)
 
@@ -152,3 +158,57 @@ class TestPayPalsExamples:
             outcome = outcomes.of_transaction(documents.parse_transaction(kind, document), "1")
 
             assert (outcome.result is Result.UNKNOWN) == (status == "PENDING"), status
+
+
+class TestPayouts:
+    HISTORIES = (
+        [],
+        ["UNCLAIMED"],
+        ["ONHOLD"],
+        ["FAILED"],
+        ["BLOCKED"],
+        ["DENIED"],
+        ["UNCLAIMED", "RETURNED"],
+        ["SUCCESS", "REFUNDED"],
+        ["SUCCESS", "REVERSED"],
+    )
+
+    def test_every_request_response_and_event_is_valid(self, schemas, shop):
+        payouts, paypal = payouts_of(shop), shop.provider()
+        paypal.configure(payout_status="PENDING")
+        for statuses in self.HISTORIES:
+            batch_in(shop, *statuses)
+        batch_in(
+            shop, "SUCCESS", destination="+14085551234", currency="jpy", reference="Line\nbreak"
+        )
+        request, _ = batch_in(shop, "SUCCESS", destination="ER87FV8ER63HJ")
+        for batch in batches_of(shop):
+            payouts.read_payout(batch["id"])
+            handler_of(shop).client.get(f"/v1/payments/payouts-item/{batch['item_id']}")
+        payouts.repeat_payout(request)
+        payouts.read_payout("MISSING123456")
+        for options in {"payout_balance": 0}, {"payouts": False}:
+            paypal.configure(**options)
+            payouts.send_payout(payout_request(shop))
+
+        routes = Counter(schemas.check_exchange(entry) for entry in exchanges(shop))
+
+        assert routes == {
+            "POST /v1/payments/payouts 201": 11,
+            "POST /v1/payments/payouts 400": 1,
+            "POST /v1/payments/payouts 403": 1,
+            "POST /v1/payments/payouts 422": 1,
+            "GET /v1/payments/payouts/{id} 200": 12,
+            "GET /v1/payments/payouts/{id} 404": 1,
+            "GET /v1/payments/payouts-item/{payout_item_id} 200": 11,
+        }
+        for event in paypal.events():
+            schemas.check_event(json.loads(event.body))
+        assert len({event.type for event in paypal.events()}) == 10
+
+    def test_every_item_status_is_known(self, schemas):
+        statuses = schemas.documents["/v1/payments/"]["components"]["schemas"]["transaction_enum"]
+
+        pending = set(statuses["enum"]) - batches.STATES.keys()
+
+        assert pending == {"PENDING", "UNCLAIMED", "ONHOLD"}

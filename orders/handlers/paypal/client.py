@@ -76,6 +76,17 @@ class Client:
         options |= {"paypal_request_id": key, "prefer": "return=representation"}
         return self._send(lambda token: self._sdk(method, options, token), self._token())
 
+    def post_money(self, path: str, body: Mapping[str, Any]) -> Response:
+        """Send a money request to an API that the SDK lacks, and never repeat it."""
+
+        def send(token: str) -> RawResponse:
+            response = transport.session_at(self.address).post(
+                self.address + path, json=body, headers={"Authorization": f"Bearer {token}"}
+            )
+            return response.status_code, response.text, response.headers
+
+        return self._send(send, self._token())
+
     def authenticate(self) -> str:
         """Request a new access token. An error with status 401 means rejected credentials."""
         if not self.secrets:

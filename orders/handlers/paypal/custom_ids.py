@@ -13,7 +13,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from hashlib import sha256
 
-CHARGE, REFUND = "svx", "svr"
+from orders.handlers.payouts import REFERENCE_DIGEST
+
+CHARGE, REFUND, PAYOUT = "svx", "svr", "svp"
 MAX_MERCHANT_LENGTH = 23
 # The packed metadata keys, with each value's prefix and number of hexadecimal digits.
 PACKED = (
@@ -27,6 +29,7 @@ FORMAT = re.compile(
     r"\.([\w-]{22}|)\.([\w-]{16}|)\.([\w-]{11}|)\.([\w-]{11}|)",
     re.ASCII,
 )
+ITEM_FORMAT = re.compile(rf"{PAYOUT}\.([\w-]{{0,23}})\.([0-9a-f]*)", re.ASCII)
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +69,18 @@ def decode(prefix: str, custom_id: str) -> Metadata:
         for packed, (_, start, _) in zip(match.groups()[3:], PACKED, strict=True)
     ]
     return Metadata(match[2], match[3], *values)
+
+
+def encode_item_id(metadata: Mapping[str, str]) -> str:
+    """Return a payout's `sender_item_id`, which holds 63 characters: `svp.merchant.digest`."""
+    merchant = _shorten(metadata.get("sarvex_merchant", ""))
+    return ".".join([PAYOUT, merchant, metadata.get(REFERENCE_DIGEST, "")])
+
+
+def decode_item_id(item_id: str, own_id: str) -> tuple[str, str]:
+    """Return the merchant's id and the reference digest, or empty values."""
+    match = ITEM_FORMAT.fullmatch(item_id)
+    return (Metadata(merchant=match[1]).merchant_id(own_id), match[2]) if match else ("", "")
 
 
 def _pack(digits: str, size: int) -> str:

@@ -79,12 +79,14 @@ REJECTIONS = (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND, HTTPStatus.UNPROCESS
 class PayPalError(Exception):
     """A failed request. `outcome` is its meaning for a request that moves money.
 
-    `status` and `issue` are set only if the response has PayPal's error format.
+    `status`, `issue` and `body` are set only if the response has PayPal's error format.
     """
 
-    def __init__(self, outcome: Outcome, *, status: int = 0, issue: str = "") -> None:
+    def __init__(
+        self, outcome: Outcome, *, status: int = 0, issue: str = "", body: object = None
+    ) -> None:
         super().__init__(outcome.message)
-        self.outcome, self.status, self.issue = outcome, status, issue
+        self.outcome, self.status, self.issue, self.body = outcome, status, issue, body
         # `outcome` holds only if the order does not show the request's effect.
         is_rejected = status in REJECTIONS and issue not in DECLINES
         self.needs_check = is_rejected or status == HTTPStatus.TOO_MANY_REQUESTS
@@ -102,7 +104,7 @@ def from_response(status: int, body: object) -> PayPalError:
     evidence = {"status": status, "issue": issue, "debug_id": text(body, "debug_id")[:100]}
     if name and status >= HTTPStatus.BAD_REQUEST:
         outcome = replace(_classify(status, issue), response=evidence)
-        return PayPalError(outcome, status=status, issue=issue)
+        return PayPalError(outcome, status=status, issue=issue, body=body)
     is_internal = status == HTTPStatus.INTERNAL_SERVER_ERROR
     return PayPalError(
         replace(unreadable().outcome, response=evidence, may_complete_late=is_internal)

@@ -1,4 +1,4 @@
-"""Parse verified webhook events, and find the order that each is about."""
+"""Parse verified webhook events, and find the order or payout that each is about."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from hashlib import sha256
 import orjson
 
 from orders.handlers.base import ForgedEvent, ProviderEventData
-from orders.handlers.paypal import custom_ids, disputes, outcomes
+from orders.handlers.paypal import batches, custom_ids, disputes, outcomes
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.documents import (
     authorization_id_of,
@@ -24,6 +24,7 @@ from orders.handlers.paypal.fields import field, parent_id, text
 
 NAME = re.compile(r"[!-~]{1,100}")
 REFUND_EVENTS = ("PAYMENT.CAPTURE.REFUNDED", "PAYMENT.CAPTURE.REVERSED", "PAYMENT.REFUND.")
+PAYOUT_EVENTS = ("PAYMENT.PAYOUTSBATCH.", "PAYMENT.PAYOUTS-ITEM.")
 
 
 def parse(client: Client, raw: bytes, merchant_id: str) -> ProviderEventData:
@@ -53,6 +54,8 @@ def parse(client: Client, raw: bytes, merchant_id: str) -> ProviderEventData:
         },
         body_sha256=sha256(raw).hexdigest(),
     )
+    if event_type.startswith(PAYOUT_EVENTS):
+        return _about_payout(client, event, resource, merchant_id)
     if event_type.startswith("CUSTOMER.DISPUTE."):
         return _about_reversal(client, event, next(iter(disputes.capture_ids(resource)), ""))
     if event_type.startswith(REFUND_EVENTS):
@@ -98,6 +101,22 @@ def _about_reversal(client: Client, event: ProviderEventData, capture_id: str) -
     if not order_id or not (is_labelled or find_order(client, order_id)):
         return event
     return replace(event, payment=order_id, reverses=True)
+
+
+def _about_payout(
+    client: Client, event: ProviderEventData, resource: object, merchant_id: str
+) -> ProviderEventData:
+    batch_id = batches.id_of(resource) or _name(text(resource, "payout_batch_id"))
+    status = text(resource, "transaction_status") or text(resource, "batch_header", "batch_status")
+    event = replace(event, reference=batch_id, evidence={"id": batch_id, "status": _name(status)})
+    item_id = text(resource, "payout_item", "sender_item_id")
+    merchant, _ = custom_ids.decode_item_id(item_id, merchant_id)
+    sender_id = batches.sender_id_of(resource) or text(resource, "sender_batch_id")
+    if merchant and not sender_id:  # an item's `sender_batch_id` is optional
+        sender_id = batches.sender_id_of(batches.read(client, batch_id))
+    if not (batch_id and batches.OPERATION_ID.fullmatch(sender_id)):
+        return event  # the merchant sent it without Sarvex
+    return replace(event, resource="payout", operation_id=sender_id, merchant_id=merchant)
 
 
 def _name(value: str) -> str:

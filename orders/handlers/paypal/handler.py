@@ -66,7 +66,8 @@ class PayPalHandler(HttpHandler):
     time_path = "/v2/checkout/orders/0"
 
     @property
-    def _client(self) -> Client:
+    def client(self) -> Client:
+        """The merchant's access to PayPal, which payouts share."""
         return Client(
             address=self.address,
             secrets=self.secrets,
@@ -81,10 +82,10 @@ class PayPalHandler(HttpHandler):
         return self.secrets.get("environment") != "sandbox"
 
     def read_account(self) -> str:
-        return accounts.read_account(self._client)
+        return accounts.read_account(self.client)
 
     def check_key(self) -> KeyCheck:
-        return accounts.check(self._client)
+        return accounts.check(self.client)
 
     def provider_url(self, reference: str) -> str:
         """The dashboard has no page for an order, so link to the transaction in an event."""
@@ -97,7 +98,7 @@ class PayPalHandler(HttpHandler):
         return ""
 
     def prepare_charge(self, request: ChargeRequest) -> str | Outcome:
-        return charges.prepare(self._client, request)
+        return charges.prepare(self.client, request)
 
     def charge(self, request: ChargeRequest) -> Outcome:
         if request.prepared != request.token:  # never charge an unchecked order
@@ -105,54 +106,54 @@ class PayPalHandler(HttpHandler):
             if isinstance(outcome := self.prepare_charge(request), Outcome):
                 return outcome
             request = replace(request, begin_within=request.begin_within - began.ago())
-        return charges.charge(self._client, request)
+        return charges.charge(self.client, request)
 
     def capture(self, request: ModificationRequest) -> Outcome:
-        return modifications.capture(self._client, request)
+        return modifications.capture(self.client, request)
 
     def void(self, request: ModificationRequest) -> Outcome:
-        return modifications.void(self._client, request)
+        return modifications.void(self.client, request)
 
     def refund(self, request: ModificationRequest) -> Outcome:
-        return refunds.refund(self._client, request)
+        return refunds.refund(self.client, request)
 
     def look_up_charge(self, request: LookUpRequest) -> Outcome:
-        return charges.look_up(self._client, request)
+        return charges.look_up(self.client, request)
 
     def look_up_capture(self, request: LookUpRequest) -> Outcome:
-        return modifications.look_up_capture(self._client, request)
+        return modifications.look_up_capture(self.client, request)
 
     def look_up_void(self, request: LookUpRequest) -> Outcome:
-        return modifications.look_up_void(self._client, request)
+        return modifications.look_up_void(self.client, request)
 
     def look_up_refund(self, request: LookUpRequest) -> Outcome:
-        return refunds.look_up(self._client, request)
+        return refunds.look_up(self.client, request)
 
     def read_payment(self, reference: str) -> ProviderPayment | None:
         try:
-            order = read_order(self._client, reference)
-            disputes = payments.read_disputes(self._client, order)
+            order = read_order(self.client, reference)
+            disputes = payments.read_disputes(self.client, order)
             return payments.to_payment(order, disputes, self.merchant_id)
         except PayPalError:
             return None
 
     def listed_until(self, now: datetime) -> datetime:
         with _reading():
-            return reports.read_status(self._client, now)[0]
+            return reports.read_status(self.client, now)[0]
 
     def payments_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayment]:
         with _reading():
             yield from lists.payments_made(
-                self._client, begin, end, self.merchant_id, after_restore=self.is_after_restore
+                self.client, begin, end, self.merchant_id, after_restore=self.is_after_restore
             )
 
     def payments_reversed(self, begin: datetime, end: datetime) -> Iterator[str]:
         with _reading():
-            yield from lists.payments_reversed(self._client, begin, end)
+            yield from lists.payments_reversed(self.client, begin, end)
 
     def reservations_ended(self, begin: datetime, end: datetime) -> Iterator[str]:
         with _reading():
-            yield from lists.reservations_ended(self._client, begin, end)
+            yield from lists.reservations_ended(self.client, begin, end)
 
     def read_events(self, request: EventRequest) -> Sequence[ProviderEventData]:
         webhook_id = self.secrets.get("webhook_id")
@@ -162,7 +163,7 @@ class PayPalHandler(HttpHandler):
         hosts = (self.api_base,) if self.api_base else own_hosts
         signatures.verify(request, webhook_id=webhook_id, hosts=hosts)
         with _reading():
-            return [events.parse(self._client, request.raw, self.merchant_id)]
+            return [events.parse(self.client, request.raw, self.merchant_id)]
 
 
 @contextmanager
