@@ -128,7 +128,7 @@ def install() -> None:
     _after_answering(settle, *(f"{who}: settle not committed" for who in SETTLERS))
     _after_pending("web: settle not committed", "worker: settle not committed")
     _after(accept, "submit", "web: settled, not answered")
-    _after(submit, "submit_accepted", "worker: settled, not marked delivered")
+    _after(submit, "submit_queued", "worker: settled, not marked delivered")
     _before(delivery, "_deliver", "worker: leased, not worked on")
     # A person's word.
     _before(resolve_operation, "_resolve", "web: provider asked, nothing written")
