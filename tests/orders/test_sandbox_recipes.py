@@ -10,6 +10,8 @@ from pathlib import Path
 
 import requests
 
+from tests.orders.sandbox.server import issue_card, new_key
+
 PAGE = Path(__file__).parents[2] / "docs" / "sandbox.md"
 
 
@@ -35,3 +37,24 @@ def test_each_recipe_pays_once(web, acme, stripe):
     assert "Complete authentication" in page.text
     requests.post(page.url, {"result": "complete"}, allow_redirects=False, timeout=60)
     assert stripe.summary(acme.account).charges == 6
+
+
+def test_connect_and_issuing_recipes(stripe):
+    page, account = PAGE.read_text(), new_key()
+    functions = re.findall(r"^(?:field|sandbox)\(\) .*\n", page, re.MULTILINE)
+    sections = page.split("### Connect")[1].split("### Assumptions")[0]
+    recipes = re.findall(r"```sh\n(.*?)```", sections, re.DOTALL)
+    issuing = stripe.issuing(account)
+    variables = {"STRIPE": stripe.base_url, "ACCOUNT": account, "CARD": issue_card(issuing)}
+    script = "".join([*functions, *recipes, 'echo; echo "$CONNECTED $CARDHOLDER"'])
+
+    output = subprocess.check_output(
+        ["/bin/sh", "-euc", script], env={**os.environ, **variables}, text=True
+    )
+
+    authorization, ids = output.splitlines()
+    assert [entry["amount"] for entry in json.loads(authorization)["transactions"]] == [-1000]
+    assert ids.split() == [
+        stripe.connect(account).accounts()[0]["id"],
+        issuing.list_all("issuing/cardholders")[1]["id"],
+    ]

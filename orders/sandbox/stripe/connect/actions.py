@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import Any
+
 from ..accounts import Account
 from ..calls import Call
 from . import accounts
@@ -21,4 +24,4 @@ def set_onboarding(account: Account, connected_account: str, complete: bool = Tr
     accounts.set_onboarding(account, connected, complete=complete)
 
 
-ACTIONS = (connected_account, set_onboarding)
+ACTIONS: tuple[Callable[..., Any], ...] = (connected_account, set_onboarding)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
@@ -64,4 +65,9 @@ def revealed_cards(account: Account) -> dict[str, list[str]]:
     return {"cards": [card.id for card in account.cards if card.revealed]}
 
 
-ACTIONS = (cardholder, configure_issuing, decide_authorization, revealed_cards)
+ACTIONS: tuple[Callable[..., Any], ...] = (
+    cardholder,
+    configure_issuing,
+    decide_authorization,
+    revealed_cards,
+)
