@@ -43,8 +43,10 @@ CHECKOUT, MERCHANT, OPERATION, PLANNED_ORDER = ":checkout", ":merchant", ":opera
 HANDLER, MANDATE = ":handler", ":mandate"
 
 
-def limit_waiting(timeout: timedelta) -> None:
+def limit_waiting(timeout: timedelta | None) -> None:
     """Make the open transaction fail rather than wait longer than this for a lock."""
+    if timeout is None:
+        return
     with connection.cursor() as cursor:
         milliseconds = str(timeout // timedelta(milliseconds=1))
         cursor.execute("SELECT set_config('lock_timeout', %s, true)", [milliseconds])

@@ -24,7 +24,7 @@ from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.base import Handler
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.models.operations import Subject, handler_key, new_operation_id
+from orders.models.operations import handler_key, new_operation_id
 from orders.models.orders import request_digits
 from orders.payments import exclusive_tokens, keys
 from orders.payments.equal_requests import answer_equal_request
@@ -98,8 +98,7 @@ def accept(
         begun_at = Stopwatch.now()
         try:
             with transaction.atomic(durable=True):
-                if lock_timeout:
-                    locks.limit_waiting(lock_timeout)
+                locks.limit_waiting(lock_timeout)
                 mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=request.mandate_id)
                 key = claim_key(claim, operation_id=operation_id)
                 keys.refuse_other_meaning(claim, key)
@@ -119,9 +118,16 @@ def accept(
                     mandate=mandate,
                 )
                 plan = request.decide(request.read(turn))
-                operation, handler = _save(
-                    turn, plan, is_queued=respond_async or plan.queued, now=now
-                )
+                if not (plan.spend and plan.spend.is_unapproved):  # which sends nothing
+                    refuse_after_restore(plan.target.merchant)
+                handler = handler_for(plan.handler, plan.target.merchant)
+                operation = _operation(turn, plan, handler, now=now)
+                reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=key.told_at)
+                if not (respond_async or plan.queued):
+                    begin_sending(operation, handler, at=key.told_at, is_inbound=plan.inbound)
+                line = audit_lines.attempted(operation, plan.preconditions)
+                write([*plan.changed, operation, *reserved, line, events.order_intent(operation)])
+                taken_up(operation)
             return Intent(operation=operation, handler=handler, begun_at=begun_at)
         except AskFirst as missing:
             connection.close()
@@ -133,26 +139,6 @@ def accept(
             return _read_again(operation_id, begun_at=begun_at)
 
 
-def _save(turn: Turn, plan: Plan, *, is_queued: bool, now: datetime) -> tuple[Operation, Handler]:
-    """Write the operation with its reservation, audit entry and outbox event."""
-    subject = plan.checkout or plan.subject
-    assert subject is not None, "a plan has a checkout or another subject"
-    if not (plan.spend and plan.spend.is_unapproved):  # which sends nothing
-        refuse_after_restore(subject.merchant)
-    handler = handler_for(plan.handler, subject.merchant)
-    operation = _operation(turn, plan, subject, handler, now=now)
-    rows = [*plan.changed, operation]
-    if plan.spend:
-        rows += reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.told_at)
-    if not is_queued:
-        begin_sending(operation, handler, at=turn.key.told_at, is_inbound=plan.inbound)
-    line = audit_lines.attempted(operation, plan.preconditions)
-    write([*rows, line, events.order_intent(operation)])
-    if operation.reference:
-        taken_up(operation)
-    return operation, handler
-
-
 def _raise_unless_lost_race(error: IntegrityError) -> None:
     """Return only if another checkout paid the merchant's order first: the next read sees it."""
     if violated_rule(error) == exclusive_tokens.RULE:
@@ -161,10 +147,9 @@ def _raise_unless_lost_race(error: IntegrityError) -> None:
         raise error
 
 
-def _operation(
-    turn: Turn, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
-) -> Operation:
+def _operation(turn: Turn, plan: Plan, handler: Handler, *, now: datetime) -> Operation:
     """Return the operation as a worker will send it."""
+    subject = plan.target
     claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, subject.merchant
     digits = request_digits(merchant=claim.merchant, key=claim.key, generation=key.generation)
     metadata = (

@@ -96,7 +96,8 @@ def voided(order: Order, *, origin: Origin) -> Rows:
     )
     charge.released_at = origin.now
     charge.save(update_fields=["released_at"])
-    follow_order(order)
+    if order.mandate_id:
+        follow_order(order)
     return [line, *order_updated(order, origin=origin)]
 
 
@@ -203,7 +204,8 @@ def count_external(order: Order, *, origin: Origin) -> Rows:
 def _balanced(order: Order, *, origin: Origin) -> Rows:
     """Tell the payment's status anew, and end the order once all its money is back for good."""
     order.tell_payment_status()
-    follow_order(order)
+    if order.mandate_id:
+        follow_order(order)
     steps: Rows = []
     if ends_refunded(order):
         steps.append(step(order, order.refund, Order.Status.REFUNDED, origin=origin))

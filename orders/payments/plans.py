@@ -13,6 +13,7 @@ from orders.core.mandate_rules import Spend
 from orders.errors import Refusal
 from orders.handlers.base import Handler
 from orders.models import Beneficiary, Card, CheckoutSession, Mandate, Operation, Order, Payout
+from orders.models.operations import Subject
 
 Seen = TypeVar("Seen")
 
@@ -71,6 +72,13 @@ class Plan:
     queued: bool = False
     # The provider is the caller: the operation starts in `submitting`, and nothing is sent.
     inbound: bool = False
+
+    @property
+    def target(self) -> Subject:
+        """The operation's subject, of whichever kind."""
+        target = self.checkout or self.subject
+        assert target is not None, "a plan has a checkout or another subject"
+        return target
 
 
 class MoneyRequest(Protocol, Generic[Seen]):

@@ -93,7 +93,7 @@ def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: da
     if payment.is_all_back != (operation.contradiction_ended_at is not None):
         operation.contradiction_ended_at = now if payment.is_all_back else None
         entry = audit_lines.contradiction_followed(operation, now=now)
-        write([operation, entry, *reservations.follow_late_payment(operation)])
+        write([operation, entry, *reservations.follow_late_payment(operation, payment)])
         if operation.status in MOVED_NOTHING and not payment.is_all_back:
             hold_stray(operation)
         else:

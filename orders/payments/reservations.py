@@ -14,11 +14,12 @@ from django.db.models.functions import Now
 from idempotency.rows import Rows, later, remembered
 from orders.core.mandate_rules import Spend, refuse_out_of_scope, refuse_over_limit, usable_mandate
 from orders.core.mandate_usage import day_of, read_usage
+from orders.handlers.base import ProviderPayment
 from orders.models import Operation, Order, Reservation
 
 
 def reserve(
-    operation: Operation, spend: Spend, *, earlier: Operation | None, now: datetime
+    operation: Operation, spend: Spend | None, *, earlier: Operation | None, now: datetime
 ) -> Rows:
     """Hold a new operation's amount under its locked mandate. `now` is the database's time.
 
@@ -27,6 +28,9 @@ def reserve(
     Raises:
         MandateError
     """
+    if spend is None:
+        return []
+    assert operation.mandate is not None, "a spend has a mandate"
     is_unapproved = spend.is_unapproved or bool(operation.reference)
     if not is_unapproved:
         mandate = usable_mandate(operation.mandate, actor=operation.actor, now=now)
@@ -34,7 +38,7 @@ def reserve(
         refuse_over_limit(mandate, read_usage(mandate.id, now=now), spend, amount=operation.amount)
     reservation = Reservation(
         operation_id=operation.id,
-        mandate_id=operation.mandate_id,
+        mandate_id=operation.mandate.id,
         day=day_of(now),
         amount=operation.amount,
         held=operation.amount,
@@ -63,21 +67,21 @@ def count_late(operation: Operation, amount: int) -> Rows:
     return _change(operation, late=amount)
 
 
-def follow_late_payment(charge: Operation) -> Rows:
-    """Stop counting a late payment once all of it is back, or count it again if that fails."""
-    if not charge.has_reservation:
+def follow_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
+    """Release a late payment that is voided or restored by a refund, or else count it again."""
+    if charge.mandate is None:
         return []
     attempts = Operation.objects.filter(root_id=charge.root_id).exclude(id=charge.id)
     is_taken_over = attempts.filter(reference=charge.contradicted_by).exists()
-    return count_late(
-        charge, 0 if is_taken_over or charge.contradiction_ended_at else charge.amount
+    is_restored = payment.is_all_back and (
+        charge.mandate.refunds_restore or payment.status == "voided"
     )
+    return count_late(charge, 0 if is_taken_over or is_restored else payment.amount)
 
 
 def follow_order(order: Order) -> None:
     """Save a locked order's capture, void or refund in its charge's reservation."""
-    if order.mandate is None:
-        return
+    assert order.mandate is not None, "only an order under a mandate has a reservation"
     charge = order.operations.filter(type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED)
     is_authorised = order.payment_status == Order.Payment.AUTHORIZED
     restored = order.amount_refunded if order.mandate.refunds_restore else 0

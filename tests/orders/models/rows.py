@@ -95,11 +95,12 @@ def a_checkout(**facts: Any) -> CheckoutSession:
 def an_operation(**facts: Any) -> Operation:
     """Write an accepted operation of 3500 usd, a charge unless it says otherwise."""
     checkout = facts.setdefault("checkout", a_checkout())
-    facts.setdefault("merchant", checkout.merchant)
+    if checkout:
+        facts.setdefault("merchant", checkout.merchant)
     facts.setdefault("record", a_record(merchant=facts["merchant"].id))
     key = facts["record"].key
     facts.setdefault("handler_key", f"{facts['merchant'].id}:{key}")
-    if facts.get("type", "charge") != "charge" and "order" not in facts:
+    if facts.get("type") in ("capture", "refund", "void") and "order" not in facts:
         facts["order"] = an_order(checkout=checkout)
     operation_id = new_operation_id()
     operation = Operation(

@@ -18,6 +18,7 @@ from tests.orders.models import (
     intended_repeats,
     lists,
     mails,
+    mandates,
     orphan_charges,
     refund_requests,
     webhooks,
@@ -295,5 +296,6 @@ VIOLATIONS = [
     *intended_repeats.VIOLATIONS,
     *lists.VIOLATIONS,
     *mails.VIOLATIONS,
+    *mandates.VIOLATIONS,
     *balances.VIOLATIONS,
 ]
