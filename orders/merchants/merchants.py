@@ -15,6 +15,7 @@ from orders.currencies import is_currency
 from orders.merchants.credentials import seal, write_row
 from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
+from orders.merchants.mandate_requirement import NotAnAgent, apply_requirement, is_required
 from orders.models import ApiKey, Merchant
 from orders.models.merchants import new_api_key
 
@@ -94,18 +95,29 @@ def check_settings(merchant: Merchant) -> None:
 
 @transaction.atomic(durable=True)
 def create_api_key(
-    *, merchant_id: str, role: str, name: str, actor: str, now: datetime, intent: str = ""
+    *,
+    merchant_id: str,
+    role: str,
+    name: str,
+    actor: str,
+    now: datetime,
+    intent: str = "",
+    requires_mandate: bool = False,
 ) -> tuple[str, ApiKey]:
     """Create a key and return it whole, once, with its row. Without a name it gets one of its own.
 
-    The same intent creates one key, and returns that one again.
+    The same intent creates one key, and returns that one again. `requires_mandate` applies to all
+    agent keys with the name; without it, the new key inherits their requirement.
 
     Raises:
         NoSuchMerchant
+        NotAnAgent: only an agent key can require a mandate.
         NameReserved: the name reads like those under which people act, is too long, or is not one
             line of text that can be seen. A name that a valid key of the role has is always taken.
     """
     merchant = find_merchant(merchant_id, lock=True)
+    if requires_mandate and role != ApiKey.Role.AGENT:
+        raise NotAnAgent("only an agent key can require a mandate")
     if name and (reason := _refusal_of_name(name)):
         in_use = merchant.api_keys.filter(role=role, name=name, revoked_at=None)
         if not is_one_line(name) or not in_use.exists():
@@ -116,6 +128,9 @@ def create_api_key(
             return full_key, existing_key
     full_key, key = _new_key(merchant, role, name=name, created_by=actor, intent=intent)
     record([audit_lines.of_api_key(key, "create_api_key", actor=actor, now=now)])
+    if requires_mandate:
+        apply_requirement(merchant, key.name, required=True, actor=actor, now=now)
+        key.requires_mandate = True
     return full_key, key
 
 
@@ -138,6 +153,7 @@ def _new_key(
         name=name or prefix.rpartition("_")[2],
         prefix=prefix,
         hash=digest,
+        requires_mandate=role == ApiKey.Role.AGENT and is_required(merchant, name),
         created_by=created_by,
     )
     key.save(force_insert=True)

@@ -29,7 +29,16 @@ from orders.refunds.set_refund_limit import change_limit, check_limit
 SECRET_KEY, WEBHOOK_SECRET = "stripe_secret_key", "stripe_webhook_secret"
 STRIPE_FIELDS = {SECRET_KEY: "secret_key", WEBHOOK_SECRET: "webhook_secret"}
 BEGINNINGS = {SECRET_KEY: ("sk_", "rk_"), WEBHOOK_SECRET: ("whsec_",)}  # a released name
-SETTINGS = ("name", "currency", "confirm", "idempotency", "order_payments", "time_zone")
+CONFIRMATIONS = "confirmations"
+SETTINGS = (
+    "name",
+    "currency",
+    "confirm",
+    "idempotency",
+    "order_payments",
+    "time_zone",
+    CONFIRMATIONS,
+)
 
 
 def set_merchant(
@@ -108,10 +117,23 @@ def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str
     """Change a merchant that is not saved yet, and return what to note of each change."""
     facts: dict[str, dict[str, Any]] = {}
     for name, value in changes.items():
-        facts[name] = {"before": getattr(merchant, name), "after": value}
-        setattr(merchant, name, value)
+        if name == CONFIRMATIONS:
+            before = _set_confirmations(merchant, value)
+        else:
+            before = getattr(merchant, name)
+            setattr(merchant, name, value)
+        facts[name] = {"before": before, "after": value}
     check_settings(merchant)
     return facts
+
+
+def _set_confirmations(merchant: Merchant, choice: str) -> str:
+    """Apply `required` or `optional`, and return the previous choice."""
+    if choice not in ("required", "optional"):
+        raise ValidationError({CONFIRMATIONS: "Must be required or optional."})
+    before = "required" if merchant.requires_confirmation else "optional"
+    merchant.requires_confirmation = choice == "required"
+    return before
 
 
 def _stripe_change(merchant: Merchant, secrets: Mapping[str, str]) -> CredentialChange:

@@ -1,4 +1,4 @@
-"""create_api_key MERCHANT --role agent|merchant|operator [--name N]."""
+"""create_api_key MERCHANT --role agent|merchant|operator [--name N] [--require-mandate]."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Any
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.utils import timezone
 
+from orders.merchants.mandate_requirement import NotAnAgent
 from orders.merchants.merchants import NameReserved, NoSuchMerchant, create_api_key
 
 
@@ -30,6 +31,11 @@ class Command(BaseCommand):
         )
         parser.add_argument("--name", default="", help="client name, shown in the audit log")
         parser.add_argument(
+            "--require-mandate",
+            action="store_true",
+            help="let agent keys with this name spend only under a mandate",
+        )
+        parser.add_argument(
             "--json", action="store_true", dest="as_json", help="print the result as JSON"
         )
 
@@ -40,10 +46,11 @@ class Command(BaseCommand):
                 merchant_id=options["merchant_id"],
                 role=options["role"],
                 name=options["name"],
+                requires_mandate=options["require_mandate"],
                 actor="system:command",
                 now=timezone.now(),
             )
-        except (NoSuchMerchant, NameReserved) as error:
+        except (NoSuchMerchant, NameReserved, NotAnAgent) as error:
             raise CommandError(str(error)) from error
         if options["as_json"]:
             output = {
@@ -51,6 +58,7 @@ class Command(BaseCommand):
                 "role": key.role,
                 "name": key.name,
                 "prefix": key.prefix,
+                "requires_mandate": key.requires_mandate,
                 "api_key": full_key,
             }
             self.stdout.write(json.dumps(output))
@@ -58,3 +66,5 @@ class Command(BaseCommand):
         self.stdout.write(
             f"{full_key}\n  acts as {key.actor}; revoke it by its prefix {key.prefix}"
         )
+        if key.requires_mandate:
+            self.stdout.write("  spends only under a mandate")

@@ -17,6 +17,7 @@ from orders.handlers.base import CredentialsRefused
 from orders.management.commands.create_merchant import in_one_line
 from orders.merchants.merchants import NoSuchMerchant
 from orders.merchants.set_merchant import (
+    CONFIRMATIONS,
     SECRET_KEY,
     SETTINGS,
     WEBHOOK_SECRET,
@@ -68,6 +69,11 @@ class Command(BaseCommand):
             "--idempotency",
             choices=["required", "optional"],
             help="whether completing a checkout requires an Idempotency-Key",
+        )
+        parser.add_argument(
+            "--confirmations",
+            choices=["required", "optional"],
+            help="whether API requests that widen spending need a person's approval",
         )
         parser.add_argument(
             "--order-payments",
@@ -170,4 +176,4 @@ def _agrees() -> bool:
 
 
 def _words(name: str) -> str:
-    return name.replace("_", " ")
+    return "confirmation setting" if name == CONFIRMATIONS else name.replace("_", " ")

@@ -1,0 +1,193 @@
+"""Create confirmation intents, and record a person's decision about them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import datetime
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from idempotency.rows import remembered
+from orders.base.actor_names import PEOPLE
+from orders.core import audit_lines
+from orders.core.answers import done
+from orders.core.confirmations import Confirmation
+from orders.errors import Invalid, NotFound, Refusal
+from orders.mandates.confirmation_documents import confirmation_document
+from orders.models import Card, ConfirmationIntent, Mandate
+from orders.models.confirmations import EXPIRED, LIFETIME, new_confirmation_id
+from orders.payments import keys
+
+Action, Status = ConfirmationIntent.Action, ConfirmationIntent.Status
+# The actions on an existing object. The others create theirs.
+SUBJECTS: dict[str, type[Mandate | Card]] = {
+    Action.RESUME_MANDATE: Mandate,
+    Action.UNFREEZE_CARD: Card,
+}
+
+
+class NotAPerson(Refusal):
+    """An API key or a system process tried to decide an intent."""
+
+    code = "forbidden"
+
+
+class CannotDecide(Refusal):
+    """The intent's status does not allow this decision."""
+
+    code = "invalid_transition"
+
+
+def create_confirmation(
+    *,
+    claim: Claim,
+    request: Confirmation,
+    check_body: Callable[[], None],
+    base_url: str,
+    now: datetime,
+) -> Answer:
+    """Ask for approval of a request by `claim.actor`, at most once for the key; 201.
+
+    `check_body` raises if the action's own route would reject the body. A replay skips it.
+
+    Raises:
+        Invalid, KeyReused
+    """
+
+    def create(key: ClaimedKey | None) -> keys.Change:
+        _check_subject(request, merchant_id=claim.merchant)
+        check_body()
+        intent = ConfirmationIntent(
+            id=new_confirmation_id(),
+            merchant_id=claim.merchant,
+            actor=claim.actor,
+            action=request.action,
+            subject=request.subject,
+            body=request.body,
+            fingerprint=request.fingerprint_for(claim.actor),
+            created_at=now,
+            expires_at=now + LIFETIME,
+        )
+        entry = audit_lines.decided(
+            claim, "create_confirmation", to_status=intent.status, facts=_facts(intent), now=now
+        )
+        response = done(confirmation_document(intent, base_url=base_url, now=now), status=201)
+        location = {"Location": f"/merchants/{claim.merchant}/confirmation-intents/{intent.id}"}
+        return keys.Change(
+            answer=replace(response, headers=response.headers | location),
+            result_id=intent.id,
+            rows=[intent, entry],
+        )
+
+    return _once(claim, create, now=now)
+
+
+def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
+    """Approve the intent `claim.subject` for ten minutes. Approving again does not extend them.
+
+    Raises:
+        NotAPerson, NotFound, KeyReused
+        CannotDecide: the intent has expired or was rejected.
+    """
+
+    def approve(key: ClaimedKey | None) -> keys.Change:
+        intent = _lock_for_person(claim)
+        status = intent.status_at(now)
+        if status in (Status.APPROVED, Status.USED):
+            return _unchanged(intent, now=now)
+        if status != Status.PENDING:
+            state = "has expired" if status == EXPIRED else "was rejected"
+            reason = f"This request {state}. Ask for a new one."
+            raise CannotDecide(reason, violations=[reason])
+        remembered(intent).approve()
+        intent.expires_at = now + LIFETIME
+        return _decided(intent, claim, "approve_confirmation", from_status=status, now=now)
+
+    return _once(claim, approve, now=now)
+
+
+def reject_confirmation(*, claim: Claim, now: datetime) -> Answer:
+    """Reject the intent `claim.subject`, or withdraw its unused approval.
+
+    Raises:
+        NotAPerson, NotFound, KeyReused
+        CannotDecide: the approval was already used.
+    """
+
+    def reject(key: ClaimedKey | None) -> keys.Change:
+        intent = _lock_for_person(claim)
+        status = intent.status_at(now)
+        if status == Status.REJECTED:
+            return _unchanged(intent, now=now)
+        if status == Status.USED:
+            reason = "This request was approved and has already been carried out."
+            raise CannotDecide(reason, violations=[reason])
+        remembered(intent).reject()
+        return _decided(intent, claim, "reject_confirmation", from_status=status, now=now)
+
+    return _once(claim, reject, now=now)
+
+
+def _once(
+    claim: Claim, change: Callable[[ClaimedKey | None], keys.Change], *, now: datetime
+) -> Answer:
+    try:
+        response = keys.change_once(claim, change, now=now)
+    except Refusal as error:
+        keys.note_refusal(claim, error, None, now=now)
+        raise
+    return keys.finish(claim, response, now=now)
+
+
+def _check_subject(request: Confirmation, *, merchant_id: str) -> None:
+    model = SUBJECTS.get(request.action)
+    if model is None:
+        message = "Must be omitted for this action." if request.subject else ""
+    elif not request.subject:
+        message = "This field is required for this action."
+    else:
+        exists = model.objects.filter(merchant_id=merchant_id, id=request.subject).exists()
+        message = "" if exists else f"No such {model._meta.verbose_name}."
+    if message:
+        raise Invalid(f"subject: {message}", errors={"subject": [message]})
+
+
+def _lock_for_person(claim: Claim) -> ConfirmationIntent:
+    is_member = claim.actor.startswith("merchant:") and claim.actor.endswith(PEOPLE)
+    if not is_member and not claim.actor.startswith("staff:"):
+        raise NotAPerson("Only a signed-in person can approve or reject a request.")
+    intents = ConfirmationIntent.objects.select_for_update(no_key=True)
+    intent = intents.filter(merchant_id=claim.merchant, id=claim.subject).first()
+    if intent is None:
+        raise NotFound("No such confirmation intent.")
+    return intent
+
+
+def _decided(
+    intent: ConfirmationIntent, claim: Claim, mutation_type: str, *, from_status: str, now: datetime
+) -> keys.Change:
+    intent.decided_by, intent.decided_at = claim.actor, now
+    entry = audit_lines.decided(
+        claim,
+        mutation_type,
+        from_status=from_status,
+        to_status=intent.status,
+        facts=_facts(intent),
+        now=now,
+    )
+    response = done(confirmation_document(intent, now=now))
+    return keys.Change(answer=response, result_id=intent.id, rows=[intent, entry])
+
+
+def _unchanged(intent: ConfirmationIntent, *, now: datetime) -> keys.Change:
+    return keys.Change(answer=done(confirmation_document(intent, now=now)), is_nothing=True)
+
+
+def _facts(intent: ConfirmationIntent) -> dict[str, str]:
+    return {
+        "confirmation_intent": intent.id,
+        "action": intent.action,
+        "subject": intent.subject,
+        "requested_by": intent.actor,
+    }

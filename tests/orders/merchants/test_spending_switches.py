@@ -1,0 +1,98 @@
+"""The commands that require a mandate of an agent, and a confirmation of a merchant's API keys."""
+
+import json
+from io import StringIO
+
+import pytest
+from django.core.exceptions import ValidationError
+from django.core.management import CommandError, call_command
+
+from orders.api.authentication import forget
+from tests.confirmations import require_confirmations
+from tests.mandates import post_mandate
+from tests.shop import new_key
+
+
+def run(*arguments):
+    output = StringIO()
+    call_command(*arguments, stdout=output)
+    forget()
+    return output.getvalue()
+
+
+def agent_key(shop, name, *options):
+    arguments = ("create_api_key", shop.id, "--role=agent", f"--name={name}", "--json", *options)
+    return json.loads(run(*arguments))
+
+
+def needs_mandate(shop, api_key):
+    response = shop.complete(shop.checkout(), new_key(), token=api_key)
+    assert response.status == 200 or response.json()["code"] == "mandate_required"
+    return response.status == 403
+
+
+def changes(shop, mutation_type):
+    return [entry["handler_response"] for entry in shop.mutations(mutation_type=mutation_type)]
+
+
+class TestMandateRequirement:
+    def test_applies_to_every_agent_key_of_the_name_and_no_other(self, acme, rival):
+        old, other = agent_key(acme, "bot"), agent_key(acme, "other")
+        merchant_key, foreign = acme.another_key("merchant", "bot"), agent_key(rival, "bot")
+
+        new = agent_key(acme, "bot", "--require-mandate")
+
+        assert new["requires_mandate"]
+        assert needs_mandate(acme, new["api_key"])
+        assert needs_mandate(acme, old["api_key"])
+        assert not needs_mandate(acme, other["api_key"])
+        assert not needs_mandate(acme, merchant_key)
+        assert not needs_mandate(acme, acme.another_key("merchant", "bot"))
+        assert not needs_mandate(rival, foreign["api_key"])
+
+    @pytest.mark.parametrize("revoke_first", [False, True])
+    def test_survives_key_rotation(self, acme, revoke_first):
+        old = agent_key(acme, "bot", "--require-mandate")
+        if revoke_first:
+            run("revoke_api_key", old["prefix"])
+
+        assert needs_mandate(acme, agent_key(acme, "bot")["api_key"])
+
+    def test_is_switched_by_name_and_audited(self, acme):
+        for _ in range(2):
+            output = run("set_agent", acme.id, "default", "--mandate=required")
+        assert output == "a mandate is required for agent:default\n"
+        assert needs_mandate(acme, acme.keys["agent"])
+
+        run("set_agent", acme.id, "default", "--mandate=optional")
+
+        assert not needs_mandate(acme, acme.keys["agent"])
+        assert not agent_key(acme, "default")["requires_mandate"]
+        assert changes(acme, "set_requires_mandate") == [
+            {"name": "default", "before": False, "after": True},
+            {"name": "default", "before": True, "after": False},
+        ]
+
+    def test_is_only_for_existing_agents(self, acme):
+        with pytest.raises(CommandError, match="only an agent key"):
+            run("create_api_key", acme.id, "--role=merchant", "--require-mandate")
+        with pytest.raises(CommandError, match="no active agent key named 'defualt'"):
+            run("set_agent", acme.id, "defualt", "--mandate=required")
+
+
+class TestConfirmationSetting:
+    def test_is_switched_and_audited(self, acme):
+        run("set_merchant", acme.id, "--confirmations=required")
+        assert post_mandate(acme).json()["code"] == "confirmation_required"
+
+        run("set_merchant", acme.id, "--confirmations=optional")
+
+        assert post_mandate(acme).status == 201
+        assert changes(acme, "set_confirmations") == [
+            {"before": "optional", "after": "required"},
+            {"before": "required", "after": "optional"},
+        ]
+
+    def test_rejects_another_value(self, acme):
+        with pytest.raises(ValidationError):
+            require_confirmations(acme, "yes")
