@@ -24,7 +24,7 @@ from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.base import Handler
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.models.operations import handler_key, new_operation_id
+from orders.models.operations import Subject, handler_key, new_operation_id
 from orders.models.orders import request_digits
 from orders.payments import exclusive_tokens, keys
 from orders.payments.equal_requests import answer_equal_request
@@ -121,7 +121,7 @@ def accept(
                 if not (plan.spend and plan.spend.is_unapproved):  # which sends nothing
                     refuse_after_restore(plan.target.merchant)
                 handler = handler_for(plan.handler, plan.target.merchant)
-                operation = _operation(turn, plan, handler, now=now)
+                operation = _operation(turn, plan, plan.target, handler, now=now)
                 reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=key.told_at)
                 if not (respond_async or plan.queued):
                     begin_sending(operation, handler, at=key.told_at, is_inbound=plan.inbound)
@@ -147,9 +147,10 @@ def _raise_unless_lost_race(error: IntegrityError) -> None:
         raise error
 
 
-def _operation(turn: Turn, plan: Plan, handler: Handler, *, now: datetime) -> Operation:
+def _operation(
+    turn: Turn, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
+) -> Operation:
     """Return the operation as a worker will send it."""
-    subject = plan.target
     claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, subject.merchant
     digits = request_digits(merchant=claim.merchant, key=claim.key, generation=key.generation)
     metadata = (
