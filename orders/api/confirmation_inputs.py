@@ -10,6 +10,7 @@ from rest_framework import serializers
 
 from orders.api.inputs import Choice, Members, Messages, NothingInput, Text, validated
 from orders.api.mandate_inputs import terms_from
+from orders.api.payout_inputs import beneficiary_details
 from orders.api.problems import flat_errors
 from orders.core.confirmations import Confirmation
 from orders.errors import Invalid
@@ -42,6 +43,8 @@ def check_body(request: Confirmation, *, merchant_id: str, now: datetime) -> Non
     try:
         if request.action == Action.CREATE_MANDATE:
             check_terms(terms_from(request.body), merchant_id=merchant_id, now=now)
+        elif request.action == Action.CREATE_BENEFICIARY:
+            beneficiary_details(request.body)
         else:
             validated(NothingInput, request.body)
     except serializers.ValidationError as error:

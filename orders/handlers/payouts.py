@@ -12,9 +12,12 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Protocol
 
+from django.conf import settings
+from django.utils.module_loading import import_string
+
 from orders.base.storable import Storable
 from orders.handlers.amounts import AmountRules
-from orders.handlers.base import Outcome, ProviderUnreadable, Result
+from orders.handlers.base import Handler, Outcome, ProviderUnreadable, Result
 from orders.handlers.look_up_request import LookUpRequest
 
 # Metadata that every payout carries, beside `sarvex_operation`, `sarvex_merchant` and
@@ -187,3 +190,15 @@ class PayoutProvider(Protocol):
         The recipient is sent to `return_url` when it finishes or the link is no longer valid.
         """
         raise ProviderUnreadable("The provider has no onboarding links.")
+
+
+def provider_class(handler_name: str) -> type[PayoutProvider]:
+    """Return a handler's payout provider, for its declarations. Raises `KeyError`."""
+    provider: type[PayoutProvider] = import_string(settings.PAYOUT_PROVIDERS[handler_name])
+    return provider
+
+
+def provider_for(handler: Handler) -> PayoutProvider:
+    """Return the payout provider that uses this handler's credentials."""
+    provider: PayoutProvider = import_string(settings.PAYOUT_PROVIDERS[handler.name])(handler)
+    return provider

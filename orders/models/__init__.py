@@ -18,7 +18,7 @@ from orders.models.merchants import ApiKey, Member, Merchant
 from orders.models.operations import Operation
 from orders.models.orders import Order
 from orders.models.orphan_charges import OrphanCharge
-from orders.models.payouts import Beneficiary, Payout
+from orders.models.payouts import Beneficiary, OrphanPayout, Payout
 from orders.models.provider_accounts import ProviderAccount
 from orders.models.provider_comparisons import ProviderComparison
 from orders.models.provider_credentials import ProviderCredential
@@ -55,6 +55,7 @@ __all__ = [
     "Operation",
     "Order",
     "OrphanCharge",
+    "OrphanPayout",
     "Payout",
     "ProviderAccount",
     "ProviderComparison",

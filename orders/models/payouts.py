@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from hashlib import sha256
+
 import uuid6
 from django.db import models
+from django.db.models import F, Q, QuerySet
 
 from orders.models.mandates import Mandate
 from orders.models.merchants import Merchant
+
+HOLDS_REFERENCE = Q(status__in=["pending", "indeterminate", "paid"])
 
 
 def new_beneficiary_id() -> str:
@@ -19,14 +24,20 @@ def new_payout_id() -> str:
     return f"pyt_{uuid6.uuid7().hex}"
 
 
+def reference_digest(destination: str, reference: str) -> str:
+    """Return what identifies a payout at its provider even if this database loses it."""
+    return sha256(f"{destination}\n{reference}".encode()).hexdigest()[:32]
+
+
 class Beneficiary(models.Model):
     """A saved recipient of payouts. Its destination never changes once it is set."""
 
     class Status(models.TextChoices):
-        PENDING = "pending"
+        PENDING = "pending"  # its account is being created
+        INDETERMINATE = "indeterminate"  # its account may have been created
+        FAILED = "failed"  # no account was created
+        ONBOARDING = "onboarding"  # its account could not receive payouts when it was last read
         ACTIVE = "active"
-        FAILED = "failed"
-        INDETERMINATE = "indeterminate"
 
     id = models.CharField(primary_key=True, max_length=40)
     merchant = models.ForeignKey(
@@ -36,6 +47,7 @@ class Beneficiary(models.Model):
     name = models.CharField(max_length=200)
     destination = models.CharField(max_length=255, blank=True, default="")
     status = models.CharField(max_length=20, choices=Status, default=Status.PENDING)
+    status_reason = models.CharField(max_length=100, blank=True, default="")
     created_by = models.CharField(max_length=255)
     created_at = models.DateTimeField()
     updated_at = models.DateTimeField()
@@ -43,7 +55,17 @@ class Beneficiary(models.Model):
 
     class Meta:
         verbose_name_plural = "beneficiaries"
-        indexes = [models.Index(fields=["merchant", "-id"], name="beneficiaries_by_time")]
+        constraints = [
+            models.CheckConstraint(
+                condition=(Q(status__in=["onboarding", "active"]) & ~Q(destination=""))
+                | Q(status__in=["pending", "indeterminate", "failed"], destination=""),
+                name="only_saved_beneficiaries_have_a_destination",
+            ),
+        ]
+        indexes = [
+            models.Index(fields=["merchant", "-id"], name="beneficiaries_by_time"),
+            models.Index(fields=["destination"], name="beneficiaries_by_destination"),
+        ]
 
     def __str__(self) -> str:
         return self.id
@@ -59,7 +81,7 @@ class Payout(models.Model):
 
     class Status(models.TextChoices):
         PENDING = "pending"
-        PAID = "paid"
+        PAID = "paid"  # also after money has come back: see `amount_returned`
         FAILED = "failed"
         CANCELLED = "cancelled"
         INDETERMINATE = "indeterminate"
@@ -76,13 +98,99 @@ class Payout(models.Model):
     # The caller's name for what is being paid, such as an invoice number.
     reference = models.CharField(max_length=255)
     status = models.CharField(max_length=20, choices=Status, default=Status.PENDING)
+    # Why it is pending or unknown, or has failed or been cancelled.
+    status_reason = models.CharField(max_length=64, blank=True, default="")
+    # The newest attempt, and the provider's id once it is known.
+    operation_id = models.CharField(max_length=40, blank=True, default="")
+    provider_reference = models.CharField(max_length=255, blank=True, default="")
+    # The provider made it after it had been recorded as failed. Another payout may have taken its
+    # reference in between, so the unique constraint must not apply to it.
+    is_late = models.BooleanField(default=False)
     created_by = models.CharField(max_length=255)
     created_at = models.DateTimeField()
     updated_at = models.DateTimeField()
     event_sequence = models.PositiveIntegerField(default=0)
 
     class Meta:
-        indexes = [models.Index(fields=["merchant", "-id"], name="payouts_by_time")]
+        constraints = [
+            models.UniqueConstraint(
+                fields=["beneficiary", "reference"],
+                condition=HOLDS_REFERENCE & Q(is_late=False),
+                name="one_live_payout_per_reference",
+            ),
+            models.CheckConstraint(
+                condition=Q(amount__gte=1)
+                & (
+                    Q(amount_returned=0)
+                    | Q(status="paid", amount_returned__gt=0, amount_returned__lte=F("amount"))
+                ),
+                name="payouts_return_only_what_was_paid",
+            ),
+        ]
+        indexes = [
+            models.Index(fields=["merchant", "-id"], name="payouts_by_time"),
+            models.Index(fields=["reference", "merchant"], name="payouts_by_reference"),
+            models.Index(fields=["merchant", "created_at"], name="payouts_by_creation"),
+            models.Index(fields=["merchant"], condition=Q(is_late=True), name="payouts_found_late"),
+        ]
 
     def __str__(self) -> str:
         return self.id
+
+    @property
+    def reference_digest(self) -> str:
+        return reference_digest(self.beneficiary.destination, self.reference)
+
+    def rivals(self) -> QuerySet[Payout]:
+        """Return the beneficiary's other open or paid payouts with this reference."""
+        same = Payout.objects.filter(beneficiary_id=self.beneficiary_id, reference=self.reference)
+        return same.filter(HOLDS_REFERENCE).exclude(id=self.id)
+
+    def orphans(self) -> QuerySet[OrphanPayout]:
+        """Return the lost payouts to the same destination that hold this reference."""
+        return OrphanPayout.held().filter(
+            merchant_id=self.merchant_id,
+            handler=self.beneficiary.handler,
+            reference_digest=self.reference_digest,
+        )
+
+    def is_reference_taken(self) -> bool:
+        """Whether sending it now could pay its reference twice."""
+        return self.rivals().exists() or self.orphans().exists()
+
+
+class OrphanPayout(models.Model):
+    """A payout that the provider has, and whose operation was lost in a database restore.
+
+    It holds its reference until an execution with the same reference and amount adopts it.
+    """
+
+    id = models.BigAutoField(primary_key=True)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="orphan_payouts", db_index=False
+    )
+    handler = models.CharField(max_length=40)
+    provider_reference = models.CharField(max_length=255)
+    operation_name = models.CharField(max_length=40)  # the lost operation's id
+    destination = models.CharField(max_length=255)
+    reference_digest = models.CharField(max_length=64)
+    amount = models.BigIntegerField()
+    currency = models.CharField(max_length=3)
+    payout = models.ForeignKey(Payout, on_delete=models.PROTECT, related_name="+", null=True)
+    found_at = models.DateTimeField()
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(
+                fields=["merchant", "handler", "provider_reference"],
+                name="one_orphan_per_provider_payout",
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return self.provider_reference
+
+    @classmethod
+    def held(cls) -> QuerySet[OrphanPayout]:
+        """Return the orphans that no payout has adopted."""
+        return cls.objects.filter(payout=None)

@@ -11,6 +11,11 @@ PAID_FOR = Outcome(
     code="paid_for",
     message="Not sent: the provider has a payment that may be for the same purchase.",
 )
+PAID_OUT = Outcome(
+    result=Result.NOT_SENT,
+    code="paid_out",
+    message="Not sent: the provider has another payout with the same reference.",
+)
 REFUNDED = Outcome(
     result=Result.NOT_SENT,
     code="refunded",
@@ -21,7 +26,8 @@ REFUNDED = Outcome(
 def made_meanwhile(operation: Operation) -> Outcome | None:
     """Return why it is not to be sent, where somebody may have made the same since it was accepted.
 
-    A charge by another request, which the database has lost; a refund at the provider's desk.
+    A charge by another request, which the database has lost; a refund at the provider's desk; a
+    payout with the same reference that was found late.
     """
     if operation.reference:
         return None
@@ -31,4 +37,6 @@ def made_meanwhile(operation: Operation) -> Outcome | None:
         return PAID_FOR if is_paid_for else None
     if operation.type == Operation.Type.REFUND:
         return REFUNDED if ExternalMovement.made_instead_of(operation).exists() else None
+    if operation.payout and operation.payout.is_reference_taken():
+        return PAID_OUT
     return None

@@ -14,8 +14,9 @@ from orders.core.checkouts import checkout_as_it_stands
 from orders.core.documents import operation_and_order_document, operation_document, order_document
 from orders.core.mandate_documents import mandate_document
 from orders.core.mandate_usage import read_usage
+from orders.core.payout_documents import beneficiary_document
 from orders.errors import problem
-from orders.models import CheckoutSession, Mandate, Operation, Order
+from orders.models import Beneficiary, CheckoutSession, Mandate, Operation, Order
 from orders.payments.movements import SUBJECT_MOVEMENTS
 
 FIRST_REFUSAL = 400  # the lowest status that says that something was not done
@@ -46,6 +47,8 @@ def _document_now(key: ClaimedKey, answer: Answer, *, actor: str, now: datetime)
         return orjson.dumps(checkout_as_it_stands(checkout, actor=actor, now=now))
     if mandate := Mandate.objects.filter(id=key.result_id).first():
         return orjson.dumps(mandate_document(mandate, read_usage(mandate.id, now=key.told_at)))
+    if beneficiary := Beneficiary.objects.filter(id=key.result_id).first():
+        return orjson.dumps(beneficiary_document(beneficiary))
     order = Order.objects.filter(id=key.result_id).first()
     return None if order is None else orjson.dumps(order_document(order))
 

@@ -1,10 +1,96 @@
-"""Continue the work on payouts after an operation has ended."""
+"""Continue the work on a payout or a beneficiary after its operation has ended."""
 
 from __future__ import annotations
 
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+
+from idempotency.answers import Claim
+from idempotency.claims import State
+from orders.clock import database_now
+from orders.errors import Refusal
+from orders.handlers.base import ProviderUnreadable, Result
 from orders.models import Operation
+from orders.payments.accept import accept
+from orders.payments.plans import Intent, Plan, Turn
+from orders.payments.submit import submit
+from orders.payouts.access import lock_beneficiary, lock_payout
+from orders.payouts.create_beneficiary import onboarding_plan
+from orders.payouts.execute_mandate import payout_plan
+from orders.payouts.recipients import refresh_beneficiary
+from orders.payouts.sync import read_payout, sync_payout
+
+# The prefix of internal keys, used when an operation's own key has a final response.
+RECOVERED = "sarvex:recovered:"
+
+
+class AlreadyRecovered(Exception):
+    """Another attempt has taken the provider's object over."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Recovery:
+    """An attempt that takes over what the provider made for `late`, and sends nothing."""
+
+    late: Operation
+    now: datetime
+
+    @property
+    def mandate_id(self) -> str:
+        return self.late.mandate_id or ""
+
+    def read(self, turn: Turn) -> Plan:
+        late = self.late
+        if late.payout_id:
+            plan = payout_plan(lock_payout(late.subject_id), turn, earlier=late, now=self.now)
+        else:
+            locked = lock_beneficiary(merchant_id=late.merchant_id, beneficiary_id=late.subject_id)
+            plan = onboarding_plan(locked, late.handler_request, earlier=late, now=self.now)
+        if late.newest_try().id != late.id:
+            raise AlreadyRecovered
+        return plan
+
+    def decide(self, seen: Plan) -> Plan:
+        return seen
+
+    def note(self, claim: Claim, refusal: Refusal) -> None:
+        """No client has sent this request, so there is no arrival to log."""
 
 
 def follow_up(operation: Operation, *, actor: str) -> None:
-    """Run for each `order_intent` or `payment_check` event of an operation that is final."""
-    raise NotImplementedError
+    """Run for each `order_intent` or `payment_check` event of an operation that is final.
+
+    Raises:
+        ProviderSilent: try again later.
+    """
+    if operation.status == Operation.Status.FAILED and operation.contradicted_by:
+        _recover(operation, actor=actor)
+    elif operation.payout is None:
+        return
+    elif operation.status == Operation.Status.SUCCEEDED:
+        if operation.looks or operation.root_id != operation.id:
+            current = read_payout(operation.merchant, operation.handler, operation.reference)
+            sync_payout(operation.merchant, operation.handler, current, actor=actor)
+    elif operation.status == Operation.Status.FAILED and operation.error_code != Result.NOT_SENT:
+        # A decline may be the only sign that the provider has restricted the account.
+        with suppress(ProviderUnreadable):
+            refresh_beneficiary(operation.payout.beneficiary)
+
+
+def _recover(late: Operation, *, actor: str) -> None:
+    now, record = database_now(), late.record
+    claim = Claim(
+        merchant=record.merchant,
+        key=f"{RECOVERED}{late.id}" if record.state == State.ANSWERED else record.key,
+        actor=record.actor,
+        fingerprint=record.fingerprint,
+        route=record.route,
+        subject=record.subject,
+        request_id=late.request_id,
+        traceparent=late.traceparent,
+    )
+    with suppress(AlreadyRecovered):
+        intent = accept(Recovery(late=late, now=now), claim, now=now)
+        if isinstance(intent, Intent):
+            submit(intent, actor=actor)

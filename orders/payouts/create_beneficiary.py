@@ -1,0 +1,223 @@
+"""Save a beneficiary, creating its account at the provider if it has none."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from functools import partial
+
+from django.conf import settings
+from django.db import connection
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from idempotency.rows import Rows
+from orders.core import audit_lines
+from orders.core.answers import done
+from orders.core.confirmations import Confirmation, use_confirmation
+from orders.core.payout_documents import beneficiary_changed, beneficiary_document
+from orders.core.restore_rules import refuse_after_restore
+from orders.errors import Invalid, Refusal
+from orders.handlers.base import ProviderUnreadable
+from orders.handlers.payouts import (
+    InvalidDestination,
+    Recipient,
+    UnknownRecipient,
+    provider_class,
+    provider_for,
+)
+from orders.handlers.registry import configured_handlers, handler_for, label_of
+from orders.models import Beneficiary, Merchant, Operation
+from orders.models.payouts import new_beneficiary_id
+from orders.payments import keys
+from orders.payments.accept import move_money
+from orders.payments.plans import Plan, Turn
+from orders.payouts.access import lock_beneficiary
+from orders.payouts.recipients import ProviderUnavailable, status_fields
+
+ROUTE = "create_beneficiary"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BeneficiaryDetails:
+    """A beneficiary to save. `email` and `country` are only for one without a `destination`."""
+
+    handler: str
+    name: str
+    destination: str = ""
+    email: str = ""
+    country: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Onboarding:
+    """A request for a new account at the provider."""
+
+    details: BeneficiaryDetails
+    confirmation: Confirmation | None
+    now: datetime
+    mandate_id: str = ""
+
+    def read(self, turn: Turn) -> tuple[Turn, Beneficiary, Rows]:
+        """Return the new or retried beneficiary, and the rows that use its confirmation."""
+        claim, earlier = turn.claim, turn.earlier
+        if earlier is None:
+            beneficiary = _new_beneficiary(claim, self.details, now=self.now)
+        else:
+            beneficiary = lock_beneficiary(
+                merchant_id=claim.merchant, beneficiary_id=earlier.subject_id
+            )
+            if earlier.contradicted_by:
+                return turn, beneficiary, []
+        return turn, beneficiary, _confirm(self.confirmation, claim, beneficiary, now=self.now)
+
+    def decide(self, seen: tuple[Turn, Beneficiary, Rows]) -> Plan:
+        (turn, beneficiary, confirmed), details = seen, self.details
+        request = {"name": details.name, "email": details.email, "country": details.country}
+        return onboarding_plan(
+            beneficiary, request, earlier=turn.earlier, also=confirmed, now=self.now
+        )
+
+    def note(self, claim: Claim, refusal: Refusal) -> None:
+        keys.note_refusal(claim, refusal, None, now=self.now)
+
+
+class _RecipientNotRead(Exception):
+    """The provider must be asked first, which no transaction waits for."""
+
+
+def payout_handlers(merchant_id: str) -> list[str]:
+    """Return the merchant's configured handlers that can pay beneficiaries."""
+    return [name for name in configured_handlers(merchant_id) if name in settings.PAYOUT_PROVIDERS]
+
+
+def create_beneficiary(
+    *,
+    claim: Claim,
+    details: BeneficiaryDetails,
+    confirmation: Confirmation | None = None,
+    now: datetime,
+) -> Answer:
+    """Save a beneficiary; 201 with it, or 202 with the operation that creates its account.
+
+    The response has no onboarding link: see `onboarding_links`.
+
+    Raises:
+        Invalid, ProviderUnavailable, KeyReused, and the errors of `use_confirmation`.
+    """
+    destination = checked_destination(details)
+    if not destination:
+        onboarding = Onboarding(details=details, confirmation=confirmation, now=now)
+        return move_money(onboarding, claim, now=now)
+    save = partial(_save, claim=claim, details=details, confirmation=confirmation, now=now)
+    try:
+        # A replay, or a request without its confirmation, never reaches the provider.
+        response = keys.change_once(claim, partial(save, recipient=None), now=now)
+    except _RecipientNotRead:
+        recipient = _read_recipient(claim.merchant, details.handler, destination)
+        response = keys.change_once(claim, partial(save, recipient=recipient), now=now)
+    return keys.finish(claim, response, now=now)
+
+
+def onboarding_plan(
+    beneficiary: Beneficiary,
+    request: dict[str, str],
+    *,
+    earlier: Operation | None,
+    also: Rows | None = None,
+    now: datetime,
+) -> Plan:
+    """Return the plan for an attempt to create a new or locked beneficiary's account."""
+    pending = Beneficiary.Status.PENDING
+    changed = beneficiary_changed(beneficiary, status=pending, status_reason="", now=now)
+    return Plan(
+        type=Operation.Type.ONBOARDING,
+        amount=0,
+        handler=beneficiary.handler,
+        handler_request=request,
+        preconditions=[],
+        changed=[*changed, *(also or [])],
+        subject=beneficiary,
+        earlier=earlier,
+    )
+
+
+def checked_destination(details: BeneficiaryDetails) -> str:
+    """Return the canonical destination, which is empty for an account that is to be created."""
+    if details.handler not in settings.PAYOUT_PROVIDERS:
+        raise _invalid("handler", f"Must be one of: {', '.join(settings.PAYOUT_PROVIDERS)}.")
+    provider = provider_class(details.handler)
+    if not details.destination:
+        if not provider.creates_recipients:
+            raise _invalid("destination", f"Is required for {label_of(details.handler)}.")
+        return ""
+    if details.email or details.country:
+        field = "email" if details.email else "country"
+        raise _invalid(field, "Is only for a new account. Omit it or the destination.")
+    try:
+        return provider.clean_destination(details.destination)
+    except InvalidDestination as error:
+        raise _invalid("destination", str(error)) from error
+
+
+def _read_recipient(merchant_id: str, handler: str, destination: str) -> Recipient:
+    provider = provider_for(handler_for(handler, Merchant.objects.get(id=merchant_id)))
+    connection.close()
+    try:
+        return provider.read_recipient(destination)
+    except UnknownRecipient as error:
+        message = f"Is not connected to the merchant's {label_of(handler)} account."
+        raise _invalid("destination", message) from error
+    except ProviderUnreadable as error:
+        raise ProviderUnavailable(f"The destination could not be checked. {error}") from error
+
+
+def _save(
+    key: ClaimedKey | None,
+    *,
+    claim: Claim,
+    details: BeneficiaryDetails,
+    confirmation: Confirmation | None,
+    recipient: Recipient | None,
+    now: datetime,
+) -> keys.Change:
+    beneficiary = _new_beneficiary(claim, details, now=now)
+    refuse_after_restore(beneficiary.merchant)
+    rows = _confirm(confirmation, claim, beneficiary, now=now)
+    if recipient is None:
+        raise _RecipientNotRead
+    rows += beneficiary_changed(
+        beneficiary, destination=recipient.reference, **status_fields(recipient), now=now
+    )
+    facts = {"beneficiary_id": beneficiary.id, "handler": beneficiary.handler}
+    rows.append(
+        audit_lines.decided(claim, ROUTE, to_status=beneficiary.status, facts=facts, now=now)
+    )
+    response = done(beneficiary_document(beneficiary), status=201)
+    return keys.Change(answer=response, result_id=beneficiary.id, rows=rows)
+
+
+def _new_beneficiary(claim: Claim, details: BeneficiaryDetails, *, now: datetime) -> Beneficiary:
+    if details.handler not in payout_handlers(claim.merchant):
+        raise _invalid("handler", f"The merchant has no {label_of(details.handler)} credentials.")
+    return Beneficiary(
+        id=new_beneficiary_id(),
+        merchant=Merchant.objects.get(id=claim.merchant),
+        handler=details.handler,
+        name=details.name,
+        created_by=claim.actor,
+        created_at=now,
+    )
+
+
+def _confirm(
+    confirmation: Confirmation | None, claim: Claim, beneficiary: Beneficiary, *, now: datetime
+) -> Rows:
+    merchant = beneficiary.merchant
+    return use_confirmation(
+        confirmation, claim, merchant=merchant, used_for=beneficiary.id, now=now
+    )
+
+
+def _invalid(field: str, message: str) -> Invalid:
+    return Invalid(f"{field}: {message}", errors={field: [message]})

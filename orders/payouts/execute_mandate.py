@@ -1,0 +1,226 @@
+"""Pay a beneficiary under a mandate, at most once for each reference."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from idempotency.answers import Answer, Claim
+from idempotency.rows import Rows, remembered
+from orders.core import audit_lines
+from orders.core.mandate_rules import (
+    MandateError,
+    MandateNotYours,
+    Spend,
+    may_use,
+    refuse_out_of_scope,
+    usable_mandate,
+)
+from orders.core.payout_documents import payout_changed
+from orders.currencies import format_amount
+from orders.errors import Invalid, Refusal
+from orders.handlers.payouts import provider_class
+from orders.models import Mandate, Operation, OrphanPayout, Payout
+from orders.models.payouts import new_payout_id
+from orders.payments import keys
+from orders.payments.accept import move_money
+from orders.payments.plans import Plan, Turn
+from orders.payouts.access import lock_beneficiary, lock_payout
+
+ROUTE = "execute_mandate"
+NOTHING_PAID = "Nothing was paid by this request. Do not retry with another reference."
+
+
+class PayoutReferenceUsed(Refusal):
+    """An open or paid payout to the beneficiary has this reference."""
+
+    code = "payout_reference_used"
+
+
+class BeneficiaryNotReady(Refusal):
+    """The beneficiary has no account at the provider, or none that needs onboarding."""
+
+    code = "beneficiary_not_ready"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ExecutionSnapshot:
+    """The new or retried payout, and the payouts that hold its reference."""
+
+    turn: Turn
+    mandate: Mandate
+    payout: Payout
+    rival: Payout | None = None
+    orphans: list[OrphanPayout] = field(default_factory=list)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Execution:
+    """A request for a payout. `amount` is in minor units of the mandate's currency."""
+
+    mandate_id: str
+    beneficiary_id: str
+    amount: int
+    reference: str
+    now: datetime
+
+    def read(self, turn: Turn) -> ExecutionSnapshot:
+        """Lock the beneficiary, so that payouts under different mandates see one another."""
+        mandate, earlier = turn.mandate, turn.earlier
+        if mandate is None or not may_use(mandate, turn.claim.actor):
+            raise MandateNotYours
+        # Before the beneficiary is read: an agent must not learn which other ids exist.
+        spend = Spend(beneficiary=self.beneficiary_id)
+        refuse_out_of_scope(mandate, spend, currency=mandate.currency, handler="")
+        beneficiary = lock_beneficiary(
+            merchant_id=mandate.merchant_id, beneficiary_id=self.beneficiary_id
+        )
+        if earlier is not None:
+            payout = lock_payout(earlier.subject_id)
+        else:
+            payout = Payout(
+                id=new_payout_id(),
+                merchant=beneficiary.merchant,
+                mandate=mandate,
+                beneficiary=beneficiary,
+                amount=self.amount,
+                currency=mandate.currency,
+                reference=self.reference,
+                created_by=turn.claim.actor,
+                created_at=self.now,
+            )
+        return ExecutionSnapshot(
+            turn=turn,
+            mandate=mandate,
+            payout=payout,
+            rival=payout.rivals().select_related("mandate").order_by("id").first(),
+            orphans=list(payout.orphans().order_by("id")),
+        )
+
+    def decide(self, seen: ExecutionSnapshot) -> Plan:
+        """Send the payout, unless the provider has already made it: then take that one over."""
+        turn, payout, earlier = seen.turn, seen.payout, seen.turn.earlier
+        if earlier is not None and earlier.contradicted_by:
+            return payout_plan(payout, turn, earlier=earlier, now=self.now)
+        for orphan in [] if seen.rival else seen.orphans:
+            if (orphan.amount, orphan.currency) == (payout.amount, payout.currency):
+                remembered(orphan).payout = payout
+                lost = _lost_attempt(orphan)
+                return payout_plan(payout, turn, earlier=lost, also=[orphan], now=self.now)
+        usable_mandate(seen.mandate, actor=turn.claim.actor, now=turn.key.told_at)
+        _refuse_used_reference(seen)
+        _refuse_unpayable(payout)
+        return payout_plan(payout, turn, earlier=earlier, now=self.now)
+
+    def note(self, claim: Claim, refusal: Refusal) -> None:
+        entry = None
+        if isinstance(refusal, MandateError):
+            entry = audit_lines.denied_by_mandate(
+                claim, refusal, mutation_type="payout", now=self.now
+            )
+        elif isinstance(refusal, PayoutReferenceUsed):
+            entry = audit_lines.refused(
+                claim,
+                mutation_type="payout",
+                code=refusal.code,
+                reason=refusal.detail,
+                preconditions=[{"name": "reference_unused", "passed": False}],
+                now=self.now,
+            )
+            entry.handler_response |= {"mandate_id": self.mandate_id, **refusal.members}
+        keys.note_refusal(claim, refusal, entry, now=self.now)
+
+
+def execute_mandate(
+    *,
+    claim: Claim,
+    beneficiary_id: str,
+    amount: int,
+    reference: str,
+    respond_async: bool = False,
+    now: datetime,
+) -> Answer:
+    """Pay a beneficiary under the mandate `claim.subject`, and return the operation.
+
+    The status is 200 when it is paid, 202 while it is pending or unknown, and 402 when the provider
+    declined it.
+
+    Raises:
+        MandateError, PayoutReferenceUsed, BeneficiaryNotReady, Invalid, KeyReused
+    """
+    execution = Execution(
+        mandate_id=claim.subject,
+        beneficiary_id=beneficiary_id,
+        amount=amount,
+        reference=reference,
+        now=now,
+    )
+    return move_money(execution, claim, respond_async=respond_async, now=now)
+
+
+def payout_plan(
+    payout: Payout,
+    turn: Turn,
+    *,
+    earlier: Operation | None,
+    also: Rows | None = None,
+    now: datetime,
+) -> Plan:
+    """Return the plan for an attempt at a new or locked payout."""
+    beneficiary = payout.beneficiary
+    changed = payout_changed(
+        payout,
+        status=Payout.Status.PENDING,
+        status_reason="",
+        operation_id=turn.operation_id,
+        now=now,
+    )
+    return Plan(
+        type=Operation.Type.PAYOUT,
+        amount=payout.amount,
+        handler=beneficiary.handler,
+        handler_request={"destination": beneficiary.destination, "reference": payout.reference},
+        preconditions=[{"name": "reference_unused", "passed": True}],
+        changed=[*changed, *(also or [])],
+        subject=payout,
+        earlier=earlier,
+        mandate=turn.mandate,
+        spend=Spend(beneficiary=beneficiary.id),
+    )
+
+
+def _lost_attempt(orphan: OrphanPayout) -> Operation:
+    """Return an unsaved stand-in for the lost operation, for the next attempt to take over."""
+    return Operation(
+        type=Operation.Type.PAYOUT,
+        handler=orphan.handler,
+        root_id=orphan.operation_name,
+        contradicted_by=orphan.provider_reference,
+    )
+
+
+def _refuse_used_reference(seen: ExecutionSnapshot) -> None:
+    """Name the payout that holds the reference, with details only if the caller can read it."""
+    if rival := seen.rival:
+        detail = f"The payout {rival.id} to this beneficiary already has this reference."
+        if may_use(rival.mandate, seen.turn.claim.actor):
+            amount = format_amount(rival.amount, rival.currency)
+            detail += f" It is for {amount}, and its status is {rival.status}."
+        raise PayoutReferenceUsed(f"{detail} {NOTHING_PAID}", payout_id=rival.id)
+    if seen.orphans:
+        raise PayoutReferenceUsed(
+            "The provider has a payout of a different amount to this beneficiary with this"
+            f" reference. It was lost in a database restore. {NOTHING_PAID}"
+        )
+
+
+def _refuse_unpayable(payout: Payout) -> None:
+    """An account that is still onboarding is left to the provider, whose status is newer."""
+    beneficiary = payout.beneficiary
+    if not beneficiary.destination:
+        raise BeneficiaryNotReady(
+            f"The beneficiary has no account at the provider. Its status is {beneficiary.status}."
+        )
+    amounts = provider_class(beneficiary.handler).amounts
+    if message := amounts.refusal(payout.amount, payout.currency):
+        raise Invalid(message, errors={"amount": [message]})

@@ -1,0 +1,85 @@
+"""Create the links at which recipients complete their accounts.
+
+A link lets its holder change the account's bank details, and works once for a few minutes. So it
+is never stored, cached or logged: it is added to a response last, and a replay gets a new one.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from datetime import datetime
+
+import orjson
+from django.conf import settings
+from django.db import connection
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from orders.base.json_documents import time_text
+from orders.core import audit_lines
+from orders.core.answers import done
+from orders.core.payout_documents import beneficiary_document
+from orders.handlers.base import ProviderUnreadable
+from orders.handlers.payouts import OnboardingLink, provider_class, provider_for
+from orders.handlers.registry import handler_for, label_of
+from orders.models import Beneficiary
+from orders.payments import keys
+from orders.payouts.access import lock_beneficiary
+from orders.payouts.execute_mandate import BeneficiaryNotReady
+from orders.payouts.recipients import ProviderUnavailable
+
+ROUTE = "create_onboarding_link"
+RETURN_PATH = "onboarding/return"
+
+
+def create_onboarding_link(*, claim: Claim, return_url: str = "", now: datetime) -> Answer:
+    """Audit the request, and return the beneficiary `claim.subject` with a new link.
+
+    Raises:
+        NotFound, BeneficiaryNotReady, ProviderUnavailable, KeyReused
+    """
+
+    def audit(key: ClaimedKey | None) -> keys.Change:
+        beneficiary = lock_beneficiary(merchant_id=claim.merchant, beneficiary_id=claim.subject)
+        if not provider_class(beneficiary.handler).creates_recipients:
+            raise BeneficiaryNotReady(f"{label_of(beneficiary.handler)} has no onboarding links.")
+        if not beneficiary.destination:
+            raise BeneficiaryNotReady("The beneficiary has no account at the provider.")
+        entry = audit_lines.decided(claim, ROUTE, facts={"beneficiary_id": beneficiary.id}, now=now)
+        response = done(beneficiary_document(beneficiary))
+        return keys.Change(answer=response, result_id=beneficiary.id, rows=[entry])
+
+    response = keys.finish(claim, keys.change_once(claim, audit, now=now), now=now)
+    beneficiary = Beneficiary.objects.get(id=claim.subject)
+    try:
+        return _with_link(response, _new_link(beneficiary, return_url))
+    except ProviderUnreadable as error:
+        raise ProviderUnavailable(f"The onboarding link could not be created. {error}") from error
+
+
+def with_first_link(response: Answer, *, return_url: str = "") -> Answer:
+    """Add a link to the response for a new account. The account exists even if this fails."""
+    if response.status != 201:
+        return response
+    beneficiary, link = Beneficiary.objects.get(id=orjson.loads(response.body)["id"]), None
+    # A late replay must not hand out an unaudited link to an account that is in use.
+    if beneficiary.status == Beneficiary.Status.ONBOARDING:
+        with suppress(ProviderUnreadable):
+            link = _new_link(beneficiary, return_url)
+    return _with_link(response, link)
+
+
+def _new_link(beneficiary: Beneficiary, return_url: str) -> OnboardingLink:
+    provider = provider_for(handler_for(beneficiary.handler, beneficiary.merchant))
+    connection.close()
+    default_url = f"{settings.SARVEX_URL.rstrip('/')}/{RETURN_PATH}"
+    return provider.onboarding_link(beneficiary.destination, return_url=return_url or default_url)
+
+
+def _with_link(response: Answer, link: OnboardingLink | None) -> Answer:
+    document = orjson.loads(response.body) | {
+        "onboarding_url": link and link.url,
+        "onboarding_expires_at": link and time_text(link.expires_at),
+    }
+    return replace(response, body=orjson.dumps(document))

@@ -1,0 +1,124 @@
+"""Reconcile a merchant's payouts with a provider's, for whatever the webhooks have missed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from django.conf import settings
+from django.db.models import F
+
+from orders.currencies import format_amount
+from orders.handlers.base import ProviderUnreadable
+from orders.handlers.payouts import PayoutProvider, ProviderPayout, provider_for
+from orders.handlers.registry import handler_for
+from orders.models import Beneficiary, Merchant, OrphanPayout, Payout
+from orders.payouts.recipients import refresh_beneficiary
+from orders.payouts.sync import Sync, sync_payout
+
+SYNCED, MISMATCH, UNREADABLE = "payout_synced", "payout_mismatch", "payout_unreadable"
+ORPHANED, LATE = "orphan_payout", "late_payout"
+KINDS = {
+    Sync.SETTLED: SYNCED,
+    Sync.RETURNED: SYNCED,
+    Sync.MISMATCH: MISMATCH,
+    Sync.ORPHANED: ORPHANED,
+    Sync.LATE: LATE,
+}
+# How long a paid payout is read again, at a provider that lists no returns.
+RETURN_WINDOW = timedelta(days=35)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PayoutDiscrepancy:
+    """A difference about the provider's payout `reference`. `detail` is a sentence for staff."""
+
+    kind: str
+    reference: str
+    detail: str
+    operation_id: str = ""
+
+    @property
+    def mended(self) -> bool:
+        """Whether Sarvex's records now match the provider's."""
+        return self.kind == SYNCED
+
+    @property
+    def is_in_rows(self) -> bool:
+        """Whether an `OrphanPayout` or a contradicted operation shows it from now on."""
+        return self.kind in (ORPHANED, LATE)
+
+
+def reconcile_payouts(
+    merchant: Merchant, handler: str, begin: datetime, end: datetime, actor: str
+) -> list[PayoutDiscrepancy]:
+    """Sync the payouts made or returned in a period, and the accounts that are still onboarding.
+
+    Raises:
+        ProviderUnreadable: a list could not be read to its end. What was synced stands.
+    """
+    if handler not in settings.PAYOUT_PROVIDERS:
+        return []
+    beneficiaries = Beneficiary.objects.filter(merchant=merchant, handler=handler)
+    # Most merchants make no payouts, and their keys may not read any. But a restore can have
+    # lost the first beneficiary along with its payouts.
+    is_used = beneficiaries.exists()
+    if not (is_used or merchant.restored_since):
+        return []
+    provider, discrepancies = provider_for(handler_for(handler, merchant)), []
+    try:
+        for reference, current in _payouts(provider, merchant, handler, begin, end):
+            if discrepancy := _compare(merchant, handler, reference, current, actor=actor):
+                discrepancies.append(discrepancy)
+    except ProviderUnreadable:
+        if is_used or discrepancies:
+            raise
+    for beneficiary in beneficiaries.filter(status=Beneficiary.Status.ONBOARDING):
+        with suppress(ProviderUnreadable):
+            refresh_beneficiary(beneficiary)
+    return discrepancies
+
+
+def _payouts(
+    provider: PayoutProvider, merchant: Merchant, handler: str, begin: datetime, end: datetime
+) -> Iterator[tuple[str, ProviderPayout | None]]:
+    """Yield each payout to compare once, with None for one that cannot be read."""
+    paid = Payout.objects.filter(
+        merchant=merchant,
+        beneficiary__handler=handler,
+        status=Payout.Status.PAID,
+        amount_returned__lt=F("amount"),
+        created_at__gte=begin if provider.lists_payouts else begin - RETURN_WINDOW,
+        created_at__lt=end,
+    )
+    orphans = OrphanPayout.held().filter(merchant=merchant, handler=handler)
+    unlisted = set(paid.values_list("provider_reference", flat=True))
+    unlisted.update(orphans.values_list("provider_reference", flat=True))
+    if provider.lists_payouts:
+        unlisted.update(provider.payouts_returned(begin, end))
+        for listed in provider.payouts_made(begin, end):
+            unlisted.discard(listed.reference)
+            if listed.operation_id:
+                yield listed.reference, listed
+    for reference in sorted(unlisted):
+        yield reference, provider.read_payout(reference)
+
+
+def _compare(
+    merchant: Merchant, handler: str, reference: str, current: ProviderPayout | None, *, actor: str
+) -> PayoutDiscrepancy | None:
+    if current is None:
+        detail = "The payout could not be read from the provider."
+        return PayoutDiscrepancy(kind=UNREADABLE, reference=reference, detail=detail)
+    result = sync_payout(merchant, handler, current, actor=actor)
+    if result not in KINDS:
+        return None
+    amount = format_amount(current.amount, current.currency)
+    return PayoutDiscrepancy(
+        kind=KINDS[result],
+        reference=reference,
+        detail=f"The provider has a {current.state} payout of {amount}: {result}.",
+        operation_id=current.operation_id,
+    )

@@ -1,0 +1,135 @@
+"""Repeat a payout whose response was lost, at a provider that cannot be searched.
+
+The provider rejects a duplicate and names the first payout, or pays if there was none. So a repeat
+can move money, and only staff order one.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+
+from django.conf import settings
+from django.db import connection
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from orders.clock import Stopwatch, database_now
+from orders.core import audit_lines, locks
+from orders.core.answers import done
+from orders.core.documents import operation_document
+from orders.core.mandate_rules import why_unusable
+from orders.core.restore_rules import refuse_after_restore
+from orders.errors import Invalid, NotFound, Refusal
+from orders.handlers.base import Handler, Result
+from orders.handlers.calls import provider_call
+from orders.handlers.payouts import provider_class, provider_for
+from orders.handlers.registry import handler_for
+from orders.models import Operation
+from orders.payments import absences, keys, reconcile
+from orders.payments.movements.payout import payout_request
+from orders.payments.settle import settle
+
+ROUTE = "repeat_payout"
+
+
+class NotRepeatable(Refusal):
+    """A repeat is not needed, or could pay twice."""
+
+    code = "invalid_transition"
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(f"The payout cannot be repeated. {reason}", violations=[reason])
+
+
+def why_not_repeatable(operation: Operation, *, now: datetime) -> str:
+    """Return why staff cannot repeat an operation now, or nothing if they can. Calls nobody."""
+    payout = operation.payout
+    window = provider_class(operation.handler).repeat_window if payout else None
+    if payout is None or window is None:
+        return "The provider has no safe way to repeat this operation."
+    if not operation.is_unknown or operation.reference:
+        return "The provider has already reported on it."
+    if not reconcile.sender_is_gone(operation, now=now):
+        return "The first request may still be in progress. Wait a minute."
+    first_sent_at = min(payout.created_at, absences.first_submitted_at(operation) or now)
+    if now - first_sent_at >= window:
+        return f"After {window.days} days, the provider may no longer reject a duplicate."
+    if payout.is_reference_taken():
+        return "Another payout to the beneficiary has the same reference."
+    return ""
+
+
+def repeat_payout(
+    *,
+    operation_id: str,
+    claim: Claim,
+    reason: str,
+    accept_stopped_mandate: bool = False,
+    now: datetime,
+) -> Answer:
+    """Audit the order, send the payout again once, and return the operation as it then stands.
+
+    A retry with the same key sends nothing. If the mandate is suspended, revoked or expired, the
+    person must accept that the repeat may pay.
+
+    Raises:
+        NotFound, NotRepeatable, Invalid, KeyReused, ClosedAfterRestore
+    """
+    if not reason.strip():
+        raise Invalid("A reason is required.", errors={"reason": ["Describe what you checked."]})
+    operation = Operation.objects.filter(merchant_id=claim.merchant, id=operation_id).first()
+    if operation is None:
+        raise NotFound("No such operation.")
+    handler = handler_for(operation.handler, operation.merchant)
+    doubt, begun_at = _doubt(operation, handler), Stopwatch.now()
+
+    def order(key: ClaimedKey | None) -> keys.Change:
+        locked, at = locks.operation(operation_id), database_now()
+        refuse_after_restore(locked.merchant)
+        if why_not := why_not_repeatable(locked, now=at) or doubt:
+            raise NotRepeatable(why_not)
+        stopped = locked.mandate and why_unusable(locked.mandate, now=at)
+        if stopped and not accept_stopped_mandate:
+            message = f"{stopped.reason} Confirm that you accept that the repeat may pay."
+            raise Invalid(message, errors={"accept_stopped_mandate": [message]})
+        # From now on, marking it as failed needs the person to accept a late completion.
+        locked.may_complete_late = True
+        facts = {"payout_id": locked.payout_id, "accepted_stopped_mandate": bool(stopped)}
+        entry = audit_lines.decided(
+            claim, ROUTE, operation=locked, facts=facts, reason=reason, now=now
+        )
+        response = done(operation_document(locked))
+        return keys.Change(answer=response, result_id=operation_id, rows=[locked, entry])
+
+    ordered = keys.change_once(claim, order, mandate_id=operation.mandate_id or "", now=now)
+    if not ordered.replayed:
+        _send(operation, handler, begun_at=begun_at, actor=claim.actor)
+    operation.refresh_from_db()
+    return replace(ordered, body=done(operation_document(operation)).body)
+
+
+def _doubt(operation: Operation, handler: Handler) -> str:
+    """Return why the provider might not recognise a duplicate, by its own account and clock."""
+    if operation.payout_id is None:
+        return ""
+    is_same_key = operation.credentials == handler.credentials
+    if not is_same_key and absences.doubt_of_account(operation, handler):
+        return "The merchant's credentials may belong to a different account now."
+    window, sent_at = provider_class(operation.handler).repeat_window, operation.provider_sent_at
+    provider_now = handler.clock.now()
+    if window and sent_at and provider_now and provider_now - sent_at >= window:
+        return f"By the provider's clock, it was sent more than {window.days} days ago."
+    return ""
+
+
+def _send(operation: Operation, handler: Handler, *, begun_at: Stopwatch, actor: str) -> None:
+    connection.close()
+    left = settings.SARVEX_STALE_AFTER - settings.SARVEX_PROVIDER_TIMEOUT - begun_at.ago()
+    request = payout_request(operation, begin_within=left)
+    with provider_call(operation) as call:
+        outcome = call.ended(provider_for(handler).repeat_payout(request))
+    if outcome.result is Result.NOT_SENT or not outcome.reference:
+        # A repeat that had no effect says nothing about the first request.
+        outcome = replace(outcome, result=Result.UNKNOWN)
+    settle(operation.id, outcome, actor=actor, now=database_now())
