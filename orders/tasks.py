@@ -10,6 +10,7 @@ from celery.exceptions import Ignore
 from django.utils import timezone
 
 from orders.anomalies.watch_anomalies import watch_anomalies
+from orders.cards.sync import sync_due
 from orders.payments import reconcile
 from orders.prune import Pruned, prune
 from orders.reconciliation.compare_providers import compare_what_is_due
@@ -33,6 +34,12 @@ def reconcile_operations() -> None:
     for _ in reconcile.look_up_what_is_due(actor=ACTOR, at_most=A_WHILE):
         pass
     take_up_due_events(at_most=A_WHILE)
+
+
+@shared_task(name="orders.sync_cards", ignore_result=True)
+def sync_cards() -> None:
+    """Read the cards and card authorisations that are due, and retry unsent freezes."""
+    sync_due(at_most=A_WHILE)
 
 
 @shared_task(name="orders.reconcile_providers", ignore_result=True)

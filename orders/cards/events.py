@@ -1,11 +1,53 @@
-"""Apply a provider's webhook about cards."""
+"""Apply a provider's webhook about cards. An event is only a reason to read."""
 
 from __future__ import annotations
 
-from orders.handlers.base import ProviderEventData
-from orders.models import Merchant
+from django.db import connection
+
+from orders.cards import ledger
+from orders.cards.sync import converge, sync_card
+from orders.clock import database_now
+from orders.core.card_documents import IN_FLIGHT
+from orders.handlers.base import ProviderEventData, ProviderUnreadable
+from orders.handlers.issuing import issuer_for
+from orders.handlers.registry import handler_for
+from orders.models import Card, Merchant, Operation
+from orders.models.operations import CARD_WRITES
+from orders.payments import reconcile
+from orders.payments.provider_changes import ProviderSilent
+
+NOT_OURS = "no card of ours"
 
 
 def apply_event(merchant: Merchant, handler: str, notice: ProviderEventData, *, actor: str) -> str:
-    """Read what the event is about, and describe the effect. Raise `ProviderSilent` to retry."""
-    raise NotImplementedError
+    """Read what the event is about, and describe the effect. Raises `ProviderSilent` to retry."""
+    if not merchant.cards.filter(handler=handler).exists():
+        return NOT_OURS
+    try:
+        card = _read(merchant, handler, notice, actor=actor)
+    except ProviderUnreadable as error:
+        raise ProviderSilent(str(error)) from error
+    if card is None:
+        return NOT_OURS
+    converge(card.id)
+    return f"read {notice.resource} for {card.id}"
+
+
+def _read(
+    merchant: Merchant, handler: str, notice: ProviderEventData, *, actor: str
+) -> Card | None:
+    if notice.resource == "card_authorization":
+        return ledger.read_authorization(merchant, handler, notice.reference, actor=actor)
+    if notice.resource == "card_transaction":
+        issuer = issuer_for(handler_for(handler, merchant))
+        connection.close()
+        seen = issuer.read_transaction(notice.reference)
+        return ledger.record_transaction(merchant, handler, seen, actor=actor) if seen else None
+    writes = merchant.operations.filter(type__in=CARD_WRITES, status__in=IN_FLIGHT)
+    write: Operation | None = writes.filter(root_id=notice.operation_id).first()
+    if write is not None:
+        reconcile.look_up(write.id, actor=actor, now=database_now())
+    card = merchant.cards.filter(handler=handler, reference=notice.reference).first()
+    if card is not None:
+        sync_card(card.id, actor=actor)
+    return card

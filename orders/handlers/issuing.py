@@ -21,7 +21,7 @@ from orders.handlers.base import EventRequest, Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 
 # Values of `Outcome.code` for a `DECLINED` write.
-CARD_CANCELED = "card_canceled"  # `response` is the cancelled card
+CARD_CANCELED = "card_canceled"  # `details` has the cancelled card
 CARD_REJECTED = "card_request_rejected"
 
 
@@ -35,7 +35,7 @@ class CardState(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ProviderCard(Storable):
-    """A card in its current state. A write's `Outcome.response` has these fields under `card`."""
+    """A card in its current state. A write's `Outcome.details` has these fields under `card`."""
 
     reference: str
     state: str  # a `CardState`
@@ -44,6 +44,7 @@ class ProviderCard(Storable):
     exp_month: int | None = None
     exp_year: int | None = None
     operation_id: str = ""  # the last of our writes that the provider applied
+    merchant_id: str = ""  # metadata `sarvex_merchant`
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,7 +54,7 @@ class CardRequest:
     handler_key: str
     cardholder: str
     currency: str
-    limits: Mapping[str, int]  # by `purchase`, `day`, `month` or `total`
+    limits: Mapping[str, int]  # by `purchase` or `total`
     metadata: dict[str, str]
     begin_within: timedelta
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from orders.models.balance_transactions import BalanceReading, BalanceTransaction
-from orders.models.cards import Card
+from orders.models.cards import Card, CardAuthorization, CardTransaction
 from orders.models.checkouts import CheckoutSession
 from orders.models.comments import Comment
 from orders.models.comparison_runs import ComparisonRun
@@ -37,6 +37,8 @@ __all__ = [
     "BalanceTransaction",
     "Beneficiary",
     "Card",
+    "CardAuthorization",
+    "CardTransaction",
     "CheckoutSession",
     "Comment",
     "ComparisonRun",

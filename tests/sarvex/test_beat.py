@@ -39,6 +39,7 @@ class TestQueues:
             "audit.hand_over_digests": "long",
             "audit.verify_trail": "long",
             "orders.reconcile_operations": "long",
+            "orders.sync_cards": "long",
             "orders.reconcile_providers": "long",
             "orders.watch_anomalies": "long",
             "orders.index_orders": "long",

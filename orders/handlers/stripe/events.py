@@ -27,6 +27,15 @@ FRAUD_SIGNALS = {
     "radar.early_fraud_warning.created": "early_fraud_warning",
     "radar.early_fraud_warning.updated": "early_fraud_warning",
 }
+# The `resource` of events that are not about a payment, by the start of their type.
+RESOURCES = {
+    "issuing_card.": "card",
+    "issuing_authorization.created": "card_authorization",
+    "issuing_authorization.updated": "card_authorization",
+    "issuing_transaction.": "card_transaction",
+    "transfer.": "payout",
+    "account.updated": "beneficiary",
+}
 THIN_EVENT = (
     "This is a thin event, and Sarvex needs snapshot events."
     " Create a Stripe event destination with the payload style Snapshot."
@@ -106,7 +115,12 @@ def _notice(event: dict[str, Any], raw: bytes) -> ProviderEventData:
         body_sha256=sha256(raw).hexdigest(),
         merchant_id=sent_with(stripe_object, "merchant"),
         fraud_signal=FRAUD_SIGNALS.get(str(event.get("type")), ""),
+        resource=_resource(str(event.get("type"))),
     )
+
+
+def _resource(event_type: str) -> str:
+    return next((name for start, name in RESOURCES.items() if event_type.startswith(start)), "")
 
 
 def payment_of(stripe_object: dict[str, Any]) -> str:

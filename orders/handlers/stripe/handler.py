@@ -75,6 +75,14 @@ class StripeHandler(Handler):
                 hint="Must start with whsec_ and contain no spaces.",
                 help="Shown on the webhook endpoint's page in the Dashboard.",
             ),
+            CredentialField(
+                name="authorization_secret",
+                label="Issuing authorisation signing secret",
+                required=False,
+                pattern=r"whsec_[!-~]*",
+                hint="Must start with whsec_ and contain no spaces.",
+                help="For virtual cards: the secret of the real-time authorisation endpoint.",
+            ),
         )
     )
     refund_reasons = frozenset({"duplicate", "fraudulent", "requested_by_customer"})

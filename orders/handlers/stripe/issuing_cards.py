@@ -35,12 +35,7 @@ from orders.handlers.stripe.lists import Listing, readable
 from orders.handlers.stripe.rejections import SETUP_CODES, SETUP_MESSAGE, misconfigured
 from orders.handlers.transport import time_in
 
-INTERVALS = {
-    "purchase": "per_authorization",
-    "day": "daily",
-    "month": "monthly",
-    "total": "all_time",
-}
+INTERVALS = {"purchase": "per_authorization", "total": "all_time"}
 NOT_ENABLED = re.compile(r"not (set up|enabled) (to use|for) Issuing", re.IGNORECASE)
 ANOTHER_CARD = "Stripe's response is about a different card."
 
@@ -160,7 +155,10 @@ def _retrieve(client: stripe.StripeClient, reference: str) -> tuple[ProviderCard
 
 def _succeeded(card: ProviderCard) -> Outcome:
     return Outcome(
-        result=Result.SUCCEEDED, reference=card.reference, response={"card": asdict(card)}
+        result=Result.SUCCEEDED,
+        reference=card.reference,
+        response={"status": card.state},
+        details={"card": asdict(card)},
     )
 
 

@@ -33,6 +33,7 @@ def card_of(card: dict[str, Any]) -> ProviderCard:
         exp_month=_required(card, "exp_month", int),
         exp_year=_required(card, "exp_year", int),
         operation_id=sent_with(card, "operation"),
+        merchant_id=sent_with(card, "merchant"),
     )
 
 

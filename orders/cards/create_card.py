@@ -1,0 +1,132 @@
+"""Create a card inactive, commit its id, then activate it: a lost card can never spend."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import datetime
+
+import orjson
+from django.conf import settings
+
+from idempotency.answers import Answer, Claim
+from idempotency.rows import Rows
+from orders.cards.responses import (
+    ACCEPTED,
+    CREATED,
+    SERVER_ERROR,
+    CardBusy,
+    card_response,
+    note_refusal,
+)
+from orders.cards.system_writes import start_write
+from orders.core.confirmations import Confirmation, use_confirmation
+from orders.core.mandate_rules import Spend, refuse_out_of_scope, usable_mandate
+from orders.errors import Invalid, Refusal
+from orders.models import Card, Mandate, Merchant, Operation
+from orders.models.cards import new_card_id
+from orders.payments.accept import move_money
+from orders.payments.movements import card_status
+from orders.payments.plans import Plan, Turn
+
+
+def create_card(
+    *,
+    claim: Claim,
+    mandate_id: str,
+    cardholder: str,
+    handler: str = "stripe",
+    confirmation: Confirmation | None = None,
+    now: datetime,
+) -> Answer:
+    """Create and activate a card. Returns 201 with the card, or 202 while it is not ready.
+
+    The activation has an internal key that is derived from the card's id, so a retry replays its
+    response too.
+
+    Raises:
+        Invalid, MandateError, KeyReused, RequestInProgress, and the errors of `use_confirmation`.
+    """
+    if handler not in settings.CARD_ISSUERS:
+        message = f"Must be one of: {', '.join(settings.CARD_ISSUERS)}."
+        raise Invalid("This handler does not issue cards.", errors={"handler": [message]})
+    request = _Issue(mandate_id, cardholder, handler, confirmation, now)
+    issued = move_money(request, claim, now=now)
+    if issued.status == ACCEPTED:
+        return card_response(orjson.loads(issued.body)["card_id"], status=ACCEPTED)
+    if issued.status != CREATED:
+        return issued
+    card = Card.objects.get(id=orjson.loads(issued.body)["id"])
+    activated = start_write(card, Operation.Type.ACTIVATE, request_id=claim.request_id, now=now)
+    if activated is None:  # it was frozen or closed first, or the activation must wait
+        card.refresh_from_db()
+        status = ACCEPTED if card.status == Card.Status.PENDING else CREATED
+        return replace(card_response(card.id, status=status), replayed=issued.replayed)
+    if activated.status == ACCEPTED or activated.status >= SERVER_ERROR:
+        return card_response(card.id, status=ACCEPTED)
+    return replace(activated, replayed=issued.replayed, expires_at=issued.expires_at)
+
+
+def limits_for(mandate: Mandate) -> dict[str, int]:
+    """Return the limits that the provider enforces as a second line of defence.
+
+    Stripe gives a card without limits a low daily one. So if the mandate has neither of these two,
+    its smallest period limit caps each purchase, which declines nothing that the mandate allows.
+    """
+    limits = {"purchase": mandate.max_per_purchase, "total": mandate.max_total}
+    if not any(limits.values()):
+        periods = (mandate.max_per_day, mandate.max_per_week, mandate.max_per_month)
+        limits["purchase"] = min(filter(None, periods), default=None)
+    return {name: amount for name, amount in limits.items() if amount}
+
+
+@dataclass(frozen=True, slots=True)
+class _Issue:
+    mandate_id: str
+    cardholder: str
+    handler: str
+    confirmation: Confirmation | None
+    now: datetime
+
+    def read(self, turn: Turn) -> tuple[Turn, Card, Rows]:
+        claim = turn.claim
+        mandate = usable_mandate(turn.mandate, actor=claim.actor, now=turn.key.told_at)
+        # Card networks report no SKUs, so this also refuses a mandate that limits them.
+        refuse_out_of_scope(mandate, Spend(), currency=mandate.currency, handler=self.handler)
+        if turn.earlier:
+            card = card_status.lock_card(turn.earlier.subject_id)
+            if card_status.open_writes(card.id):
+                raise CardBusy(card)
+        else:
+            card = Card(
+                id=new_card_id(),
+                merchant=Merchant.objects.get(id=claim.merchant),
+                mandate=mandate,
+                handler=self.handler,
+                cardholder=self.cardholder,
+                currency=mandate.currency,
+                created_by=claim.actor,
+                created_at=self.now,
+            )
+        rows = use_confirmation(
+            self.confirmation, claim, merchant=card.merchant, used_for=card.id, now=self.now
+        )
+        rows += card_status.updated(card, starting=Operation.Status.SUBMITTING, now=self.now)
+        return turn, card, rows
+
+    def decide(self, seen: tuple[Turn, Card, Rows]) -> Plan:
+        turn, card, rows = seen
+        assert turn.mandate is not None, "it was checked"
+        return Plan(
+            type=Operation.Type.CARD_ISSUE,
+            amount=0,
+            handler=card.handler,
+            handler_request={"cardholder": card.cardholder, "limits": limits_for(turn.mandate)},
+            preconditions=[{"name": "allowed_by_mandate", "passed": True}],
+            changed=rows,
+            subject=card,
+            mandate=turn.mandate,
+            earlier=turn.earlier,
+        )
+
+    def note(self, claim: Claim, refusal: Refusal) -> None:
+        note_refusal(claim, refusal, mutation_type=Operation.Type.CARD_ISSUE, now=self.now)

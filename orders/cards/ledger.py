@@ -1,0 +1,198 @@
+"""Record what the provider reports about a card's spending. Repeating any step changes nothing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from datetime import datetime
+
+from django.db import connection, transaction
+from django.db.models import Sum
+
+from orders.cards import amounts, postings
+from orders.cards.authorizations import CAPTURE_WINDOW, lock_authorization
+from orders.clock import database_now
+from orders.handlers.base import ProviderUnreadable, Result
+from orders.handlers.issuing import ProviderAuthorization, ProviderTransaction, issuer_for
+from orders.handlers.registry import handler_for
+from orders.models import Card, CardAuthorization, CardTransaction, Merchant, Operation
+from orders.models.cards import RequestEntry
+from orders.payments.movements.card_spend import outcome_of
+from orders.payments.movements.card_status import lock_card
+from orders.payments.settle import settle
+
+MAX_READS = 3
+
+
+def sync_authorization(authorization: CardAuthorization, *, actor: str) -> None:
+    """Bring a stored authorisation up to date. Raises `ProviderUnreadable`."""
+    card = authorization.card
+    if authorization.is_force_capture:
+        postings.record_unapproved(card, authorization.reference, actor=actor)
+    else:
+        read_authorization(card.merchant, card.handler, authorization.reference, actor=actor)
+
+
+def read_authorization(
+    merchant: Merchant,
+    handler: str,
+    reference: str,
+    *,
+    capture: ProviderTransaction | None = None,
+    actor: str,
+) -> Card | None:
+    """Read and record an authorisation, and return its card; None if the card is not ours.
+
+    `capture` is one of its transactions, which the authorisation may not list yet.
+
+    Raises:
+        ProviderUnreadable
+    """
+    issuer = issuer_for(handler_for(handler, merchant))
+    stored = CardAuthorization.objects.filter(card__merchant=merchant, reference=reference)
+    for _ in range(MAX_READS):
+        version = stored.values_list("version", flat=True).first() or 0
+        connection.close()
+        seen = issuer.read_authorization(reference)
+        card = _card_of(merchant, handler, seen)
+        if card is None:
+            return None
+        if capture and capture.card == seen.card:
+            seen = replace(seen, transactions=(*seen.transactions, capture))
+        _settle_approvals(card, seen, actor=actor)
+        if (authorization := _record(card.id, seen, version=version, actor=actor)) is not None:
+            if authorization.unapproved:
+                postings.record_unapproved(card, reference, actor=actor)
+            return card
+    raise ProviderUnreadable("The authorisation changed during every read.")
+
+
+def record_transaction(
+    merchant: Merchant, handler: str, seen: ProviderTransaction, *, actor: str
+) -> Card | None:
+    """Record a capture or refund, and return its card; None if the card is not ours.
+
+    Raises:
+        ProviderUnreadable
+    """
+    card = _card_of(merchant, handler, seen)
+    if card is None:
+        return None
+    if seen.is_refund:
+        with transaction.atomic(durable=True):
+            locked = lock_card(card.id)
+            _store(locked, [seen], now=database_now())
+            postings.restore_refunds(locked)
+    elif seen.authorization:
+        read_authorization(merchant, handler, seen.authorization, capture=seen, actor=actor)
+    elif _record_force_capture(card.id, seen, actor=actor):
+        postings.record_unapproved(card, seen.reference, actor=actor)
+    return card
+
+
+def _card_of(
+    merchant: Merchant, handler: str, seen: ProviderAuthorization | ProviderTransaction
+) -> Card | None:
+    card = Card.objects.filter(merchant=merchant, handler=handler, reference=seen.card).first()
+    if card is not None and seen.currency != card.currency:
+        raise ProviderUnreadable(f"{seen.reference} is not in the card's currency.")
+    return card
+
+
+def _settle_approvals(card: Card, seen: ProviderAuthorization, *, actor: str) -> None:
+    """Settle the open operations that the provider has decided, each under its own key's lock."""
+    stored = CardAuthorization.objects.filter(card=card, reference=seen.reference).first()
+    entries = {entry.operation_id: entry for entry in stored.entries.values()} if stored else {}
+    for operation in Operation.objects.filter(id__in=entries).exclude(status__in=Operation.FINAL):
+        outcome = outcome_of(seen, entries[operation.id].sequence, amount=operation.amount)
+        if outcome.result is not Result.UNKNOWN:
+            settle(operation.id, outcome, actor=actor, now=database_now())
+
+
+@transaction.atomic(durable=True)
+def _record(
+    card_id: str, seen: ProviderAuthorization, *, version: int, actor: str
+) -> CardAuthorization | None:
+    """Store a read. Returns None if it may be older than what is stored."""
+    card, now = lock_card(card_id), database_now()
+    authorization = lock_authorization(card, seen.reference, now=now)
+    if authorization.version != version:
+        return None
+    before = _facts(authorization)
+    linked = [replace(item, authorization=seen.reference) for item in seen.transactions]
+    _store(card, linked, now=now)
+    _add_decisions(authorization, seen)
+    is_overdue = now - authorization.created_at > CAPTURE_WINDOW
+    authorization.seller = seen.seller or authorization.seller
+    authorization.captured = _captured(card, seen.reference)
+    authorization.held = amounts.amount_held(
+        seen, captured=authorization.captured, is_overdue=is_overdue
+    )
+    entries = authorization.entries.values()
+    was_approved = seen.approved or any(entry.approved for entry in entries)
+    if was_approved or authorization.captured or seen.is_deciding:
+        authorization.status = seen.status
+    else:
+        authorization.status = CardAuthorization.Status.DECLINED
+    if _facts(authorization) != before:
+        authorization.version, authorization.updated_at = version + 1, now
+    is_open = seen.status == "pending" or not all(entry.is_final for entry in entries)
+    postings.post(card, authorization, is_open=is_open, actor=actor, now=now)
+    return authorization
+
+
+def _facts(authorization: CardAuthorization) -> tuple[object, ...]:
+    return authorization.status, authorization.requests, authorization.held, authorization.captured
+
+
+def _add_decisions(authorization: CardAuthorization, seen: ProviderAuthorization) -> None:
+    """Merge the provider's decisions into the requests, keeping the reason for our own declines."""
+    entries = authorization.entries
+    for sequence, decision in enumerate(seen.decisions):
+        entry = entries.pop(sequence, None) or RequestEntry(
+            sequence=sequence, amount=decision.amount, approved=decision.approved
+        )
+        if entry.response is None or entry.approved != decision.approved:
+            verb = "approved" if decision.approved else "declined"
+            message = f"The provider {verb} the payment on its own."
+            entry = replace(entry, reason=decision.reason, message=message)
+        authorization.put(replace(entry, approved=decision.approved, is_final=True))
+    for entry in entries.values():
+        if outcome_of(seen, entry.sequence, amount=entry.amount).result is Result.DECLINED:
+            authorization.put(replace(entry, approved=False, is_final=True))
+
+
+@transaction.atomic(durable=True)
+def _record_force_capture(card_id: str, seen: ProviderTransaction, *, actor: str) -> bool:
+    """Store a capture that has no authorisation. Returns whether any of it is unapproved."""
+    card, now = lock_card(card_id), database_now()
+    _store(card, [replace(seen, authorization=seen.reference)], now=now)
+    captured = _captured(card, seen.reference)
+    if not captured:  # it reverses an earlier capture, or is counted with an authorisation
+        return False
+    authorization = lock_authorization(card, seen.reference, now=now)
+    authorization.is_force_capture, authorization.seller = True, seen.seller
+    authorization.status, authorization.captured = CardAuthorization.Status.CLOSED, captured
+    postings.post(card, authorization, is_open=False, actor=actor, now=now)
+    return True
+
+
+def _store(card: Card, transactions: Iterable[ProviderTransaction], *, now: datetime) -> None:
+    """Store each transaction once, under the authorisation that it was first seen with."""
+    rows = [
+        CardTransaction(
+            card=card,
+            reference=item.reference,
+            authorization=item.authorization,
+            is_refund=item.is_refund,
+            amount=item.amount,
+            created_at=now,
+        )
+        for item in transactions
+    ]
+    CardTransaction.objects.bulk_create(rows, ignore_conflicts=True)
+
+
+def _captured(card: Card, reference: str) -> int:
+    captures = card.transactions.filter(authorization=reference, is_refund=False)
+    return max(captures.aggregate(total=Sum("amount"))["total"] or 0, 0)

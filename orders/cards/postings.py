@@ -1,0 +1,170 @@
+"""Count an authorisation against its mandate, including spending that Sarvex never approved."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+
+import structlog
+from django.db import transaction
+from django.db.models import Sum
+
+from idempotency.answers import Claim
+from idempotency.rows import Rows, remembered, write
+from orders.cards import amounts
+from orders.cards.authorizations import lock_authorization, next_read_at
+from orders.cards.internal_keys import internal_claim
+from orders.clock import database_now
+from orders.core import audit_lines
+from orders.core.mandate_rules import Spend
+from orders.errors import Refusal
+from orders.models import Card, CardAuthorization, Operation
+from orders.payments import reservations
+from orders.payments.accept import accept
+from orders.payments.movements import card_spend, card_status
+from orders.payments.plans import Plan, Turn
+from orders.payments.settle import settle
+
+log = structlog.get_logger(__name__)
+
+
+def post(
+    card: Card, authorization: CardAuthorization, *, is_open: bool, actor: str, now: datetime
+) -> None:
+    """Write a locked authorisation's new amounts, and freeze the card if more is unapproved.
+
+    If any is unapproved, the authorisation stays due until `record_unapproved` has run.
+    """
+    approvals = _approvals(authorization)
+    total = authorization.held + authorization.captured
+    cover = max(sum(operation.amount for operation in approvals) - authorization.released, 0)
+    authorization.released += max(cover - total, 0)
+    before, authorization.unapproved = authorization.unapproved, max(total - cover, 0)
+    rows = _count(card, authorization, approvals)
+    if authorization.unapproved > before:
+        rows += _raise_alarm(card, authorization, actor=actor, now=now)
+    is_due = is_open or authorization.held or authorization.unapproved
+    authorization.next_sync_at = next_read_at(authorization, now=now) if is_due else None
+    write([authorization, *rows])
+    restore_refunds(card)
+
+
+def restore_refunds(card: Card) -> None:
+    """Return a locked card's refunds to its mandate, if the mandate has `refunds_restore`."""
+    refunds = card.transactions.filter(is_refund=True, card__mandate__refunds_restore=True)
+    refunded = dict(refunds.values_list("authorization").annotate(Sum("amount")))
+    if not refunded:
+        return
+    purchases = card.authorizations.exclude(captured=0, restored=0).order_by("id")
+    current = list(purchases.values_list("reference", "captured", "restored"))
+    targets = amounts.restored_amounts({name: amount for name, amount, _ in current}, refunded)
+    for reference in [name for name, _, restored in current if restored != targets[name]]:
+        purchase = remembered(purchases.select_for_update(no_key=True).get(reference=reference))
+        purchase.restored, purchase.updated_at = targets[reference], database_now()
+        write([purchase, *_count(card, purchase, _approvals(purchase))])
+
+
+def record_unapproved(card: Card, reference: str, *, actor: str) -> None:
+    """Give an authorisation's unapproved amount its one operation, whatever the mandate allows."""
+    claim, now = _unapproved_claim(card, reference), database_now()
+    if _unapproved_operation(card, reference) is None:
+        accept(_Unapproved(card.id, card.mandate_id, reference, now), claim, now=now)
+    operation = _unapproved_operation(card, reference)
+    assert operation is not None, "it was just accepted"
+    if not operation.is_final:
+        outcome = card_spend.approved(reference, amount=operation.amount, currency=card.currency)
+        settle(operation.id, outcome, actor=actor, now=now)
+    with transaction.atomic(durable=True):
+        locked = card_status.lock_card(card.id)
+        authorization = lock_authorization(locked, reference, now=now)
+        is_decided = all(entry.is_final for entry in authorization.entries.values())
+        if is_decided and not authorization.held:
+            authorization.next_sync_at = None
+        write([authorization, *_count(locked, authorization, _approvals(authorization))])
+
+
+def _approvals(authorization: CardAuthorization) -> list[Operation]:
+    """Return the operations of the approvals that the stored amounts include, oldest first."""
+    ids = [entry.operation_id for entry in authorization.entries.values() if entry.is_final]
+    return list(Operation.objects.filter(id__in=ids, status="succeeded").order_by("id"))
+
+
+def _count(card: Card, authorization: CardAuthorization, approvals: list[Operation]) -> Rows:
+    shares, rest = amounts.shares(
+        [operation.amount for operation in approvals],
+        held=authorization.held,
+        captured=authorization.captured,
+        unapproved=authorization.unapproved,
+        restored=authorization.restored,
+    )
+    pairs = list(zip(approvals, shares, strict=True))
+    if authorization.unapproved_at and (
+        extra := _unapproved_operation(card, authorization.reference)
+    ):
+        pairs.append((extra, rest))
+    rows: Rows = []
+    for operation, share in pairs:
+        rows += reservations.count(operation, held=share.held, spent=share.spent)
+    return rows
+
+
+def _raise_alarm(
+    card: Card, authorization: CardAuthorization, *, actor: str, now: datetime
+) -> Rows:
+    log.error("unapproved_card_spending", card=card.id, reference=authorization.reference)
+    authorization.unapproved_at, from_status = now, card.status
+    card_status.freeze(card, Card.FrozenReason.UNAPPROVED_SPENDING)
+    rows = card_status.updated(card, now=now)
+    facts = {
+        "card_id": card.id,
+        "mandate_id": card.mandate_id,
+        "reference": authorization.reference,
+        "amount": authorization.unapproved,
+        "currency": card.currency,
+    }
+    entry = audit_lines.noted(
+        "unapproved_card_spend", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
+    )
+    entry.from_status, entry.to_status = from_status, card.status
+    return [*rows, entry]
+
+
+def _unapproved_claim(card: Card, reference: str) -> Claim:
+    return internal_claim(card, f"{reference}:unapproved", route="record_card_spend")
+
+
+def _unapproved_operation(card: Card, reference: str) -> Operation | None:
+    key = _unapproved_claim(card, reference).key
+    return Operation.objects.filter(merchant_id=card.merchant_id, idempotency_key=key).first()
+
+
+@dataclass(frozen=True, slots=True)
+class _Unapproved:
+    card_id: str
+    mandate_id: str
+    reference: str
+    now: datetime
+
+    def read(self, turn: Turn) -> tuple[Turn, Card, CardAuthorization]:
+        card = card_status.lock_card(self.card_id)
+        return turn, card, lock_authorization(card, self.reference, now=self.now)
+
+    def decide(self, seen: tuple[Turn, Card, CardAuthorization]) -> Plan:
+        turn, card, authorization = seen
+        covered = authorization.held + authorization.captured - authorization.unapproved
+        return Plan(
+            type=Operation.Type.CARD_SPEND,
+            # A concurrent read may have released it. The next `_count` then sets it to zero.
+            amount=max(authorization.unapproved, 1),
+            handler=card.handler,
+            handler_request={"authorization": self.reference, "sequence": None},
+            preconditions=[{"name": "allowed_by_mandate", "passed": False}],
+            changed=[],
+            subject=card,
+            mandate=turn.mandate,
+            spend=Spend(increases=covered, is_unapproved=True),
+            inbound=True,
+        )
+
+    def note(self, claim: Claim, refusal: Refusal) -> None:
+        """Money that has moved is never refused."""

@@ -1,0 +1,65 @@
+"""Responses and audit entries that the card requests share."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+
+from idempotency.answers import Answer, Claim
+from orders.core import audit_lines
+from orders.core.answers import RETRY_AFTER, done
+from orders.core.card_documents import current_document, with_operation
+from orders.core.mandate_rules import MandateError
+from orders.errors import Refusal
+from orders.models import Card
+from orders.payments import keys
+
+CREATED, ACCEPTED, SERVER_ERROR = 201, 202, 500
+
+
+class CardNotAllowed(Refusal):
+    """The card's status does not allow the request."""
+
+    code = "invalid_transition"
+
+    def __init__(self, card: Card, action: str) -> None:
+        message = f"The card cannot be {action}, because its status is {card.status}."
+        super().__init__(message, violations=[message], card_id=card.id)
+
+
+class CardBusy(Refusal):
+    """Another write of the card is queued or in flight."""
+
+    code = "operation_in_progress"
+
+    def __init__(self, card: Card) -> None:
+        super().__init__("Another change to the card is in progress.", card_id=card.id)
+
+
+def card_response(card_id: str, *, status: int) -> Answer:
+    """Return the card's current state as a response that is never stored."""
+    card = with_operation(Card.objects.all()).get(id=card_id)
+    response = done(current_document(card), status=status)
+    if status != ACCEPTED:
+        return response
+    location = f"/merchants/{card.merchant_id}/cards/{card.id}"
+    headers = {**response.headers, "Location": location, "Retry-After": RETRY_AFTER}
+    return replace(response, headers=headers)
+
+
+def note_refusal(claim: Claim, refusal: Refusal, *, mutation_type: str, now: datetime) -> None:
+    """Log a refused request, and audit a refusal by the mandate or the card's status."""
+    entry = None
+    if isinstance(refusal, MandateError):
+        entry = audit_lines.denied_by_mandate(claim, refusal, mutation_type=mutation_type, now=now)
+    elif isinstance(refusal, CardNotAllowed | CardBusy):
+        entry = audit_lines.refused(
+            claim,
+            mutation_type=mutation_type,
+            code=refusal.code,
+            reason=refusal.detail,
+            preconditions=[{"name": "card_status", "passed": False}],
+            now=now,
+        )
+        entry.handler_response["card_id"] = claim.subject
+    keys.note_refusal(claim, refusal, entry, now=now)
