@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from orders.handlers.base import Handler, KeyCheck
 from orders.handlers.registry import handler_for
 from orders.merchants.credentials import readable_values, schemas, seal, write_row
+from orders.merchants.provider_spending import read_spending
 from orders.models import Merchant, Operation, ProviderCredential
 from orders.payments.accounts import account_of, ask_account, known_account
 
@@ -20,6 +21,7 @@ class Accounts:
     present: str
     next: str
     key_check: KeyCheck = field(default_factory=KeyCheck)  # of the new credentials
+    spending_warning: str = ""  # the cards and payouts that depend on the current account
 
 
 class NeedsConfirmation(Exception):
@@ -82,7 +84,12 @@ class CredentialChange:
             present, following, key_check = account_of(current), ask_account(new), new.check_key()
         if not self._was_configured:
             present = known_account(self._last_used_credentials() or "")
-        return Accounts(present=present, next=following, key_check=key_check)
+        return Accounts(
+            present=present,
+            next=following,
+            key_check=key_check,
+            spending_warning=read_spending(self._merchant.id, self._stored.handler).warning(),
+        )
 
     def may_switch_account(self, accounts: Accounts) -> bool:
         """Whether earlier payments may be out of reach with the new credentials."""

@@ -20,6 +20,7 @@ from orders.merchants.credential_change import (
 )
 from orders.merchants.credentials import readable_values, schemas, write_row
 from orders.merchants.lookup import find_merchant
+from orders.merchants.provider_spending import read_spending
 from orders.models import Operation, ProviderCredential
 
 UNRESOLVED = ("accepted", "submitting", "indeterminate")
@@ -103,6 +104,8 @@ def warnings_of(doubt: NeedsConfirmation, handler: str) -> list[str]:
             " cannot be captured, voided or refunded through Sarvex, and unknown outcomes stay"
             " unresolved, until you restore credentials for their account."
         )
+        if accounts.spending_warning:
+            warnings.append(accounts.spending_warning)
     return warnings
 
 
@@ -114,7 +117,7 @@ def remove_provider(
 
     Raises:
         NoSuchMerchant
-        CannotRemove: there are none or, unless `confirmed`, operations are unresolved.
+        CannotRemove: there are none or, unless `confirmed`, operations or cards need them.
     """
     merchant, label = find_merchant(merchant_id, lock=True), label_of(handler)
     if not ProviderCredential.of(merchant, handler).sealed:
@@ -126,8 +129,14 @@ def remove_provider(
             f"unresolved {label} operations ({unresolved}) need these credentials; resolve them"
             " first, or pass --yes"
         )
+    spending = read_spending(merchant_id, handler)
+    if spending.cards and not confirmed:
+        raise CannotRemove(
+            f"open {label} cards ({spending.cards}) need these credentials to be authorised, frozen"
+            " and closed; close them first, or pass --yes"
+        )
     write_row(merchant_id, handler, {})
-    facts = {"handler": handler, "unresolved_operations": unresolved}
+    facts = {"handler": handler, "unresolved_operations": unresolved, "open_cards": spending.cards}
     _record("remove_provider", facts, merchant_id=merchant_id, actor=actor, now=now)
 
 

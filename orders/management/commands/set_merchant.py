@@ -142,6 +142,8 @@ class Command(BaseCommand):
                 for account in (doubt.accounts.present, doubt.accounts.next)
             )
             self.stdout.write(WARNING.format(merchant=merchant_id, present=present, next=following))
+            if doubt.accounts.spending_warning:
+                self.stdout.write(doubt.accounts.spending_warning)
             self._warn(doubt.accounts)
         except KeyUnusable as error:
             self._warn(error.accounts)

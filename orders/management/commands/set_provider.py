@@ -76,7 +76,7 @@ class Command(BaseCommand):
             action="store_true",
             help=(
                 "store credentials that are unconfirmed, cannot charge or may belong to a different"
-                " account; remove credentials despite unresolved operations"
+                " account; remove credentials despite unresolved operations or open cards"
             ),
         )
 
@@ -115,6 +115,8 @@ class Command(BaseCommand):
         self.stdout.write(f"  webhook URL: {webhook_url(merchant_id, handler)}")
         if accounts.present not in ("", accounts.next):
             self.stderr.write(f"warning: the previous account was {accounts.present}")
+            if accounts.spending_warning:
+                self.stderr.write(f"warning: {accounts.spending_warning}")
         for problem in accounts.key_check.problems:
             self.stderr.write(f"warning: {problem}")
 

@@ -12,6 +12,8 @@ from django.core.management import CommandError, call_command, load_command_clas
 from orders.handlers.registry import configured_handlers
 from orders.merchants.credentials import schemas
 from orders.models import Merchant, ProviderCredential
+from tests.cards import new_card
+from tests.payouts import connect, new_payee
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.usefixtures("stripe")
@@ -179,6 +181,46 @@ class TestRemove:
         assert "unresolved Stripe operations (1)" in run(acme, b"", "--remove")
         assert configured_handlers(acme.id) == ["stripe"]
         assert "removed" in run(acme, b"", "--remove", "--yes")
+
+
+class TestAnAccountWithSpending:
+    def test_warns_of_what_a_switch_leaves_behind(self, acme, rival, monkeypatch):
+        new_card(acme)
+        new_card(acme).post("close")
+        payee = new_payee(acme)
+        payee.pay("INV-1")
+        connect(acme).fault("drop_after", kind="payout")
+        assert payee.pay("INV-2").status == 202
+        output = StringIO()
+        monkeypatch.setattr(sys, "stdin", StringIO(rival.account))
+
+        with pytest.raises(CommandError, match="nothing was changed"):
+            call_command("set_merchant", acme.id, "--stripe-secret-key", stdout=output)
+        refused = run(acme, {"secret_key": rival.account})
+        forced = run(acme, {"secret_key": rival.account}, "--yes")
+
+        assert "Nothing was changed" in refused
+        for text in (output.getvalue(), refused, forced):
+            assert "Open cards (1)" in text
+            assert "Unfinished payouts (1)" in text
+            assert "current account (1)" in text
+
+    def test_does_not_warn_when_the_account_stays(self, acme):
+        new_card(acme)
+
+        output = run(acme, {"authorization_secret": "whsec_new"}, "--update")
+
+        assert "stored" in output
+        assert "cards" not in output
+
+    def test_keeps_the_credentials_until_the_cards_are_closed(self, acme):
+        card = new_card(acme)
+        card.post("freeze")
+
+        assert "open Stripe cards (1)" in run(acme, b"", "--remove")
+
+        card.post("close")
+        assert "removed" in run(acme, b"", "--remove")
 
 
 def test_help_lists_every_field():
