@@ -5,17 +5,20 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
+from django.conf import settings
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
+from orders.api.card_inputs import CardInput
 from orders.api.inputs import Choice, Members, Messages, NothingInput, Text, validated
 from orders.api.mandate_inputs import terms_from
 from orders.api.payout_inputs import beneficiary_details
 from orders.api.problems import flat_errors
 from orders.core.confirmations import Confirmation
+from orders.core.mandate_rules import MandateError, Spend, refuse_out_of_scope, usable_mandate
 from orders.errors import Invalid
 from orders.mandates.create_mandate import check_terms
-from orders.models import ConfirmationIntent
+from orders.models import ConfirmationIntent, Mandate
 
 Action = ConfirmationIntent.Action
 
@@ -45,12 +48,28 @@ def check_body(request: Confirmation, *, merchant_id: str, now: datetime) -> Non
             check_terms(terms_from(request.body), merchant_id=merchant_id, now=now)
         elif request.action == Action.CREATE_BENEFICIARY:
             beneficiary_details(request.body)
+        elif request.action == Action.CREATE_CARD:
+            _check_card(validated(CardInput, request.body), merchant_id=merchant_id, now=now)
         else:
             validated(NothingInput, request.body)
     except serializers.ValidationError as error:
         raise _invalid(flat_errors(error.detail, "body")) from error
     except Invalid as error:
         raise _invalid(flat_errors(error.members["errors"], "body")) from error
+
+
+def _check_card(fields: dict[str, Any], *, merchant_id: str, now: datetime) -> None:
+    if fields["handler"] not in settings.CARD_ISSUERS:
+        message = f"Must be one of: {', '.join(settings.CARD_ISSUERS)}."
+        raise serializers.ValidationError({"handler": [message]})
+    mandate = Mandate.objects.filter(merchant_id=merchant_id, id=fields["mandate"]).first()
+    if mandate is None:
+        raise serializers.ValidationError({"mandate": ["No such mandate."]})
+    try:
+        usable_mandate(mandate, actor=mandate.actor, now=now)
+        refuse_out_of_scope(mandate, Spend(), currency=mandate.currency, handler=fields["handler"])
+    except MandateError as error:
+        raise serializers.ValidationError({"mandate": [error.reason]}) from error
 
 
 def _invalid(errors: dict[str, list[str]]) -> Invalid:

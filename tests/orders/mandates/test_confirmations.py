@@ -11,6 +11,7 @@ from django.utils import timezone
 from orders.errors import NotFound
 from orders.mandates.confirmations import CannotDecide, NotAPerson
 from orders.models import ConfirmationIntent, Mandate
+from tests.cards import issuing_of, new_card, post_card
 from tests.confirmations import (
     approved,
     decide,
@@ -20,6 +21,7 @@ from tests.confirmations import (
     require_confirmations,
 )
 from tests.mandates import change_mandate, new_mandate, post_mandate, read_mandate
+from tests.payouts import connect, post_beneficiary
 from tests.shop import new_key
 from tests.threads import at_once
 
@@ -69,6 +71,7 @@ class TestCreateIntent:
 
     def test_rejects_what_the_action_would_reject(self, acme, rival):
         own, foreign = new_mandate(acme), new_mandate(rival)
+        card, for_tees = {"mandate": own, "cardholder": "ich_1"}, new_mandate(acme, skus=["TEE-M"])
         cases = [
             ("revoke_mandate", {"subject": own}, "action"),
             ("create_mandate", {"body": []}, "body"),
@@ -81,6 +84,15 @@ class TestCreateIntent:
             ("resume_mandate", {"subject": foreign}, "subject"),
             ("resume_mandate", {"subject": own, "body": {"max_total": 1}}, "body.max_total"),
             ("unfreeze_card", {"subject": own}, "subject"),
+            (
+                "create_beneficiary",
+                {"body": {"handler": "paypal", "name": "A"}},
+                "body.destination",
+            ),
+            ("create_card", {"body": {"mandate": own}}, "body.cardholder"),
+            ("create_card", {"body": card | {"handler": "adyen"}}, "body.handler"),
+            ("create_card", {"body": card | {"mandate": foreign}}, "body.mandate"),
+            ("create_card", {"body": card | {"mandate": for_tees}}, "body.mandate"),
         ]
 
         for action, fields, field in cases:
@@ -240,3 +252,37 @@ class TestUse:
         assert change_mandate(acme, mandate_id, "resume", headers=header).status == 200
         assert read_mandate(acme, mandate_id)["status"] == "active"
         assert change_mandate(acme, mandate_id, "revoke", headers=header).status == 200
+
+    def test_is_needed_to_issue_a_card(self, acme):
+        mandate_id, cardholder = new_mandate(acme), issuing_of(acme).create_cardholder()
+        require_confirmations(acme)
+        create = partial(post_card, acme, mandate_id, cardholder)
+        assert error_of(create()) == (403, "confirmation_required")
+
+        body = {"mandate": mandate_id, "cardholder": cardholder}
+        header = approved(acme, "create_card", body=body)
+
+        assert create(headers=header).json()["status"] == "active"
+        assert error_of(create(headers=header)) == (403, "confirmation_invalid")
+        assert len(issuing_of(acme).cards()) == 1
+
+    def test_is_needed_to_unfreeze_but_never_to_freeze_or_close(self, acme):
+        card = new_card(acme)
+        require_confirmations(acme)
+        header = approved(acme, "unfreeze_card", subject=card.id)
+
+        assert card.post("freeze").json()["status"] == "frozen"
+        assert error_of(card.post("unfreeze")) == (403, "confirmation_required")
+        assert card.post("unfreeze", headers=header).json()["status"] == "active"
+        assert card.post("close").json()["status"] == "closed"
+
+    def test_survives_a_beneficiary_that_cannot_be_checked(self, shop):
+        body = {"handler": "stripe", "name": "Ada", "destination": connect(shop).create_account()}
+        assert error_of(post_beneficiary(shop, **body)) == (403, "confirmation_required")
+        header = approved(shop, "create_beneficiary", body=body)
+        connect(shop).fault("error_before", method="GET", path="/v1/accounts*")
+
+        assert post_beneficiary(shop, headers=header, **body).status == 503
+
+        assert read_intent(shop, header[HEADER])["status"] == "approved"
+        assert post_beneficiary(shop, headers=header, **body).status == 201
