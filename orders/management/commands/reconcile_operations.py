@@ -7,6 +7,7 @@ from typing import Any
 
 from django.core.management.base import BaseCommand
 
+from orders.cards.sync import sync_due
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.models import Operation
 from orders.payments import reconcile
@@ -17,11 +18,11 @@ A_DAY = timedelta(days=1)
 
 
 class Command(BaseCommand):
-    """Look up operations whose outcome is not known. Never sends."""
+    """Look up operations whose outcome is not known, and sync cards. Never moves money."""
 
     help = (
-        "Resolve operations with an unknown outcome by checking with their providers. Never"
-        " resubmits an operation."
+        "Resolve operations with an unknown outcome by checking with their providers, and sync"
+        " cards that are due. Never resubmits an operation with an unknown outcome."
     )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -36,3 +37,5 @@ class Command(BaseCommand):
             self.stdout.write(f"{waiting} waiting for the buyer or the provider")
         if events := take_up_due_events(at_most=A_DAY):
             self.stdout.write(f"{events} provider events taken up")
+        if synced := sync_due(at_most=A_DAY):
+            self.stdout.write(f"{synced} cards and card authorisations synced")
