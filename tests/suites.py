@@ -51,6 +51,7 @@ SYSTEM = (
     "tests/adversarial/test_histories.py",
     "tests/adversarial/test_money_races.py",
     "tests/orders/handlers/test_stripe_errors.py::test_a_connection_that_fails",
+    "tests/orders/mandates/test_stop.py::TestRevocationRace",
     "tests/orders/payments/test_any_text.py",
     "tests/orders/webhooks/test_publish.py::TestSequencersAtOnce",
     "tests/sarvex/test_odd_input.py",

@@ -45,7 +45,7 @@ def routes() -> set[tuple[str, str]]:
     for pattern in urls.urlpatterns:
         path = re.sub(r"<\w+:(\w+)>", r"{\1}", str(pattern.pattern))
         path = "/" + path.replace("{merchant_id}", "{m}")
-        view = pattern.callback.view_class  # type: ignore[attr-defined]
+        view = getattr(pattern.callback, "view_class", None)  # a function serves an HTML page
         methods = {
             name for name in ("get", "post", "put", "patch", "delete") if hasattr(view, name)
         }

@@ -23,9 +23,20 @@ from orders.core.documents import (
     operation_document,
     order_document,
 )
+from orders.core.mandate_rules import (
+    MandateError,
+    MandateNotYours,
+    MandateRequired,
+    Spend,
+    refuse_out_of_scope,
+    refuse_over_limit,
+    usable_mandate,
+)
+from orders.core.mandate_usage import Sums, Usage
 from orders.core.purchase_signs import Sign
-from orders.errors import problem
-from orders.models import CheckoutSession, Operation, Order
+from orders.errors import Refusal, problem
+from orders.models import CheckoutSession, Mandate, Operation, Order
+from orders.payouts.execute_mandate import NOTHING_PAID
 from orders.purchases.keys import ArrivalDocument, IdempotencyKeyDocument
 
 Example = dict[str, Any]
@@ -34,6 +45,8 @@ AT = datetime(2026, 12, 1, 9, 30, tzinfo=UTC)
 _SECOND = timedelta(seconds=1)
 _CHECKOUT_ID = "cs_01a22f726d8e7a52a99dbd92ab696624"
 _ORDER_ID = "6b0e31cf8d59bacfee392cb3"
+_MANDATE_ID = "mnd_01a22f726d8e7a52a99dbd92ab696624"
+_PAYOUT_ID = "pyt_01a22f729e547ddc85760c91591300e4"
 _REQUEST_ID = "req_1b50b0adeefe4221b0cf478b9ad2cd39"
 _KEY = "order-1001-payment-1"
 _AGENT = "agent:default"
@@ -234,7 +247,36 @@ def problem_example(code: str) -> Example:
     return {**example, "detail": detail or f"{example['title']}."}
 
 
+def _mandate_problems() -> dict[str, tuple[str, dict[str, Any]]]:
+    """Return the errors that the rules raise for a 35.00 USD purchase, by code."""
+    spend, today = Spend(skus=["TEE-M"]), Usage(at=AT, day=Sums(spent=3500))
+    cases: list[dict[str, Any]] = [
+        {"status": Mandate.Status.REVOKED},
+        {"status": Mandate.Status.SUSPENDED},
+        {"expires_at": AT},
+        {"not_before": AT + timedelta(days=1)},
+        {"skus": ["CAP"]},
+        {"max_per_day": 5000},
+    ]
+    errors: list[Refusal] = [MandateRequired(), MandateNotYours()]
+    for terms in cases:
+        mandate = Mandate(id=_MANDATE_ID, agent="default", currency="usd", **terms)
+        try:
+            usable_mandate(mandate, actor=_AGENT, now=AT)
+            refuse_out_of_scope(mandate, spend, currency="usd", handler="stripe")
+            refuse_over_limit(mandate, today, spend, amount=3500)
+        except MandateError as error:
+            errors.append(error)
+    return {error.code: (error.detail, error.members) for error in errors}
+
+
 _PROBLEMS: dict[str, tuple[str, dict[str, Any]]] = {
+    **_mandate_problems(),
+    "payout_reference_used": (
+        f"The payout {_PAYOUT_ID} to this beneficiary already has this reference. {NOTHING_PAID}",
+        {"payout_id": _PAYOUT_ID},
+    ),
+    "confirmation_invalid": ("The confirmation intent is expired. Create a new one.", {}),
     "invalid_request": (
         "payment.token: This field is required.",
         {"errors": {"payment.token": ["This field is required."]}},

@@ -86,7 +86,11 @@ LOST = {
     ),
 }
 
-OPTIONAL_BODIES = frozenset({"confirmOrder", "captureOrder", "voidOrder", "shipOrder"})
+OPTIONAL_BODIES = frozenset(
+    {"confirmOrder", "captureOrder", "voidOrder", "shipOrder"}
+    | {"suspendMandate", "resumeMandate", "revokeMandate", "createOnboardingLink"}
+    | {"freezeCard", "unfreezeCard", "closeCard"}
+)
 EMPTY_OBJECT = {"application/json": {"type": "object", "additionalProperties": False}}
 
 

@@ -7,9 +7,12 @@ from datetime import timedelta
 import orjson
 
 from orders.api.examples import AT, INDETERMINATE, ORDER
+from orders.api.mandate_schemas import MANDATE_ID, TERMS
 from orders.base.json_documents import time_text
 from orders.core.events import ORDER_CREATED
-from orders.models import MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
+from orders.core.mandate_documents import mandate_document
+from orders.core.mandate_usage import Usage
+from orders.models import Mandate, MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.webhook_documents import (
     DeletedWebhookEndpointDocument,
     NewWebhookEndpointDocument,
@@ -28,6 +31,17 @@ FAILED_OPERATION = {
     "error": {"code": "card_declined", "message": "Your card was declined."},
     "settled_at": time_text(AT + timedelta(seconds=5)),
 }
+MANDATE = mandate_document(
+    Mandate(
+        id=MANDATE_ID,
+        merchant_id="acme",
+        created_by="merchant:default",
+        created_at=AT,
+        updated_at=AT,
+        **TERMS,
+    ),
+    Usage(at=AT),
+)
 
 _event = MerchantEvent(
     merchant_id="acme",

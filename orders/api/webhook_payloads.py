@@ -9,14 +9,20 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from orders.api import examples
+from orders.api.card_schemas import CARD
 from orders.api.document_schemas import reference, schema_of
-from orders.api.webhook_examples import FAILED_OPERATION
+from orders.api.payout_schemas import BENEFICIARY, PAYOUT
+from orders.api.webhook_examples import FAILED_OPERATION, MANDATE
 from orders.base.json_documents import Document
 from orders.core import events
 from orders.webhooks.webhook_documents import (
+    BeneficiaryEventDataDocument,
+    CardEventDataDocument,
     ExternalMovementEventDataDocument,
+    MandateEventDataDocument,
     OperationEventDataDocument,
     OrderEventDataDocument,
+    PayoutEventDataDocument,
     RefundEventDataDocument,
 )
 
@@ -47,9 +53,21 @@ WEBHOOKS = {
         examples.INDETERMINATE,
     ),
     events.OPERATION_UPDATED: Webhook(
-        "An operation is pending, or a charge, capture or void failed or was cancelled",
+        "An operation is pending, or ended in a way that no order or refund event reports",
         [OperationEventDataDocument],
         FAILED_OPERATION,
+    ),
+    events.MANDATE_UPDATED: Webhook(
+        "A mandate was created, suspended, resumed or revoked",
+        [MandateEventDataDocument],
+        MANDATE,
+    ),
+    events.CARD_UPDATED: Webhook("A card was created or updated", [CardEventDataDocument], CARD),
+    events.BENEFICIARY_UPDATED: Webhook(
+        "A beneficiary was saved or changed status", [BeneficiaryEventDataDocument], BENEFICIARY
+    ),
+    events.PAYOUT_UPDATED: Webhook(
+        "A payout was created, changed status or was returned", [PayoutEventDataDocument], PAYOUT
     ),
 }
 

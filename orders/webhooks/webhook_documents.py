@@ -8,12 +8,15 @@ from typing import Annotated, Any, Literal
 import orjson
 
 from orders.base.json_documents import GIVEN, Document, source
+from orders.core.card_documents import CardDocument
 from orders.core.documents import (
     ExternalMovementWithOrderDocument,
     OperationDocument,
     OperationWithOrderDocument,
     OrderDocument,
 )
+from orders.core.mandate_documents import MandateDocument
+from orders.core.payout_documents import BeneficiaryDocument, PayoutDocument
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 
 
@@ -45,11 +48,31 @@ class ExternalMovementEventDataDocument(ExternalMovementWithOrderDocument, Numbe
     """A refund or dispute that was created outside Sarvex."""
 
 
+class MandateEventDataDocument(MandateDocument, Numbers):
+    """A snapshot of the mandate after the event."""
+
+
+class CardEventDataDocument(CardDocument, Numbers):
+    """A snapshot of the card after the event."""
+
+
+class BeneficiaryEventDataDocument(BeneficiaryDocument, Numbers):
+    """A snapshot of the beneficiary after the event. It never has an onboarding link."""
+
+
+class PayoutEventDataDocument(PayoutDocument, Numbers):
+    """A snapshot of the payout after the event."""
+
+
 EventData = (
     OrderEventDataDocument
     | RefundEventDataDocument
     | ExternalMovementEventDataDocument
     | OperationEventDataDocument
+    | MandateEventDataDocument
+    | CardEventDataDocument
+    | BeneficiaryEventDataDocument
+    | PayoutEventDataDocument
 )
 
 

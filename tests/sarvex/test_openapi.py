@@ -19,6 +19,7 @@ from hypothesis import settings as fuzzing
 from openapi_spec_validator import OpenAPIV31SpecValidator
 
 from orders.errors import PROBLEM_TYPE, REFUSALS
+from orders.models import ConfirmationIntent
 from orders.sandbox.client import SandboxControl
 from tests import proof
 from tests.described import validate
@@ -26,6 +27,8 @@ from tests.orders.api.test_roles import OPEN_TO_ALL, all_routes
 from tests.patience import PATIENCE
 from tests.shop import Shop
 from tests.threads import at_once
+
+FROM_PROVIDERS = {"receiveProviderEvent", "decideCardAuthorization"}
 
 
 def document() -> dict[str, Any]:
@@ -46,7 +49,7 @@ def _bodies() -> Iterator[tuple[str, str, dict[str, Any]]]:
     for path in [*found["paths"].values(), *found["webhooks"].values()]:
         for operation in path.values():
             name = operation.get("operationId", operation["summary"])
-            request = operation.get("requestBody", {}) if name != "receiveProviderEvent" else {}
+            request = operation.get("requestBody", {}) if name not in FROM_PROVIDERS else {}
             for response in [request, *operation["responses"].values()]:
                 for media_type, body in response.get("content", {}).items():
                     if media_type != "application/zip":
@@ -93,9 +96,9 @@ class TestTheDocument:
 
     def test_describes_every_route(self) -> None:
         described = {re.sub(r"\{[^}]*\}", "{}", path) for path in document()["paths"]}
-        events = "handlers/<slug:handler>/<merchant:merchant_id>/events"
+        signed = {route for route in OPEN_TO_ALL if route.startswith("handlers/")}
 
-        routes = (all_routes() - OPEN_TO_ALL) | {events}
+        routes = (all_routes() - OPEN_TO_ALL) | signed
 
         missing = {f"/{re.sub('<[^>]*>', '{}', one)}" for one in routes} - described
         assert missing == set()
@@ -119,7 +122,11 @@ class TestTheDocument:
             if "requestBody" in operation and not operation["requestBody"]["required"]
         }
 
-        assert optional == {"confirmOrder", "captureOrder", "voidOrder", "shipOrder"}
+        assert optional == {
+            *("confirmOrder", "captureOrder", "voidOrder", "shipOrder"),
+            *("suspendMandate", "resumeMandate", "revokeMandate", "createOnboardingLink"),
+            *("freezeCard", "unfreezeCard", "closeCard"),
+        }
 
     def test_keeps_the_released_tag_after_the_current_one(self):
         paths = document()["paths"].values()
@@ -155,6 +162,8 @@ class TestTheDocument:
         codes = set(re.findall(r"`([a-z]+(?:_[a-z]+)+)`", json.dumps(document())))
         members = {"decline_code", "order_id", "next_cursor", "unit_amount", "amount_refundable"}
         members |= {"waiting_for", "next_action", "google_pay", "apple_pay"}
+        members |= {"approval_url", "onboarding_url", "beneficiary_id", "max_per_day"}
+        members |= set(ConfirmationIntent.Action.values)
 
         assert codes - set(REFUSALS) - members == set()
 

@@ -6,10 +6,14 @@ from django.utils.html import format_html
 from django.utils.safestring import SafeString
 
 from orders.core.events import (
+    BENEFICIARY_UPDATED,
+    CARD_UPDATED,
+    MANDATE_UPDATED,
     OPERATION_INDETERMINATE,
     OPERATION_UPDATED,
     ORDER_CREATED,
     ORDER_UPDATED,
+    PAYOUT_UPDATED,
     REFUND_UPDATED,
 )
 from orders.models import WebhookAttempt, WebhookDelivery, WebhookEndpoint
@@ -24,6 +28,10 @@ EVENT_TYPES = {
     REFUND_UPDATED: "A refund that went through, or did not",
     OPERATION_INDETERMINATE: "A payment or refund whose outcome is not known yet",
     OPERATION_UPDATED: "A failed payment, capture or void, or a pending payment or refund",
+    MANDATE_UPDATED: "A mandate that was created, suspended, resumed or revoked",
+    CARD_UPDATED: "A new card, or a change of its status",
+    BENEFICIARY_UPDATED: "A new beneficiary, or a change of its status",
+    PAYOUT_UPDATED: "A new payout, a change of its status, or returned money",
 }
 WHY_DISABLED = {
     Reason.GONE: "It answered 410 Gone: nobody listens at this URL any more.",

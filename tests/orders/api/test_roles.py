@@ -16,6 +16,7 @@ from orders.api.urls import WEBHOOK_DELIVERY, WEBHOOK_ENDPOINT
 from orders.models import ApiKey
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, problem
+from tests.orders.api.test_spending_roles import SPENDING_ROUTES
 from tests.shop import BASKET, Reply, Shop, new_key
 
 AGENT, MERCHANT, OPERATOR = "agent", "merchant", "operator"
@@ -116,6 +117,8 @@ ROUTES = {
 }
 OPEN_TO_ALL = {
     "handlers/<slug:handler>/<merchant:merchant_id>/events",  # signed by the provider
+    "handlers/<slug:handler>/<merchant:merchant_id>/authorizations",  # likewise
+    "onboarding/return",  # a static page
     r"^pay/(?P<link>\w+)(?P<returning>/return)?$",  # the link is the buyer's secret
     "healthz",
     "readyz",
@@ -145,7 +148,7 @@ def all_routes() -> set[str]:
 
 class TestARole:
     def test_is_asked_for_at_every_route_but_a_few(self) -> None:
-        missing = all_routes() - set(ROUTES) - OPEN_TO_ALL
+        missing = all_routes() - set(ROUTES) - set(SPENDING_ROUTES) - OPEN_TO_ALL
 
         assert missing == set()
 
