@@ -81,7 +81,7 @@ class Beneficiaries(_KeyedEndpoint):
         """
         body, key, route = self.body, required_key(request._request), create_beneficiary.ROUTE
         details = beneficiary_details(body)
-        return_url = iri_to_uri(body.get("return_url", ""))
+        return_url = "" if details.destination else _return_url(request, body)
         with slow_request(merchant_id):
             response = create_beneficiary.create_beneficiary(
                 claim=self.claim(key, route, body),
@@ -118,7 +118,8 @@ class CreateOnboardingLink(_KeyedEndpoint):
     def post(self, request: Request, merchant_id: str, beneficiary_id: str) -> HttpResponse:
         """Returns a new single-use link, also on a retry. Show it only to the recipient."""
         body, key = self.optional_body, required_key(request._request)
-        return_url = validated(OnboardingLinkInput, body).get("return_url", "")
+        validated(OnboardingLinkInput, body)
+        return_url = _return_url(request, body)
         claim = self.claim(key, onboarding_links.ROUTE, body, beneficiary_id=beneficiary_id)
         with slow_request(merchant_id):
             response = onboarding_links.create_onboarding_link(
@@ -182,6 +183,11 @@ class ReadPayout(Endpoint):
     def get(self, request: Request, merchant_id: str, payout_id: str) -> Response:
         """Returns a payout, with how much of it has come back."""
         return Response(payout_document(access.payout(self.principal, payout_id)))
+
+
+def _return_url(request: Request, body: dict[str, str]) -> str:
+    given = iri_to_uri(body.get("return_url", ""))
+    return given or onboarding_links.default_return_url(request._request)
 
 
 @require_safe

@@ -64,7 +64,7 @@ def follow_up(operation: Operation, *, actor: str) -> None:
     Raises:
         ProviderSilent: try again later.
     """
-    if operation.status == Operation.Status.FAILED and operation.contradicted_by:
+    if operation.status != Operation.Status.SUCCEEDED and operation.contradicted_by:
         _recover(operation, actor=actor)
     elif operation.payout is None:
         return

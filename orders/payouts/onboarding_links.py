@@ -12,7 +12,9 @@ from datetime import datetime
 
 import orjson
 from django.conf import settings
+from django.core.exceptions import DisallowedHost
 from django.db import connection
+from django.http import HttpRequest
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
@@ -20,6 +22,7 @@ from orders.base.json_documents import time_text
 from orders.core import audit_lines
 from orders.core.answers import done
 from orders.core.payout_documents import beneficiary_document
+from orders.errors import Invalid
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import OnboardingLink, provider_class, provider_for
 from orders.handlers.registry import handler_for, label_of
@@ -33,7 +36,20 @@ ROUTE = "create_onboarding_link"
 RETURN_PATH = "onboarding/return"
 
 
-def create_onboarding_link(*, claim: Claim, return_url: str = "", now: datetime) -> Answer:
+def default_return_url(request: HttpRequest) -> str:
+    """Return this installation's page for recipients who leave onboarding. Raises `Invalid`."""
+    try:
+        return (
+            f"{(settings.SARVEX_URL or request.build_absolute_uri('/')).rstrip('/')}/{RETURN_PATH}"
+        )
+    except DisallowedHost as error:
+        message = (
+            "Onboarding requires a public URL. Send one, or ask the operator to set SARVEX_URL."
+        )
+        raise Invalid(message, errors={"return_url": [message]}) from error
+
+
+def create_onboarding_link(*, claim: Claim, return_url: str, now: datetime) -> Answer:
     """Audit the request, and return the beneficiary `claim.subject` with a new link.
 
     Raises:
@@ -58,7 +74,7 @@ def create_onboarding_link(*, claim: Claim, return_url: str = "", now: datetime)
         raise ProviderUnavailable(f"The onboarding link could not be created. {error}") from error
 
 
-def with_first_link(response: Answer, *, return_url: str = "") -> Answer:
+def with_first_link(response: Answer, *, return_url: str) -> Answer:
     """Add a link to the response for a new account. The account exists even if this fails."""
     if response.status != 201:
         return response
@@ -73,8 +89,7 @@ def with_first_link(response: Answer, *, return_url: str = "") -> Answer:
 def _new_link(beneficiary: Beneficiary, return_url: str) -> OnboardingLink:
     provider = provider_for(handler_for(beneficiary.handler, beneficiary.merchant))
     connection.close()
-    default_url = f"{settings.SARVEX_URL.rstrip('/')}/{RETURN_PATH}"
-    return provider.onboarding_link(beneficiary.destination, return_url=return_url or default_url)
+    return provider.onboarding_link(beneficiary.destination, return_url=return_url)
 
 
 def _with_link(response: Answer, link: OnboardingLink | None) -> Answer:

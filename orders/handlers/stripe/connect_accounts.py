@@ -83,11 +83,13 @@ def read(client: stripe.StripeClient, account_id: str) -> Recipient:
         try:
             account = client.v1.accounts.retrieve(account_id).to_dict()
         except stripe.StripeError as error:
-            if body_of(error).get("code") in UNKNOWN_ACCOUNT_CODES:
-                raise UnknownRecipient(account_id) from error
-            raise ProviderUnreadable(outcome_of_error(error).message) from error
-        if id_of(account) != account_id:
-            raise ProviderUnreadable("Stripe's response is about a different account.")
+            if body_of(error).get("code") not in UNKNOWN_ACCOUNT_CODES:
+                raise ProviderUnreadable(outcome_of_error(error).message) from error
+            account = None
+    if account is None:
+        raise UnknownRecipient(account_id)
+    if id_of(account) != account_id:
+        raise ProviderUnreadable("Stripe's response is about a different account.")
     capabilities = member(account, "capabilities")
     if any(capabilities.get(name) == "active" for name in RECEIVING_CAPABILITIES):
         return Recipient(reference=account_id, can_receive=True)

@@ -1,0 +1,74 @@
+"""Payouts that the provider has made, and that a database restore has lost."""
+
+import pytest
+
+from orders.models import OrphanPayout
+from tests.orders.payouts.steps import lose_payouts, reconcile
+from tests.payouts import connect
+from tests.shop import new_key
+
+
+@pytest.fixture
+def key():
+    return new_key()
+
+
+@pytest.fixture
+def lost(payee, key):
+    """Return the id of a lost transfer for the reference INV-1."""
+    transfer = payee.pay(key=key).json()["reference"]
+    lose_payouts(payee)
+    return transfer
+
+
+def held(shop):
+    return [orphan.provider_reference for orphan in OrphanPayout.held().filter(merchant=shop.id)]
+
+
+class TestLostTransfer:
+    @pytest.mark.parametrize("same_key", [True, False])
+    def test_is_adopted_instead_of_paid_again(self, acme, payee, lost, key, same_key):
+        assert (reconcile(acme), held(acme)) == (["orphan_payout"], [lost])
+
+        response = payee.pay(key=key if same_key else "")
+
+        assert (response.status, response.json()["reference"]) == (200, lost)
+        assert (payee.spent_and_held(), len(connect(acme).transfers())) == ((2500, 0), 1)
+        assert (held(acme), reconcile(acme), payee.pay().status) == ([], [], 409)
+
+    def test_blocks_its_reference_for_another_amount_and_no_other(self, acme, payee, lost):
+        acme.deliver_events()
+
+        assert payee.pay(amount=2600).json()["code"] == "payout_reference_used"
+        assert payee.pay("INV-2").status == 200
+
+    def test_is_not_paid_again_under_its_key_before_anyone_has_noticed(
+        self, acme, payee, lost, key
+    ):
+        assert payee.pay(key=key).status == 202
+
+        reconcile(acme)
+
+        assert payee.pay(key=key).json()["reference"] == lost
+        assert (payee.statuses(), held(acme), len(connect(acme).transfers())) == (["paid"], [], 1)
+
+    def test_of_another_merchant_on_the_same_account_is_left_alone(self, acme, rival, payee):
+        payee.pay()
+        rival.charge_through(acme.account)
+
+        for event in connect(acme).events():
+            assert rival.deliver(event).status == 200
+
+        assert held(rival) == []
+
+
+class TestLostPayPalPayout:
+    def test_is_adopted_after_its_webhook(self, paypal_payee):
+        shop = paypal_payee.shop
+        batch = paypal_payee.pay().json()["reference"]
+        lose_payouts(paypal_payee)
+        shop.catch_up()
+
+        assert paypal_payee.pay().json()["reference"] == batch
+        assert len(shop.provider().act("list_payouts")["payouts"]) == 1
+        assert paypal_payee.statuses() == ["paid"]
