@@ -30,6 +30,7 @@ def main() -> None:
     )
     parser.add_argument("--outbox", action="store_true", help="only how the outbox does")
     parser.add_argument("--webhooks", action="store_true", help="only how fast shops are told")
+    parser.add_argument("--spending", action="store_true", help="only mandates and cards")
     parser.add_argument(
         "--pages", type=int, metavar="N", help="only people's pages, beside N seeded purchases"
     )
@@ -51,6 +52,8 @@ def main() -> None:
                 figures = phases.measure_outbox(running, size)
             elif arguments.webhooks:
                 figures = phases.measure_webhooks(running, size)
+            elif arguments.spending:
+                figures = phases.measure_spending(running, size)
             elif arguments.redis:
                 figures = phases.measure_without_redis(running, size)
             else:

@@ -18,6 +18,7 @@ from sarvex.dev.bench.stack import Stack
 
 MERCHANT = "bench"
 ACCOUNT = "sk_test_bench"
+WEBHOOK_SECRET = "whsec_bench"  # noqa: S105 (for the sandbox)
 AMOUNT = 3500
 LINE_ITEMS = [{"sku": "TEE-M", "name": "Black tee", "quantity": 2, "unit_amount": 1500}]
 BUYER = {"email": "buyer@example.com", "name": "A Buyer"}
@@ -55,11 +56,14 @@ class Goods:
         merchant = stack.manage(
             *("create_merchant", MERCHANT, "--name", "Bench", "--currency", "usd", "--json"),
             *("--stripe-secret-key", ACCOUNT, "--skip-key-check"),
+            *("--stripe-webhook-secret", WEBHOOK_SECRET),
         )
         self.database = psycopg.connect(stack.database_url, autocommit=True)
         self.redis = redis.Redis.from_url(stack.redis_url)
         self.database.execute(NAIVE_TABLE)
-        self._authorization = f"Bearer {json.loads(merchant)['api_keys']['agent']}"
+        api_keys = json.loads(merchant)["api_keys"]
+        self._authorization = f"Bearer {api_keys['agent']}"
+        self.merchant_authorization = f"Bearer {api_keys['merchant']}"
         self._open: deque[str] = deque()
         self.sent: list[bytes] = []  # requests that completed a checkout, to be repeated
 
@@ -79,9 +83,9 @@ class Goods:
         tables = sql.SQL(", ").join(sql.Identifier(name) for (name,) in rows)
         self.database.execute(sql.SQL("VACUUM ANALYZE {}").format(tables))
 
-    def fresh(self) -> Iterator[bytes]:
+    def fresh(self, mandate: str = "") -> Iterator[bytes]:
         """Complete one open checkout after the other, each under a key of its own."""
-        body = json.dumps(PAYMENT).encode()
+        body = json.dumps({**PAYMENT, "mandate": mandate} if mandate else PAYMENT).encode()
         while self._open:
             checkout_id = self._open.popleft()
             headers = {

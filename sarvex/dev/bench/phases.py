@@ -11,7 +11,7 @@ from importlib.util import find_spec
 from itertools import islice
 
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.bench import idle, outbox, people, redis_away, webhooks
+from sarvex.dev.bench import idle, outbox, people, redis_away, spending, webhooks
 from sarvex.dev.bench.goods import ACCOUNT, COLD, FRESH, REPEATS, WARM, Goods
 from sarvex.dev.bench.load import Result, pour
 from sarvex.dev.bench.sizes import Size
@@ -63,6 +63,7 @@ class Figures:
     without_redis: list[redis_away.Row] = field(default_factory=list)
     deliveries: outbox.Deliveries | None = None
     webhooks: webhooks.Webhooks | None = None
+    spending: spending.Spending | None = None
     waits: list[people.Wait] = field(default_factory=list)
 
 
@@ -76,7 +77,14 @@ def measure(stack: Stack, size: Size) -> Figures:
             without_redis=redis_away.measure(stack, goods, web, size),
             deliveries=outbox.measure(stack, goods, web, size),
             webhooks=webhooks.measure(stack, goods, size),
+            spending=spending.measure(stack, goods, web, sandbox, size),
         )
+
+
+def measure_spending(stack: Stack, size: Size) -> Figures:
+    """Measure only mandates and card authorisations."""
+    with _service(stack) as (goods, web, sandbox):
+        return Figures(spending=spending.measure(stack, goods, web, sandbox, size))
 
 
 def measure_without_redis(stack: Stack, size: Size) -> Figures:

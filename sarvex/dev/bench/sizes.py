@@ -19,6 +19,7 @@ class Size:
     away: float  # seconds of each row in each state of Redis in each round
     backlog: int  # events, at least
     paced: float  # seconds of 200 completes a second
+    reservations: int  # under the older mandate
 
 
 FULL = Size(
@@ -32,6 +33,7 @@ FULL = Size(
     away=3.0,
     backlog=10_000,
     paced=20.0,
+    reservations=100_000,
 )
 QUICK = Size(
     rounds=1,
@@ -44,6 +46,7 @@ QUICK = Size(
     away=2.0,
     backlog=3_000,
     paced=5.0,
+    reservations=10_000,
 )
 TINY = Size(
     rounds=1,
@@ -56,4 +59,5 @@ TINY = Size(
     away=0.3,
     backlog=50,
     paced=0.5,
+    reservations=100,
 )

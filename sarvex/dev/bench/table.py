@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from statistics import median
 
-from sarvex.dev.bench import outbox, people, redis_away, webhooks
+from sarvex.dev.bench import outbox, people, redis_away, spending, webhooks
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.phases import BURST, IDEMKIT, PROVIDER_MS, Burst, Figures, Memory, Row
 
@@ -22,6 +22,7 @@ def lines(figures: Figures) -> list[str]:
         *_without_redis(figures.without_redis),
         *(_outbox(figures.deliveries) if figures.deliveries else []),
         *(_webhooks(figures.webhooks) if figures.webhooks else []),
+        *(_spending(figures.spending) if figures.spending else []),
         *_waits(figures.waits),
     ]
 
@@ -128,6 +129,22 @@ def _webhooks(figures: webhooks.Webhooks) -> list[str]:
         f" {_lag(beside)} ({beside.p50 / alone.p50:.2f} and {beside.p99 / alone.p99:.2f} times)"
     )
     return [backlog, lags]
+
+
+def _spending(figures: spending.Spending) -> list[str]:
+    """The CPU of purchases under mandates against those without, and authorisation latency."""
+    baseline, result = figures.purchases[0].cpu_ms or 1.0, figures.authorizations
+    purchases = [
+        f"purchase, {row.name}: {row.cpu_ms:.2f} ms CPU ({row.cpu_ms / baseline - 1:+.1%}),"
+        f" {row.result.per_second():.0f}/s, {row.result.errors(replays=False)} errors"
+        for row in figures.purchases
+    ]
+    authorizations = (
+        f"card authorisations, {spending.CONNECTIONS} connections to one card:"
+        f" p50 {result.latency(0.5):.1f} ms, p99 {result.latency(0.99):.1f} ms,"
+        f" {result.per_second():.0f}/s, {result.answers - figures.approved} not approved"
+    )
+    return [*purchases, authorizations]
 
 
 def _lag(lag: outbox.Lag | webhooks.Lag) -> str:

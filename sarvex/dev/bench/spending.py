@@ -1,0 +1,143 @@
+"""Measure the CPU that a mandate adds to a purchase, and the latency of card authorisations."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Any
+
+import urllib3
+import uuid6
+
+from orders.models.mandates import LIMITS
+from orders.sandbox.client import SandboxControl
+from orders.sandbox.stripe.signatures import signature
+from sarvex.dev.bench.goods import ACCOUNT, MERCHANT, WEBHOOK_SECRET, Goods
+from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.bench.sizes import Size
+from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.console import say
+from sarvex.dev.refusals import Refused
+
+CONNECTIONS = 16
+MAX_PER_SECOND = 1_000
+SLICES = 4  # of each round; short turns spread the machine's drift evenly over the rows
+HIGH_LIMIT = 1_000_000_000
+
+# Copies of one card payment, spread over a year. Their reservations pass the real trigger.
+COPY_OPERATIONS = """
+INSERT INTO orders_operation
+SELECT copy.* FROM (SELECT * FROM orders_operation WHERE type = 'card_spend' LIMIT 1) AS original,
+    generate_series(1, %s) AS n,
+    jsonb_populate_record(original, jsonb_build_object(
+        'id', 'op_' || lpad(to_hex(n), 32, '0'), 'root_id', 'op_' || lpad(to_hex(n), 32, '0'),
+        'handler_key', 'copy-' || n
+    )) AS copy
+"""
+SETTLE_COPIES = """
+WITH settled AS (
+    UPDATE orders_operation SET status = 'succeeded', settled_at = now()
+    WHERE handler_key LIKE 'copy-%' RETURNING id, mandate_id, amount
+), dated AS (
+    SELECT *, now() - (row_number() OVER () % 365) * interval '1 day' AS at FROM settled
+)
+INSERT INTO orders_reservation (operation_id, mandate_id, day, amount, held, spent, late,
+    is_purchase, is_unapproved, created_at, updated_at)
+SELECT id, mandate_id, at::date, amount, 0, amount, 0, true, false, at, at FROM dated
+"""
+APPROVED = "SELECT count(*) FROM orders_operation WHERE type = 'card_spend'"
+
+
+@dataclass
+class Purchases:
+    """Purchases under one mandate, or none. `cpu` is in seconds, without the sandbox's."""
+
+    name: str
+    mandate: str = ""
+    result: Result = field(default_factory=Result)
+    cpu: float = 0.0
+
+    @property
+    def cpu_ms(self) -> float:
+        return 1000 * self.cpu / (self.result.answers or 1)
+
+
+@dataclass(frozen=True)
+class Spending:
+    """The purchases without a mandate come first."""
+
+    purchases: list[Purchases]
+    authorizations: Result
+    approved: int
+
+
+def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> Spending:
+    """Run last: a worker would look for the invented authorisations at the sandbox."""
+    terms = {"agent": "default", "currency": "usd", **dict.fromkeys(LIMITS, HIGH_LIMIT)}
+    new, old = (_create(web, goods, "mandates", terms)["id"] for _ in range(2))
+    requests = _authorization_requests(web, goods, sandbox, old)
+    pour(web.port, iter([next(requests)]))
+    say(f"adding {size.reservations:,} reservations to a mandate")
+    goods.database.execute(COPY_OPERATIONS, [size.reservations])
+    goods.database.execute(SETTLE_COPIES)
+    rows = [
+        Purchases("no mandate"),
+        Purchases("new mandate", new),
+        Purchases(f"{size.reservations:,} reservations", old),
+    ]
+    for row in rows:
+        goods.stock(int(MAX_PER_SECOND * size.warm_up))
+        pour(web.port, goods.fresh(row.mandate), seconds=size.warm_up)
+    for number in range(size.rounds):
+        _purchase(stack, goods, web, rows, size)
+        say(f"mandates, round {number + 1}: {', '.join(f'{row.cpu_ms:.2f}' for row in rows)} ms")
+    pour(web.port, requests, seconds=size.warm_up)
+    goods.vacuum()
+    before = _approved(goods)
+    result = pour(web.port, requests, connections=CONNECTIONS, seconds=size.seconds * size.rounds)
+    return Spending(rows, result, _approved(goods) - before)
+
+
+def _purchase(stack: Stack, goods: Goods, web: Server, rows: list[Purchases], size: Size) -> None:
+    processes = [web, *stack.processes.values()]
+    goods.stock(int(MAX_PER_SECOND * size.seconds * len(rows)))
+    goods.vacuum()
+    for turn in range(SLICES):
+        for row in reversed(rows) if turn % 2 else rows:
+            before = sum(process.cpu() for process in processes)
+            row.result.add(pour(web.port, goods.fresh(row.mandate), seconds=size.seconds / SLICES))
+            row.cpu += sum(process.cpu() for process in processes) - before
+
+
+def _authorization_requests(
+    web: Server, goods: Goods, sandbox: Server, mandate: str
+) -> Iterator[bytes]:
+    """Issue a card, and yield signed copies of the sandbox's request, each with a new id."""
+    issuing = SandboxControl(sandbox.url).issuing(ACCOUNT)
+    card = _create(
+        web, goods, "cards", {"mandate": mandate, "cardholder": issuing.create_cardholder()}
+    )
+    path = f"/handlers/stripe/{MERCHANT}/authorizations"
+    issuing.configure_authorizations(url=web.url + path, secret=WEBHOOK_SECRET, delivery="manual")
+    original = issuing.authorize(card["reference"], 100)["id"]
+    template = issuing.pending_request(original).body
+    while True:
+        body = template.replace(original.encode(), f"iauth_{uuid6.uuid7().hex}".encode())
+        yield post(
+            path, body, {"Stripe-Signature": signature(body, WEBHOOK_SECRET, int(time.time()))}
+        )
+
+
+def _create(web: Server, goods: Goods, collection: str, body: dict[str, Any]) -> dict[str, Any]:
+    headers = {"Authorization": goods.merchant_authorization, "Idempotency-Key": uuid6.uuid7().hex}
+    url = f"{web.url}/merchants/{MERCHANT}/{collection}"
+    response = urllib3.request("POST", url, json=body, headers=headers, timeout=60, retries=False)
+    if response.status != 201:
+        raise Refused(f"POST {collection} returned {response.status}: {response.data.decode()}")
+    return dict(json.loads(response.data))
+
+
+def _approved(goods: Goods) -> int:
+    return int(goods.database.execute(APPROVED).fetchall()[0][0])
