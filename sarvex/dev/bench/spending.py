@@ -11,7 +11,6 @@ from typing import Any
 import urllib3
 import uuid6
 
-from orders.models.mandates import LIMITS
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.stripe.signatures import signature
 from sarvex.dev.bench.goods import ACCOUNT, MERCHANT, WEBHOOK_SECRET, Goods
@@ -24,17 +23,21 @@ from sarvex.dev.refusals import Refused
 CONNECTIONS = 16
 MAX_PER_SECOND = 1_000
 SLICES = 4  # of each round; short turns spread the machine's drift evenly over the rows
-HIGH_LIMIT = 1_000_000_000
+# Every limit is set, and none is reached.
+LIMITS = {
+    f"max_{name}": 1_000_000_000
+    for name in ("per_purchase", "per_day", "per_week", "per_month", "total", "purchases")
+}
 
-# Copies of one card payment, spread over a year. Their reservations pass the real trigger.
+# Copies of the only card payment, spread over a year. Their reservations pass the real trigger.
 COPY_OPERATIONS = """
 INSERT INTO orders_operation
-SELECT copy.* FROM (SELECT * FROM orders_operation WHERE type = 'card_spend' LIMIT 1) AS original,
-    generate_series(1, %s) AS n,
+SELECT copy.* FROM orders_operation AS original, generate_series(1, %s) AS n,
     jsonb_populate_record(original, jsonb_build_object(
         'id', 'op_' || lpad(to_hex(n), 32, '0'), 'root_id', 'op_' || lpad(to_hex(n), 32, '0'),
         'handler_key', 'copy-' || n
     )) AS copy
+WHERE original.type = 'card_spend'
 """
 SETTLE_COPIES = """
 WITH settled AS (
@@ -75,7 +78,7 @@ class Spending:
 
 def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> Spending:
     """Run last: a worker would look for the invented authorisations at the sandbox."""
-    terms = {"agent": "default", "currency": "usd", **dict.fromkeys(LIMITS, HIGH_LIMIT)}
+    terms = {"agent": "default", "currency": "usd", **LIMITS}
     new, old = (_create(web, goods, "mandates", terms)["id"] for _ in range(2))
     requests = _authorization_requests(web, goods, sandbox, old)
     pour(web.port, iter([next(requests)]))
