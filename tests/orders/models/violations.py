@@ -13,6 +13,7 @@ from orders.models import Member
 from tests.audit.rules import Violation
 from tests.orders.models import (
     balances,
+    cards,
     comments,
     findings,
     intended_repeats,
@@ -297,5 +298,6 @@ VIOLATIONS = [
     *lists.VIOLATIONS,
     *mails.VIOLATIONS,
     *mandates.VIOLATIONS,
+    *cards.VIOLATIONS,
     *balances.VIOLATIONS,
 ]
