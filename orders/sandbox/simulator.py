@@ -63,7 +63,7 @@ __all__ = [
     "action",
 ]
 
-Kind = Literal["charge", "capture", "void", "refund", "read", "other"]
+Kind = Literal["charge", "capture", "void", "refund", "payout", "read", "other"]
 F = TypeVar("F", bound=Callable[..., Any])
 
 

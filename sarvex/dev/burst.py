@@ -28,6 +28,7 @@ SESSION = {
     "metadata": {"purpose": "demonstration"},
 }
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
+MANDATE_REQUIRED = "mandate_required"
 
 
 @dataclass(frozen=True)
@@ -37,6 +38,14 @@ class Answer:
     status: int
     body: bytes
     replayed: bool = False
+
+    @property
+    def code(self) -> str:
+        """The `code` of an error response, or an empty string."""
+        try:
+            return str(json.loads(self.body).get("code", ""))
+        except ValueError:
+            return ""
 
 
 @dataclass(frozen=True)
@@ -53,6 +62,10 @@ class Row:
 
 class Failed(Exception):
     """The demonstration could not be carried out; one line says why."""
+
+    def __init__(self, message: str, code: str = "") -> None:
+        super().__init__(message)
+        self.code = code
 
 
 @dataclass(frozen=True)
@@ -90,7 +103,9 @@ class Api:
         answer = self.ask(method, path, **arguments)
         if answer.status not in {200, 201}:
             text = answer.body.decode("utf-8", "replace")[:300]
-            raise Failed(f"{method} {self.base}{path} answered {answer.status}: {text}")
+            raise Failed(
+                f"{method} {self.base}{path} answered {answer.status}: {text}", answer.code
+            )
         document: dict[str, Any] = json.loads(answer.body)
         return document
 
@@ -159,6 +174,8 @@ def _purchase(merchant: Api, agent: Api, payment: dict[str, Any]) -> tuple[Row, 
     keyed_headers = headers | {"Idempotency-Key": key}
     pay = json.dumps(payment).encode()
     answers = at_once(lambda _: agent.ask("POST", path, pay, keyed_headers))
+    if answers[0].code == MANDATE_REQUIRED:
+        raise Failed("the demo agent needs a mandate: skipping the purchase demo", MANDATE_REQUIRED)
     paid = [answer for answer in answers if answer.status == 200]
     for status in sorted({answer.status for answer in answers} - {200}):
         example = next(answer for answer in answers if answer.status == status)
@@ -218,6 +235,9 @@ def main() -> None:
         say(f"{intro}, to Sarvex, for each provider")
         rows += [through(handler, merchant, agent, sandbox) for handler in handlers]
     except Failed as failure:
+        if failure.code == MANDATE_REQUIRED:
+            say(str(failure))
+            return
         sys.exit(f"sarvex: {failure}")
     show("\n".join(["", *table(rows)]))
     if not all(_is_expected(row) for row in rows):

@@ -15,6 +15,7 @@ from sarvex.dev.private import write_private
 from sarvex.dev.supervisor import Supervisor
 
 MERCHANT = "demo"
+PAYPAL_RECIPIENT = "supplier@example.com"
 ROLES = ("merchant", "agent", "operator")
 # Who signs in: the order pages know members, the back office knows staff.
 MEMBERS = {"demo-viewer": "viewer", "demo-manager": "manager"}
@@ -32,6 +33,8 @@ class Demo:
     api_keys: dict[str, str] = field(default_factory=dict)
     complete: bool = False
     handlers: list[str] = field(default_factory=list)  # connected to their simulators
+    cardholder: str = ""  # at Stripe's simulator
+    connected_account: str = ""
 
 
 def new_password() -> str:

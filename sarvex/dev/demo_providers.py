@@ -6,7 +6,7 @@ from orders.handlers.registry import configured_handlers, schema_of
 from orders.merchants.credentials import save_credentials
 from orders.models import ProviderCredential
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.demo import MERCHANT
+from sarvex.dev.demo import MERCHANT, Demo
 
 
 def connect(sandbox: SandboxControl, handler: str, *, service_url: str) -> bool:
@@ -29,3 +29,17 @@ def connect(sandbox: SandboxControl, handler: str, *, service_url: str) -> bool:
                 sandbox.remove_webhooks(endpoint["id"])
         provider.register_webhook(service_url + path)
     return True
+
+
+def prepare_spending(sandbox: SandboxControl, demo: Demo, *, service_url: str) -> None:
+    """Set the card authorization endpoint, and create the cardholder and account if missing."""
+    issuing, accounts = sandbox.issuing(MERCHANT), sandbox.connect(MERCHANT)
+    issuing.configure_authorizations(
+        url=f"{service_url}/handlers/stripe/{MERCHANT}/authorizations",
+        secret=demo.stripe_webhook_secret,
+        delivery="normal",
+    )
+    if all(known["id"] != demo.cardholder for known in issuing.list_all("issuing/cardholders")):
+        demo.cardholder = issuing.create_cardholder()
+    if all(known["id"] != demo.connected_account for known in accounts.accounts()):
+        demo.connected_account = accounts.create_account()

@@ -210,10 +210,15 @@ class Stack:
             elif handler not in demonstration.handlers:
                 say(f"the demo merchant has other credentials: skipping the demo for {handler}")
         if demonstration.handlers:
-            code = self.supervisor.run([sys.executable, "-m", "sarvex.dev.burst"])
-            if code != 0 and not self.ending.is_set():
-                raise Refused("the demonstration failed: see the lines above")
+            self._run_demo("sarvex.dev.burst")
+        if "stripe" in demonstration.handlers and not self.ending.is_set():
+            self._run_demo("sarvex.dev.spending_burst")
         demo.tell(demonstration, self.address)
+
+    def _run_demo(self, module: str) -> None:
+        code = self.supervisor.run([sys.executable, "-m", module])
+        if code != 0 and not self.ending.is_set():
+            raise Refused("the demonstration failed: see the lines above")
 
     def _start_shop(self) -> None:
         """Have somebody receive the demo merchant's webhooks, and print them."""

@@ -33,16 +33,20 @@ def main() -> None:
             demo.write(home, demonstration)
     except CommandError as refusal:
         sys.exit(str(refusal))
-    demonstration.handlers = _connect(sys.argv[1:])
+    _connect(demonstration, sys.argv[1:])
     demo.write(home, demonstration)
 
 
-def _connect(handlers: list[str]) -> list[str]:
-    from sarvex.dev.demo_providers import connect  # imports models
+def _connect(demonstration: Demo, handlers: list[str]) -> None:
+    from sarvex.dev.demo_providers import connect, prepare_spending  # imports models
 
     sandbox = SandboxControl(f"http://127.0.0.1:{os.environ['SANDBOX_PORT']}")
     service_url = f"http://127.0.0.1:{os.environ['PORT']}"
-    return [handler for handler in handlers if connect(sandbox, handler, service_url=service_url)]
+    demonstration.handlers = [
+        handler for handler in handlers if connect(sandbox, handler, service_url=service_url)
+    ]
+    if "stripe" in demonstration.handlers:
+        prepare_spending(sandbox, demonstration, service_url=service_url)
 
 
 def _merchant_keys(demonstration: Demo) -> dict[str, str]:

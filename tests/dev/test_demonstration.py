@@ -13,8 +13,12 @@ import requests
 from django.conf import settings
 from django.contrib.auth.password_validation import validate_password
 
+from orders.sandbox.client import SandboxControl
 from sarvex.dev import demo
+from sarvex.dev.burst import Api
+from sarvex.dev.spending_burst import Spender
 from tests.dev.stacks import RunningStack
+from tests.dev.test_manage import manage
 from tests.dev.test_run import eventually
 from tests.patience import PATIENCE
 from tests.processes import free_port
@@ -35,6 +39,17 @@ FULL_TABLE = {"naive": [50, 50, 50, 50, 0], **dict.fromkeys(["sarvex", *HANDLERS
 def api_keys(stack: RunningStack) -> dict[str, str]:
     """The keys that were printed, by role."""
     return dict(re.findall(r"API key +(\w+) +(\S+)", stack.printed))
+
+
+def spending_totals(stack):
+    """Requests, movements and limit errors of the fifty spends."""
+    [totals] = re.findall(r"^  total +(\d+) +(\d+) +(\d+)$", stack.printed, re.MULTILINE)
+    return [int(number) for number in totals]
+
+
+def spending_ids(stack):
+    """The cardholder's id, then the beneficiaries' ids."""
+    return re.findall(r"^    (?:cardholder|beneficiary) +(\w+)", stack.printed, re.MULTILINE)
 
 
 class TestAPassword:
@@ -59,9 +74,11 @@ class TestDemonstration:
             assert set(keys) == {"merchant", "agent", "operator"}
             [control] = re.findall(r"sandbox Stripe controlled at (\S+)", stack.printed)
             assert requests.get(f"{control}events", timeout=PATIENCE).ok
+            assert spending_totals(stack) == [50, 3, 47]
+            [purchases] = re.findall(r"^  purchases +17 +(\d)", stack.printed, re.MULTILINE)
             orders = self.orders(stack, keys["merchant"])
             assert sorted(order["payment"]["handler"] for order in orders) == sorted(
-                ["stripe", *HANDLERS]
+                ["stripe"] * (1 + int(purchases)) + HANDLERS
             )
             for order in orders:
                 line = stack.await_line(f"order {order['order_id']} confirmed")
@@ -72,6 +89,7 @@ class TestDemonstration:
             }
             assert oct((home / "demo.json").stat().st_mode)[-3:] == "600"
 
+            self.cards_win_when_nothing_else_can_be_paid(stack, control)
             self.survives_a_killed_web_worker(stack)
         finally:
             assert stack.end() == 0, stack.printed
@@ -92,6 +110,38 @@ class TestDemonstration:
         assert table(first) == {name: row for name, row in FULL_TABLE.items() if name != skipped}
         assert table(second) == FULL_TABLE
         assert api_keys(first) == api_keys(second)
+        assert spending_totals(second) == [50, 3, 47]
+        assert len(spending_ids(first)) == 3
+        assert spending_ids(first) == spending_ids(second)
+
+    @pytest.mark.full_proof
+    def test_starts_after_the_spending_controls_were_turned_on(self, home):
+        first = RunningStack(home).await_ready()
+        changes = [
+            manage(home, "set_agent", "demo", "default", "--mandate=required"),
+            manage(home, "set_merchant", "demo", "--confirmations=required"),
+        ]
+        assert first.end() == 0, first.printed
+        assert [change.returncode for change in changes] == [0, 0]
+
+        second = RunningStack(home).await_ready()
+
+        assert second.end() == 0, second.printed
+        assert "skipping the purchase demo" in second.printed
+        assert "skipping the mandate demo" in second.printed
+
+    def cards_win_when_nothing_else_can_be_paid(self, stack, control_url):
+        """Card payments take a detour through the simulator, so they rarely win the demo."""
+        known, sandbox = demo.read(stack.home), SandboxControl(control_url.split("/_sandbox")[0])
+        merchant = Api(stack.url, known.api_keys["merchant"])
+        spender = Spender(merchant, Api(stack.url, "wrong"), sandbox, known.stripe_secret_key)
+        cardholder, beneficiary, _ = spending_ids(stack)
+
+        outcomes, movements = spender.burst(beneficiary, cardholder)
+
+        assert movements == [0, 0, 3]
+        assert outcomes[2] == {"spent": 3, "mandate_limit_exceeded": 13}
+        assert "mandate_limit_exceeded" not in outcomes[0] + outcomes[1]
 
     def orders(self, stack: RunningStack, key: str) -> Any:
         url = f"http://127.0.0.1:{stack.port}/merchants/demo/orders"

@@ -29,7 +29,7 @@ def classify(request: Request) -> Classification:
     if request.method == "GET":
         return Classification("read")
     if request.path == payouts_api.PREFIX:
-        return Classification("other", payouts_api.sender_batch_id(request))
+        return Classification("payout", payouts_api.sender_batch_id(request))
     kind = MONEY.get((collection, verb)) if request.method == "POST" else None
     if kind is None:
         return Classification("other")

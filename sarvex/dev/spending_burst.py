@@ -1,0 +1,184 @@
+"""Fifty simultaneous spends under a mandate that allows three, counted at the simulator."""
+
+from __future__ import annotations
+
+import json
+import os
+import secrets
+import sys
+from collections import Counter
+from dataclasses import dataclass
+from functools import partial
+from typing import Any
+
+from orders.sandbox.client import SandboxControl, SandboxRefused
+from sarvex.dev import demo
+from sarvex.dev.burst import AMOUNT, PAYMENT, REQUESTS, SESSION, Answer, Api, Failed, at_once
+from sarvex.dev.console import say, show
+from sarvex.dev.servers import default_home
+
+ALLOWED = 3
+KINDS = ("purchases", "payouts", "cards")
+BASE = f"/merchants/{demo.MERCHANT}"
+SPENT, LIMIT_EXCEEDED = "spent", "mandate_limit_exceeded"
+
+
+@dataclass(frozen=True)
+class Spender:
+    """The demo merchant, its agent and its account at Stripe's simulator."""
+
+    merchant: Api
+    agent: Api
+    sandbox: SandboxControl
+    account: str
+
+    def beneficiary(self, handler: str, name: str, destination: str) -> str:
+        """Return the beneficiary with this destination, saving it on the first run."""
+        for saved in self.merchant.read("GET", f"{BASE}/beneficiaries?limit=100")["data"]:
+            if (saved["handler"], saved["destination"]) == (handler, destination):
+                return str(saved["id"])
+        body = {"handler": handler, "name": name, "destination": destination}
+        return str(self.create(f"{BASE}/beneficiaries", body)["id"])
+
+    def create(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
+        return self.merchant.read("POST", path, **_keyed(body))
+
+    def burst(self, beneficiary: str, cardholder: str) -> tuple[list[Counter[str]], list[int]]:
+        """Return the outcomes of the requests and the new movements, both in order of `KINDS`."""
+        terms = {"agent": "default", "currency": "usd", "max_total": ALLOWED * AMOUNT}
+        mandate = self.create(f"{BASE}/mandates", {**terms, "beneficiaries": [beneficiary]})["id"]
+        card = self.create(f"{BASE}/cards", {"mandate": mandate, "cardholder": cardholder})
+        preparers = (
+            partial(self._purchase, mandate),
+            partial(self._payout, mandate, beneficiary),
+            partial(self._card_payment, card["reference"]),
+        )
+        spends = [preparers[number % len(KINDS)]() for number in range(REQUESTS)]
+        answers: list[list[Answer]] = [[] for _ in KINDS]
+
+        def send(number: int) -> Answer:
+            answer = spends[number]()
+            answers[number % len(KINDS)].append(answer)
+            return answer
+
+        before = self._movements()
+        at_once(send)
+        purchases, payouts, card_payments = answers
+        outcomes = [
+            Counter(map(_outcome, purchases)),
+            Counter(map(_outcome, payouts)),
+            self._capture_approved(card["id"], card_payments),
+        ]
+        return outcomes, [new - old for new, old in zip(self._movements(), before, strict=True)]
+
+    def _purchase(self, mandate: str) -> partial[Answer]:
+        path = f"/checkout/{self.create('/checkout', SESSION)['id']}/complete"
+        return partial(self.agent.ask, "POST", path, **_keyed({**PAYMENT, "mandate": mandate}))
+
+    def _payout(self, mandate: str, beneficiary: str) -> partial[Answer]:
+        reference = f"DEMO-{secrets.token_hex(4)}"
+        body = {"beneficiary": beneficiary, "amount": AMOUNT, "reference": reference}
+        path = f"{BASE}/mandates/{mandate}/executions"
+        return partial(self.agent.ask, "POST", path, **_keyed(body))
+
+    def _card_payment(self, reference: str) -> partial[Answer]:
+        stripe, path = (
+            Api(self.sandbox.base_url, self.account),
+            "test_helpers/issuing/authorizations",
+        )
+        return partial(
+            stripe.ask, "POST", f"/v1/{path}", f"card={reference}&amount={AMOUNT}".encode()
+        )
+
+    def _capture_approved(self, card: str, answers: list[Answer]) -> Counter[str]:
+        """Capture what was approved, as a seller does, and return each payment's outcome."""
+        recorded = self.merchant.read("GET", f"{BASE}/cards/{card}/authorizations?limit=100")
+        reasons = {
+            authorization["reference"]: request["reason"]
+            for authorization in recorded["data"]
+            for request in authorization["requests"]
+        }
+        outcomes = Counter(_outcome(answer) for answer in answers if answer.status != 200)
+        for payment in (json.loads(answer.body) for answer in answers if answer.status == 200):
+            reason = payment["request_history"][0]["reason"]
+            if payment["approved"]:
+                self.sandbox.issuing(self.account).capture(payment["id"])
+                outcomes[SPENT] += 1
+            elif reason == "webhook_declined":
+                outcomes[reasons.get(payment["id"]) or reason] += 1
+            else:  # `spending_controls` is the card's copy of the mandate's limit
+                outcomes[LIMIT_EXCEEDED if reason == "spending_controls" else reason] += 1
+        return outcomes
+
+    def _movements(self) -> list[int]:
+        return [
+            self.sandbox.summary(self.account).charges,
+            len(self.sandbox.connect(self.account).transfers()),
+            len(self.sandbox.issuing(self.account).transactions(type="capture")),
+        ]
+
+
+def _keyed(body: dict[str, Any]) -> dict[str, Any]:
+    key = f"demo-{secrets.token_hex(8)}"
+    headers = {"Content-Type": "application/json", "Idempotency-Key": key}
+    return {"body": json.dumps(body).encode(), "headers": headers}
+
+
+def _outcome(answer: Answer) -> str:
+    return SPENT if answer.status == 200 else answer.code or f"HTTP {answer.status}"
+
+
+def table(outcomes: list[Counter[str]], movements: list[int]) -> list[str]:
+    """Return a line for each kind of spend, and one with the totals."""
+    rows = [
+        (counts.total(), moved, counts[LIMIT_EXCEEDED])
+        for counts, moved in zip(outcomes, movements, strict=True)
+    ]
+    totals = [sum(column) for column in zip(*rows, strict=True)]
+    lines = {"": ("requests", "movements", "limit errors"), **dict(zip(KINDS, rows, strict=True))}
+    return [
+        f"  {name:10}{requests:>8}{moved:>12}{errors:>15}"
+        for name, (requests, moved, errors) in {**lines, "total": totals}.items()
+    ]
+
+
+def main() -> None:
+    """Print the table and the demo's ids; exit 1 if more moved than the mandate allows."""
+    known = demo.read(default_home())
+    assert known is not None, "the demo merchant has been seeded"
+    service = f"http://127.0.0.1:{os.environ['PORT']}"
+    spender = Spender(
+        Api(service, known.api_keys["merchant"]),
+        Api(service, known.api_keys["agent"]),
+        SandboxControl(f"http://127.0.0.1:{os.environ['SANDBOX_PORT']}"),
+        known.stripe_secret_key,
+    )
+    recipients = {"stripe": known.connected_account, "paypal": demo.PAYPAL_RECIPIENT}
+    say(f"{REQUESTS} spends at once under a mandate that allows {ALLOWED}")
+    try:
+        beneficiaries = {
+            handler: spender.beneficiary(handler, f"Demo supplier ({handler})", destination)
+            for handler, destination in recipients.items()
+            if handler in known.handlers
+        }
+        outcomes, movements = spender.burst(beneficiaries["stripe"], known.cardholder)
+    except (Failed, SandboxRefused) as failure:
+        if isinstance(failure, Failed) and failure.code == "confirmation_required":
+            say("the demo merchant requires confirmations: skipping the mandate demo")
+            return
+        sys.exit(f"sarvex: {failure}")
+    show("\n".join(["", *table(outcomes, movements), ""]))
+    # A busy machine can miss a card's deadline. That declines the payment, and is no failure.
+    for kind, counts in zip(KINDS, outcomes, strict=True):
+        for outcome in sorted(counts.keys() - {SPENT, LIMIT_EXCEEDED}):
+            say(f"{kind}: {counts[outcome]} ended with {outcome}")
+    show(f"  spending guide {service}/admin/docs/spending.md")
+    show(f"    cardholder   {known.cardholder}")
+    for handler, beneficiary in beneficiaries.items():
+        show(f"    beneficiary  {beneficiary}   ({handler}: {recipients[handler]})")
+    if sum(movements) > ALLOWED:
+        sys.exit(f"sarvex: {sum(movements)} movements under a mandate that allows {ALLOWED}")
+
+
+if __name__ == "__main__":
+    main()

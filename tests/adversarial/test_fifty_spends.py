@@ -1,0 +1,91 @@
+"""Fifty simultaneous spends against two web processes, under a mandate that allows three."""
+
+from __future__ import annotations
+
+from collections import Counter
+from functools import partial
+from itertools import cycle, islice
+
+import pytest
+
+from tests.cards import card_from, issuing_of, post_card
+from tests.mandates import new_mandate, spent_and_held
+from tests.payouts import connect, execute, new_beneficiary
+from tests.shop import new_key, open_shop
+from tests.threads import at_once
+
+AMOUNT, LIMIT_EXCEEDED = 3500, "mandate_limit_exceeded"
+
+
+class Spends:
+    """Each kind of spend is prepared first, and returns `spent` or its error's code when called."""
+
+    def __init__(self, shop, limit):
+        self.shop, self.issuing = shop, issuing_of(shop)
+        self.payees = {handler: new_beneficiary(shop, handler) for handler in shop.handlers}
+        self.mandate = new_mandate(shop, beneficiaries=list(self.payees.values()), **limit)
+        self.card = card_from(shop, post_card(shop, self.mandate))
+        # Only Sarvex enforces the limit, and a slow machine does not time out.
+        self.issuing.update_card(self.card.reference, spending_controls={"spending_limits": ""})
+        url = f"{shop.url}/handlers/stripe/{shop.id}/authorizations"
+        self.issuing.configure_authorizations(url=url, secret="whsec_test", timeout_ms=60_000)
+
+    def purchase(self):
+        checkout = self.shop.checkout()
+        return lambda: self._outcome(self.shop.complete(checkout, new_key(), mandate=self.mandate))
+
+    def transfer(self, handler="stripe"):
+        send = partial(execute, self.shop, self.mandate, self.payees[handler], amount=AMOUNT)
+        return lambda: self._outcome(send())
+
+    def paypal_payout(self):
+        return self.transfer("paypal")
+
+    def card_payment(self):
+        reference = self.card.reference
+
+        def pay():
+            payment = self.issuing.authorize(reference, AMOUNT)
+            if payment["approved"]:
+                return "spent"
+            [ours] = [a for a in self.card.authorizations() if a["reference"] == payment["id"]]
+            return ours["requests"][0]["reason"]
+
+        return pay
+
+    @staticmethod
+    def _outcome(response):
+        return "spent" if response.status in (200, 202) else response.json()["code"]
+
+    def movements(self):
+        """Return the amounts that the simulators have moved or hold."""
+        records = [
+            *connect(self.shop).transfers(),
+            *self.shop.provider("paypal").act("list_payouts")["payouts"],
+            *(payment for payment in self.issuing.authorizations() if payment["approved"]),
+        ]
+        charges = [payment.captured for payment in self.shop.provider().payments()]
+        return charges + [record["amount"] for record in records]
+
+
+KINDS = [Spends.purchase, Spends.transfer, Spends.paypal_payout, Spends.card_payment]
+TOTAL = {"max_total": 4 * AMOUNT - 1}
+
+
+@pytest.mark.parametrize(
+    ("kinds", "limit"),
+    [
+        *(pytest.param([kind], TOTAL, id=kind.__name__) for kind in KINDS),
+        pytest.param(KINDS, TOTAL, id="mixed"),
+        pytest.param(KINDS[::-1], {"max_purchases": 3}, id="mixed_by_count"),
+    ],
+)
+def test_three_move_and_47_are_refused(web, stripe, kinds, limit):
+    shop = open_shop("acme", handlers=("stripe", "paypal")).at(web)
+    spends = Spends(shop, limit)
+
+    outcomes = at_once(*(prepare(spends) for prepare in islice(cycle(kinds), 50)))
+
+    assert spends.movements() == [AMOUNT] * 3
+    assert Counter(outcomes) == {"spent": 3, LIMIT_EXCEEDED: 47}
+    assert sum(spent_and_held(shop, spends.mandate)) == 3 * AMOUNT
