@@ -186,6 +186,8 @@ class TestPayouts:
             payouts.read_payout(batch["id"])
             handler_of(shop).client.get(f"/v1/payments/payouts-item/{batch['item_id']}")
         payouts.repeat_payout(request)
+        now = timezone.now()
+        assert len(list(payouts.payouts_made(now - timedelta(hours=1), now))) == 11
         payouts.read_payout("MISSING123456")
         for options in {"payout_balance": 0}, {"payouts": False}:
             paypal.configure(**options)
@@ -198,9 +200,10 @@ class TestPayouts:
             "POST /v1/payments/payouts 400": 1,
             "POST /v1/payments/payouts 403": 1,
             "POST /v1/payments/payouts 422": 1,
-            "GET /v1/payments/payouts/{id} 200": 12,
+            "GET /v1/payments/payouts/{id} 200": 23,
             "GET /v1/payments/payouts/{id} 404": 1,
             "GET /v1/payments/payouts-item/{payout_item_id} 200": 11,
+            "GET /v1/notifications/webhooks-events 200": 2,
         }
         for event in paypal.events():
             schemas.check_event(json.loads(event.body))

@@ -60,7 +60,7 @@ class Client:
         """Call an SDK method that moves no money."""
         return self._with_token(lambda token: self._sdk(method, options, token))
 
-    def get(self, path: str, **query: str) -> Response:
+    def get(self, path: str, /, **query: str) -> Response:
         """Read from an API that the SDK lacks."""
 
         def send(token: str) -> RawResponse:

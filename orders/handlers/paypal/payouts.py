@@ -2,15 +2,30 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 
-from orders.handlers.base import NO_SUCH_ID, OTHER_PAYMENT, PROVIDER, Outcome, Result
+from orders.handlers.base import (
+    NO_SUCH_ID,
+    OTHER_PAYMENT,
+    PROVIDER,
+    Outcome,
+    ProviderUnreadable,
+    Result,
+)
 from orders.handlers.connections import begun_within
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import PayoutProvider, PayoutRequest, PayoutState, ProviderPayout
-from orders.handlers.paypal import batches, custom_ids, errors, payout_errors, recipients
+from orders.handlers.paypal import (
+    batches,
+    custom_ids,
+    errors,
+    payout_errors,
+    payout_history,
+    recipients,
+)
 from orders.handlers.paypal.errors import PayPalError
 from orders.handlers.paypal.handler import PayPalHandler
 from orders.handlers.paypal.money import AMOUNTS
@@ -89,6 +104,13 @@ class PayPalPayouts(PayoutProvider):
             return batches.parse(batches.read(self._client, reference), self._merchant_id)
         except PayPalError:
             return None
+
+    def payouts_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayout]:
+        try:
+            for batch_id in payout_history.batch_ids(self._client, begin, end):
+                yield batches.parse(batches.read(self._client, batch_id), self._merchant_id)
+        except PayPalError as error:
+            raise ProviderUnreadable(str(error)) from error
 
     def _outcome(self, batch_id: str, operation_id: str, destination: str) -> Outcome:
         """Read a batch, and return its outcome if it is this operation's."""

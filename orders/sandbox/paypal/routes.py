@@ -10,7 +10,7 @@ from .formats import Record, find, reject
 
 ROUTE = re.compile(
     r"/(?:v2/checkout|v2/payments|v1/customer|v1/reporting|v1/notifications)"
-    r"/([a-z]+)(?:/([^/]+))?(?:/([a-z]+))?"
+    r"/([a-z-]+)(?:/([^/]+))?(?:/([a-z]+))?"
 )
 MONEY: dict[tuple[str, str], Kind] = {
     ("orders", "capture"): "charge",
@@ -61,6 +61,8 @@ def _read(account: Account, request: Request, collection: str, record_id: str) -
         return searches.transactions(account, request)
     if collection == "disputes" and not record_id:
         return searches.disputes(account, request)
+    if collection == "webhooks-events" and not record_id:
+        return searches.events(account, request)
     if collection == "webhooks" and record_id == webhooks.webhook_id(account):
         return {"id": record_id, "url": "https://example.com/", "event_types": [{"name": "*"}]}
     if collection == "orders":

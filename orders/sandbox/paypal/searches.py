@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 from urllib.parse import urlencode
 
+import orjson
+
 from ..simulator import Account, Rejected, Request, Response
 from . import ledger, rendering
 from .formats import Record, format_time, merchant_id, money, parse_time, reject
@@ -81,6 +83,22 @@ def disputes(account: Account, request: Request) -> Record:
         for dispute in matches[first:last]
     ]
     return {**({"items": items} if items else {}), "links": links}
+
+
+def events(account: Account, request: Request) -> Record:
+    query, now = request.query, account.clock.now()
+    begin = parse_time(query["start_time"]) if "start_time" in query else 0
+    end = parse_time(query["end_time"]) if "end_time" in query else now
+    matches = [
+        orjson.loads(event.body)
+        for event in reversed(account.events)
+        if begin <= event.created <= end and query.get("event_type") in (None, event.type)
+    ]
+    first = _number(request, "start_index", 0)
+    last = first + _page_size(account, request, 10)
+    url = f"{rendering.HOST}{request.path}?{urlencode({**query, 'start_index': last})}"
+    links = [{"href": url, "rel": "next", "method": "GET"}] if last < len(matches) else []
+    return {"events": matches[first:last], "count": len(matches[first:last]), "links": links}
 
 
 def _row(account: Account, row: Record) -> Record:

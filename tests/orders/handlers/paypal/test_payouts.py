@@ -7,8 +7,9 @@ from dataclasses import replace
 from datetime import timedelta
 
 import pytest
+from django.utils import timezone
 
-from orders.handlers.base import Result
+from orders.handlers.base import ProviderUnreadable, Result
 from orders.handlers.payouts import InvalidDestination, PayoutState
 from orders.handlers.paypal import batches, custom_ids, errors, events, payout_errors
 from orders.handlers.paypal.payouts import PayPalPayouts
@@ -236,6 +237,29 @@ class TestRepeating:
         paypal.configure(**options)
 
         assert payouts_of(shop).repeat_payout(payout_request(shop)).result is UNKNOWN
+
+
+class TestListing:
+    def listed(self, shop, *, hours_ago=0):
+        middle, hour = timezone.now() - timedelta(hours=hours_ago), timedelta(hours=1)
+        payouts = payouts_of(shop).payouts_made(middle - hour, middle + hour)
+        return [payout.reference for payout in payouts]
+
+    def test_finds_our_batches_on_every_page_of_the_webhook_history(self, shop, paypal):
+        paypal.configure(page_size=2)
+        ours = [batch_in(shop, *statuses)[1] for statuses in ([], ["SUCCESS"], [], [])]
+        batch_in(shop, operation_id="payroll-2026-12")
+
+        assert self.listed(shop) == sorted(ours)
+        assert self.listed(shop, hours_ago=2) == []
+
+    @pytest.mark.parametrize("path", ["/v1/notifications/*", "/v1/payments/payouts/*"])
+    def test_never_skips_what_it_cannot_read(self, shop, paypal, path):
+        batch_in(shop)
+        paypal.fault("error_before", method="GET", path=path, status=200, body="{}")
+
+        with pytest.raises(ProviderUnreadable):
+            self.listed(shop)
 
 
 class TestEvents:
