@@ -25,6 +25,7 @@ SYSTEM = (
     "tests/idempotency/test_stopping.py",
     "tests/orders/payments/test_lost_commits.py",
     "tests/orders/sandbox/test_journal.py",
+    "tests/orders/sandbox/test_real_time.py::test_state_survives",
     "tests/orders/sandbox/test_restart.py",
     "tests/orders/webhooks/test_killed_senders.py",
     "tests/orders/webhooks/test_send.py::TestASenderThatIsToEnd",
@@ -48,6 +49,7 @@ SYSTEM = (
     "tests/orders/reconciliation/test_after_restore.py",
     # These fuzz, repeat races or wait for real timeouts.
     "tests/adversarial/test_any_order.py",
+    "tests/adversarial/test_fifty_spends.py",
     "tests/adversarial/test_histories.py",
     "tests/adversarial/test_money_races.py",
     "tests/orders/handlers/test_stripe_errors.py::test_a_connection_that_fails",
