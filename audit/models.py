@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 from django.db import models
+from django.db.models.fields.json import KT
 from django.db.models.functions import Now
+
+MANDATE_ID = KT("handler_response__mandate_id")
+# A mandate's changes and denials, without the entries of its operations.
+ABOUT_A_MANDATE = models.Q(operation_id="", handler_response__has_key="mandate_id")
 
 
 class MutationAttempt(models.Model):
@@ -74,6 +79,13 @@ class MutationAttempt(models.Model):
                 fields=["request_id"],
                 name="trail_of_a_request",
                 condition=~models.Q(request_id=""),
+            ),
+            models.Index(
+                MANDATE_ID,
+                "local_status",
+                "mutation_id",
+                name="trail_of_a_mandate",
+                condition=ABOUT_A_MANDATE,
             ),
         ]
 
