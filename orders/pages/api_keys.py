@@ -11,6 +11,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
+from orders.merchants.mandate_requirement import NotAnAgent
 from orders.merchants.merchants import (
     NameReserved,
     create_api_key,
@@ -43,6 +44,12 @@ class KeyForm(forms.Form):
         help_text="Whose it is, such as the name of a server. Keys of one name and role count as"
         " one client: give a replacement its predecessor's name.",
     )
+    requires_mandate = forms.BooleanField(
+        label="Require a mandate",
+        required=False,
+        help_text="For an agent: it can pay only under a mandate. This applies to all agent keys"
+        " with the same name.",
+    )
     intent = forms.RegexField("^[0-9a-f]{32}$", widget=forms.HiddenInput)
 
 
@@ -67,6 +74,8 @@ def _listed(
             "id": key.id,
             "prefix": key.prefix,
             "actor": key.actor,
+            "is_agent": key.role == ApiKey.Role.AGENT,
+            "requires_mandate": key.requires_mandate,
             "created": told(key.created_at),
             "used": told(key.last_used_at),
             "revoked": told(key.revoked_at),
@@ -97,7 +106,11 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
             actor=actor_of(member),
             now=now,
             intent=f"{member.merchant_id}:{said['intent']}:{said['role']}",
+            requires_mandate=said["requires_mandate"],
         )
+    except NotAnAgent:
+        form.add_error("requires_mandate", "Only an agent key can require a mandate.")
+        return _listed(request, member, form, status=400)
     except NameReserved as error:
         form.add_error("name", f"Choose another name: {error}.")
         return _listed(request, member, form, status=400)

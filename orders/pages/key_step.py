@@ -1,4 +1,4 @@
-"""Ending an API key."""
+"""Action forms that revoke an API key or set whether it needs a mandate."""
 
 from __future__ import annotations
 
@@ -8,17 +8,19 @@ from django.urls import reverse
 from django.utils import timezone
 
 from idempotency.answers import Claim
+from orders.errors import Invalid
+from orders.merchants.mandate_requirement import NotAnAgent, set_mandate_requirement
 from orders.merchants.merchants import NoSuchKey, revoke_api_key
 from orders.models import ApiKey
 from orders.people.forms.steps import Step
 
+NOT_AN_AGENT = "Only a valid agent key can require a mandate."
 
-class RevokeKey(Step[ApiKey]):
-    """Have a key refused everywhere, for good."""
 
-    route, permission = "revoke_api_key", "orders.change_apikey"
-    title, button_words, is_grave = "Revoke", "Revoke the key", True
-    section = "keys"
+class KeyStep(Step[ApiKey]):
+    """An action on a valid key."""
+
+    permission, section = "orders.change_apikey", "keys"
 
     @property
     def back(self) -> str:
@@ -40,6 +42,61 @@ class RevokeKey(Step[ApiKey]):
             ("Acts as", self.row.actor),
             ("Last used", self.viewer.clock.brief(used) if used else "never"),
         ]
+
+
+class RequireMandate(KeyStep):
+    """Let the agent keys with this key's name spend only under a mandate."""
+
+    route, is_required = "require_mandate", True
+    title, button_words = "Require a mandate", "Require a mandate"
+
+    def obstacles(self) -> list[str]:
+        if self.row.role != ApiKey.Role.AGENT:
+            return [NOT_AN_AGENT]
+        return super().obstacles()
+
+    def sentences(self) -> list[str]:
+        return [
+            (
+                f"Every agent key named {self.row.name}, including future ones, can then pay only"
+                " under a mandate. Payments that name no mandate are rejected."
+            )
+        ]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        # A key of another role can have an agent's name.
+        if obstacles := self.obstacles():
+            raise Invalid(obstacles[0])
+        try:
+            set_mandate_requirement(
+                merchant_id=self.row.merchant_id,
+                name=self.row.name,
+                required=self.is_required,
+                actor=claim.actor,
+                now=timezone.now(),
+            )
+        except NotAnAgent as error:
+            raise Invalid(NOT_AN_AGENT) from error
+        needs = "needs a" if self.is_required else "needs no"
+        return f"{self.row.name} {needs} mandate. The change applies within 5 seconds."
+
+
+class WaiveMandate(RequireMandate):
+    """Undo `RequireMandate`."""
+
+    route, is_required = "waive_mandate", False
+    title, button_words = "Stop requiring a mandate", "Allow payments without a mandate"
+    is_grave = True
+
+    def sentences(self) -> list[str]:
+        return [f"Every agent key named {self.row.name} can then pay any amount for any checkout."]
+
+
+class RevokeKey(KeyStep):
+    """Have a key refused everywhere, for good."""
+
+    route = "revoke_api_key"
+    title, button_words, is_grave = "Revoke", "Revoke the key", True
 
     def sentences(self) -> list[str]:
         """Say what follows."""

@@ -17,6 +17,7 @@ from orders.models import ApiKey, Member
 from orders.pages import errors
 from orders.pages.rendering import frame_context, page
 from orders.people.sign_in import second_factor
+from orders.people.spending.steps import WIDEN
 from orders.people.viewer import NO_COPY, SharedView, Viewer
 
 View = Callable[..., HttpResponseBase]
@@ -35,6 +36,9 @@ MANAGERS = EVERY_MEMBER | {
     "orders.redeliver_events",
     "orders.add_comment",
     "orders.add_intendedrepeat",
+    "orders.stop_mandate",
+    "orders.freeze_card",
+    WIDEN,
 }
 
 

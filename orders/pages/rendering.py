@@ -12,11 +12,13 @@ from django.urls import reverse
 
 from orders.models import Member, Merchant, WebhookEndpoint
 from orders.people.menu import Menu, MenuItem
+from orders.people.spending.approvals import pending
 from orders.people.viewer import NO_COPY
 
 # The menu: the name of each address, and its words. Pages below it name it as their section.
 MENU = {
     "purchases": "Orders",
+    "mandates": "Spending",
     "totals": "Totals",
     "exports": "Exports",
     "what-happened": "What happened?",
@@ -24,6 +26,7 @@ MENU = {
     "webhooks": "Webhooks",
     "settings": "Settings",
 }
+SECTIONS = {"purchases": "orders", "mandates": "spending"}
 
 
 def page(
@@ -44,9 +47,11 @@ def page(
 
 def frame_context(member: Member) -> dict[str, Any]:
     """Return what the frame around a member's pages shows."""
+    approvals = pending(member.merchant.confirmation_intents.all()).count()
     return {
         "merchant": member.merchant,
-        "menu": _menu(),
+        "menu": _menu(approvals),
+        "pending_approvals": approvals,
         "search_address": reverse("pages:search"),
         "person": member.user.get_username(),
         "role": member.role,
@@ -55,11 +60,14 @@ def frame_context(member: Member) -> dict[str, Any]:
     }
 
 
-def _menu() -> Menu:
+def _menu(approvals: int) -> Menu:
     items = [
-        MenuItem(words, reverse(f"pages:{name}"), section="orders" if name == "purchases" else name)
+        MenuItem(words, reverse(f"pages:{name}"), section=SECTIONS.get(name, name))
         for name, words in MENU.items()
     ]
+    if approvals:  # the menu item leads straight to them
+        spending = MenuItem("Spending", reverse("pages:approvals"), "spending", approvals)
+        items = [spending if item.section == spending.section else item for item in items]
     return Menu.of(items, shown=len(items))
 
 

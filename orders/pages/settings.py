@@ -9,6 +9,7 @@ from django import forms
 from django.contrib import messages
 from django.contrib.auth import update_session_auth_hash
 from django.contrib.auth.forms import PasswordChangeForm
+from django.core.exceptions import BadRequest
 from django.db import transaction
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
@@ -68,6 +69,23 @@ def change_time_zone(request: HttpRequest, member: Member) -> HttpResponse:
         now=timezone.now(),
     )
     messages.success(request, f"Times are told in {chosen} from now on.")
+    return redirect("pages:settings")
+
+
+@require_POST
+@for_managers
+def change_confirmations(request: HttpRequest, member: Member) -> HttpResponse:
+    """Set whether API requests that widen spending need a manager's approval."""
+    choice = request.POST.get("confirmations")
+    if choice not in ("required", "optional"):
+        raise BadRequest("not a choice of this form")
+    set_merchant(
+        merchant_id=member.merchant_id,
+        changes={"confirmations": choice},
+        actor=actor_of(member),
+        now=timezone.now(),
+    )
+    messages.success(request, f"Approvals are now {choice}.")
     return redirect("pages:settings")
 
 

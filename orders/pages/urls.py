@@ -9,6 +9,7 @@ from orders.errors import NotFound
 from orders.models import ApiKey, WebhookEndpoint
 from orders.pages import (
     api_keys,
+    onboarding,
     redirects,
     settings,
     webhook_deliveries,
@@ -16,7 +17,7 @@ from orders.pages import (
     webhooks,
 )
 from orders.pages.evidence import evidence
-from orders.pages.key_step import RevokeKey
+from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
 from orders.pages.members import for_viewers
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
 from orders.pages.what_happened import asked
@@ -24,6 +25,7 @@ from orders.people.email import own_email
 from orders.people.forms.claims import INTENT
 from orders.people.forms.steps import StepView
 from orders.people.forms.webhook_steps import Delete, RedeliverSince
+from orders.people.spending.approvals import approval_page
 from orders.people.urls import shared_paths
 from orders.people.viewer import Viewer
 
@@ -75,6 +77,7 @@ def _key(viewer: Viewer, prefix: str) -> ApiKey:
 
 
 ENDPOINT, DELIVERY = "webhooks/<endpoint-id:endpoint_id>", "webhooks/<delivery-id:delivery_id>"
+BENEFICIARY = "spending/beneficiaries/<ben-id:beneficiary_id>"
 
 urlpatterns = [
     *shared_paths(for_viewers),
@@ -88,6 +91,20 @@ urlpatterns = [
     path(
         "keys/<key-prefix:prefix>/revoke", for_viewers(StepView(RevokeKey, _key)), name="revoke-key"
     ),
+    path(
+        "keys/<key-prefix:prefix>/require-mandate",
+        for_viewers(StepView(RequireMandate, _key)),
+        name="require-mandate",
+    ),
+    path(
+        "keys/<key-prefix:prefix>/waive-mandate",
+        for_viewers(StepView(WaiveMandate, _key)),
+        name="waive-mandate",
+    ),
+    # The API's `approval_url`.
+    path("confirmations/<ci-id:intent_id>", for_viewers(approval_page), name="confirmation"),
+    path(f"{BENEFICIARY}/onboarding-link", onboarding.create_link, name="onboarding-link"),
+    path(f"{BENEFICIARY}/check", onboarding.check, name="check-beneficiary"),
     path("webhooks", webhooks.webhooks, name="webhooks"),
     path("webhooks/new", webhooks.create, name="create-webhook"),
     path(ENDPOINT, webhooks.webhook, name="webhook"),
@@ -105,6 +122,7 @@ urlpatterns = [
     path(f"{DELIVERY}/send-again", webhook_steps.send_again, name="send-webhook-again"),
     path("settings", settings.settings, name="settings"),
     path("settings/time-zone", settings.change_time_zone, name="time-zone"),
+    path("settings/confirmations", settings.change_confirmations, name="confirmations"),
     path("settings/password", settings.password, name="password"),
     path("settings/email", for_viewers(own_email), name="email"),
     path("<order-id:order_id>/evidence", evidence, name="evidence"),

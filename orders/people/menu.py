@@ -12,6 +12,7 @@ class MenuItem:
     words: str
     address: str
     section: str = ""
+    pending: int = 0  # requests that wait for approval
 
 
 @dataclass(frozen=True, slots=True)

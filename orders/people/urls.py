@@ -18,6 +18,7 @@ from orders.people.purchases.customer_page import customer
 from orders.people.purchases.purchase_page import purchase
 from orders.people.purchases.repeats import confirm
 from orders.people.purchases.search_page import search_page
+from orders.people.spending.urls import SPENDING
 from orders.people.totals import totals
 from orders.people.viewer import Guard, SharedView, Viewer
 
@@ -78,8 +79,12 @@ def shared_paths(guard: Guard, *, base: str = "", end: str = "") -> list[URLPatt
     """Return the shared pages as one face has them: behind its `guard`, from `base` on.
 
     `end` stands after each address that is not empty: the back office's end with a slash.
+    The spending pages are under `spending/`, whatever the `base`.
     """
-    return [
+    purchases = [
         path(f"{base}{address}{end if address else ''}", guard(view), name=name)
         for address, name, view in SHARED
+    ]
+    return purchases + [
+        path(f"spending/{route}{end}", guard(view), name=name) for route, name, view in SPENDING
     ]

@@ -2,12 +2,31 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 from django import template
 
+from orders.currencies import format_amount
 from orders.handlers.registry import label_of
+from orders.people.spending import labels, links
 from orders.people.viewer import Viewer
+from orders.purchases.history_words import actor_name
 
 register = template.Library()
+
+register.filter("money_in", format_amount)
+register.filter("reason", labels.reason_text)
+register.filter("actor_name", actor_name)
+register.filter("mandate_name", labels.mandate_name)
+register.filter("card_name", labels.card_name)
+register.filter("spending_state", labels.state_of)
+register.simple_tag(links.url_of, name="url_of")
+
+
+@register.simple_tag
+def time(viewer: Viewer, moment: datetime) -> str:
+    """Return a time in the viewer's time zone."""
+    return viewer.clock.brief(moment)
 
 
 @register.simple_tag

@@ -27,9 +27,10 @@ class AmountField(forms.CharField):
         self.label = f"{self.label} in {currency.upper()}"
 
     def clean(self, value: Any) -> Any:
-        """Return the amount in minor units, never rounded."""
+        """Return the amount in minor units, never rounded; None for an empty optional field."""
+        text = super().clean(value)
         try:
-            return read_amount(super().clean(value), self.currency)
+            return read_amount(text, self.currency) if text else None
         except AmountUnreadable as error:
             raise ValidationError(str(error)) from error
 

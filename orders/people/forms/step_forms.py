@@ -42,10 +42,10 @@ class StepForm(forms.Form):
         """Return what the form means; another meaning under the same intent is refused."""
         return {name: value for name, value in self.cleaned_data.items() if name != "intent"}
 
-    def typed(self) -> dict[str, str]:
+    def typed(self) -> dict[str, Any]:
         """Return what the person has written, as it was written."""
         shown = [name for name, field in self.fields.items() if not field.widget.is_hidden]
-        return {name: self.data[name] for name in shown if name in self.data}
+        return {name: self[name].data for name in shown if name in self.data}
 
     def marked(self, refusal: Invalid) -> StepForm:
         """Return the form with what was found wrong beside each field."""

@@ -11,7 +11,7 @@ from idempotency.answers import Answer
 from orders.handlers.base import NOT_SETTLED, REFUND_PENDING
 from orders.purchases.history_words import after_settlement
 
-OK, ACCEPTED, CONFLICT = 200, 202, 409
+OK, CREATED, ACCEPTED, CONFLICT = 200, 201, 202, 409
 NOT_SENT = {502, 503}
 TWICE = "This form had been sent before: nothing was done a second time."
 UNDER_WAY = (
@@ -29,7 +29,7 @@ class Result(NamedTuple):
 
 def result_of(answer: Answer, *, done: str, on_its_way: str, unknown: str) -> Result:
     """Return the sentence that an answer calls for. What is unknown is said to be unknown."""
-    if answer.status == OK:
+    if answer.status in (OK, CREATED):
         if answer.replayed:
             return Result(levels.INFO, f"{done} {TWICE}")
         return Result(levels.SUCCESS, done)

@@ -64,6 +64,7 @@ class Step(Generic[Row]):
     permission: ClassVar[str]
     form_class: ClassVar[type[StepForm]] = StepForm
     section: ClassVar[str] = ""  # the part of the menu that it belongs to
+    template: ClassVar[str] = "people/step.html"
 
     def __init__(self, viewer: Viewer, row: Row) -> None:
         self.viewer = viewer
@@ -134,6 +135,10 @@ class Step(Generic[Row]):
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
         """Do it; return the answer, or in a sentence what was done. Raises `Refusal`."""
         raise NotImplementedError
+
+    def next_url(self, response: Answer | str, claim: Claim) -> str:
+        """Return the page to show after the action."""
+        return self.back
 
     def done(self, form_data: dict[str, Any]) -> str:
         """Return the sentence that says what was done."""
@@ -224,7 +229,7 @@ def _do(request: HttpRequest, step: Step[Any]) -> HttpResponse:
             unknown=step.unknown(form.cleaned_data),
         )
     messages.add_message(request, result.level, result.sentence)
-    return HttpResponseRedirect(step.back, status=SEE_OTHER)
+    return HttpResponseRedirect(step.next_url(answer, claim), status=SEE_OTHER)
 
 
 def _refused(
@@ -282,6 +287,4 @@ def _ask(
         and Operation.objects.filter(IS_WAITING, id=earlier.operation_id).exists(),
         "button": step.button(form),
     }
-    return step.viewer.page(
-        request, "people/step.html", context, section=step.section, status=status
-    )
+    return step.viewer.page(request, step.template, context, section=step.section, status=status)

@@ -184,7 +184,7 @@ def _second_payment(charge: Operation) -> Movement:
 
 def _state_of(operation: Operation) -> MovementState:
     if operation.status != Status.SUCCEEDED:
-        return _unsuccessful_state(operation)
+        return unsuccessful_state(operation)
     if operation.reversed_at is not None:
         return CAME_BACK
     if operation.type == Type.CHARGE and operation.released_at is not None:
@@ -199,7 +199,8 @@ def _state_of(operation: Operation) -> MovementState:
     return DONE[Type(operation.type)]
 
 
-def _unsuccessful_state(operation: Operation) -> MovementState:
+def unsuccessful_state(operation: Operation) -> MovementState:
+    """Return the state of an operation that has not succeeded."""
     if operation.contradicted_by:
         return MOVED_AFTER_ALL
     if operation.is_waiting and operation.type == Type.REFUND:

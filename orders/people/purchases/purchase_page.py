@@ -17,7 +17,7 @@ from orders.core.purchase_states import PurchaseState
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.errors import NotFound
-from orders.models import CheckoutSession, Order, OrphanCharge, RefundRequest
+from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundRequest
 from orders.people.forms.order_offers import Offer, steps_for
 from orders.people.purchases.comments import comments_context
 from orders.people.purchases.customer_page import of_customer, rows_of
@@ -69,6 +69,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
             "address": address_lines((found.order or found.checkout).shipping_address),
             "metadata": _metadata(found.order or found.checkout),
             "names": _names(found),
+            "mandates": _mandates(found.checkout),
             "list_address": viewer.address("purchases"),
             "customer_address": viewer.address("customer", purchase_id=found.id),
             **_evidence(found, viewer),
@@ -177,6 +178,12 @@ def _names(purchase: Purchase) -> list[tuple[str, str]]:
         ("Key", order.idempotency_key if order else ""),
     ]
     return [(name, text) for name, text in names if text]
+
+
+def _mandates(checkout: CheckoutSession) -> list[Mandate]:
+    """Return the mandates of the purchase's payment attempts."""
+    attempts = checkout.operations.filter(mandate__isnull=False)
+    return list(Mandate.objects.filter(id__in=attempts.values("mandate")).order_by("id"))
 
 
 def _others(purchase: Purchase, answer: Answer, viewer: Viewer) -> list[dict[str, Any]]:

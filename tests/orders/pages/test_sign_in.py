@@ -23,6 +23,7 @@ from audit.models import MutationAttempt
 from orders.models import ApiKey, Merchant, Order, WebhookDelivery, WebhookEndpoint
 from orders.pages import urls
 from orders.people.sign_in.hashing import PRIORITY
+from orders.people.spending.urls import SPENDING
 from orders.sandbox.client import SandboxControl
 from tests.orders.models.webhooks import a_delivery, a_merchant_event, a_stream
 from tests.people import member_of
@@ -36,6 +37,9 @@ ONLY_POSTED = {
     "follow-up",
     "create-key",
     "time-zone",
+    "confirmations",
+    "onboarding-link",
+    "check-beneficiary",
     "create-webhook",
     "test-webhook",
     "enable-webhook",
@@ -54,6 +58,8 @@ MANAGERS = (ONLY_POSTED - {"export"}) | {
     "confirm-repeat",
     "receipt",
     "revoke-key",
+    "require-mandate",
+    "waive-mandate",
     *STEPS,
     "rotate-webhook",
     "delete-webhook",
@@ -84,6 +90,7 @@ def addresses(shop: Shop, order_id: str) -> dict[str, str]:
         path = str(pattern.pattern)
         for name, value in given.items():
             path = path.replace(name, value)
+        path = re.sub(r"<(mnd|mut|crd|ben|pyt|ci)-id:\w+>", rf"\g<1>_{'0' * 32}", path)
         assert "<" not in path
         found[str(pattern.name)] = f"/orders/{path}"
     return found
@@ -146,6 +153,8 @@ class TestEveryPage:
         before = state_of(acme)
         for name, address in pages.items():
             if name in OPEN or name == "export":  # which viewers may, and the audit log says so
+                continue
+            if name in {name for _, name, _ in SPENDING}:  # see people/spending/test_access.py
                 continue
             response = viewer.post(
                 address, {"amount": "35.00", "role": "merchant", "intent": "b" * 32}

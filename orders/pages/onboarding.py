@@ -1,0 +1,65 @@
+"""Create a beneficiary's onboarding link, and check whether onboarding is complete."""
+
+from __future__ import annotations
+
+import orjson
+from django.conf import settings
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.utils import timezone
+from django.utils.dateparse import parse_datetime
+from django.views.decorators.http import require_POST
+
+from orders.handlers.base import ProviderUnreadable
+from orders.models import Beneficiary, Member
+from orders.pages.members import for_managers, viewer_of
+from orders.payouts.execute_mandate import BeneficiaryNotReady
+from orders.payouts.onboarding_links import RETURN_PATH, ROUTE, create_onboarding_link
+from orders.payouts.recipients import ProviderUnavailable, refresh_beneficiary
+from orders.people.forms.claims import claim_of
+from orders.people.spending.lists import render
+from orders.people.spending.payout_pages import find_beneficiary
+
+
+@require_POST
+@for_managers
+def create_link(request: HttpRequest, member: Member, beneficiary_id: str) -> HttpResponse:
+    """Render the link directly: a redirect would have to store it. A repeat gets a new link."""
+    viewer = viewer_of(member)
+    beneficiary = find_beneficiary(viewer, beneficiary_id)
+    claim = claim_of(
+        request, viewer, merchant_id=member.merchant_id, route=ROUTE, subject=beneficiary.id
+    )
+    return_url = "" if settings.SARVEX_URL else request.build_absolute_uri(f"/{RETURN_PATH}")
+    try:
+        response = create_onboarding_link(claim=claim, return_url=return_url, now=timezone.now())
+    except (BeneficiaryNotReady, ProviderUnavailable) as error:
+        messages.error(request, error.detail)
+        return redirect("pages:beneficiary", beneficiary_id=beneficiary.id)
+    document = orjson.loads(response.body)
+    return render(
+        request,
+        viewer,
+        "onboarding_link",
+        title="Onboarding link",
+        beneficiary=beneficiary,
+        link=document["onboarding_url"],
+        expires_at=parse_datetime(document["onboarding_expires_at"]),
+    )
+
+
+@require_POST
+@for_managers
+def check(request: HttpRequest, member: Member, beneficiary_id: str) -> HttpResponse:
+    """Read the account at the provider, which may send no webhook about it."""
+    beneficiary = find_beneficiary(viewer_of(member), beneficiary_id)
+    try:
+        is_ready = refresh_beneficiary(beneficiary).status == Beneficiary.Status.ACTIVE
+    except ProviderUnreadable as error:
+        messages.error(request, f"The account could not be checked. {error}")
+    else:
+        messages.info(
+            request, f"The account {'can' if is_ready else 'cannot yet'} receive payouts."
+        )
+    return redirect("pages:beneficiary", beneficiary_id=beneficiary.id)

@@ -1,0 +1,1 @@
+"""Pages for mandates, cards, beneficiaries, payouts and approvals, in both UIs."""

@@ -1,0 +1,48 @@
+"""A mandate's changes and denials, from the audit log."""
+
+from __future__ import annotations
+
+from django.db.models import QuerySet
+
+from audit.models import ABOUT_A_MANDATE, MANDATE_ID, MutationAttempt
+from orders.models import Mandate
+
+MAX_DENIALS, MAX_CHANGES = 10, 50
+CHANGES = {
+    "create_mandate": "Created",
+    "suspend_mandate": "Suspended",
+    "resume_mandate": "Resumed",
+    "revoke_mandate": "Revoked",
+}
+STOPS = ("suspend_mandate", "revoke_mandate")
+
+
+def _entries(mandate: Mandate, status: str) -> QuerySet[MutationAttempt]:
+    """Return the entries that the index `trail_of_a_mandate` covers, newest first."""
+    entries = MutationAttempt.objects.alias(mandate=MANDATE_ID).filter(ABOUT_A_MANDATE)
+    entries = entries.filter(mandate=mandate.id, local_status=status)
+    return entries.filter(merchant_id=mandate.merchant_id).order_by("-mutation_id")
+
+
+def recent_denials(mandate: Mandate) -> list[MutationAttempt]:
+    """Return the latest requests that the mandate did not allow."""
+    denials = _entries(mandate, "refused").exclude(mutation_type__in=CHANGES)
+    return list(denials[:MAX_DENIALS])
+
+
+def recent_changes(mandate: Mandate) -> list[dict[str, object]]:
+    """Return the latest status changes. A suspension or revocation has a report."""
+    changes = _entries(mandate, "succeeded").filter(mutation_type__in=CHANGES)
+    return [
+        {
+            "title": CHANGES[entry.mutation_type],
+            "entry": entry,
+            "has_report": entry.mutation_type in STOPS,
+        }
+        for entry in changes[:MAX_CHANGES]
+    ]
+
+
+def stops_of(mandate: Mandate) -> QuerySet[MutationAttempt]:
+    """Return the suspensions and the revocation. Each entry lists the operations it affected."""
+    return _entries(mandate, "succeeded").filter(mutation_type__in=STOPS)
