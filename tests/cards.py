@@ -6,10 +6,12 @@ from datetime import timedelta
 from django.conf import settings
 from django.db.models import F
 
+from idempotency.answers import Claim
 from idempotency.models import OutboxEvent
 from orders.cards.sync import sync_due
 from orders.clock import database_now
 from orders.models import Card, CardAuthorization
+from orders.reconciliation.resolve_operation import resolve_operation
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.guardian import guard_intention
 from tests.mandates import new_mandate, spent_and_held
@@ -60,6 +62,28 @@ def run_periodic_sync(shop):
         scheduled.exclude(**{owner: shop.id}).update(next_sync_at=F("next_sync_at") + future)
         scheduled.filter(**{owner: shop.id}).update(next_sync_at=past)
     return sync_due(at_most=timedelta(seconds=30))
+
+
+def resolve(card, verdict, operation_id="", reference=""):
+    """Resolve an operation as staff, by default the card's current one."""
+    operation_id = operation_id or card.read()["operation"]["id"]
+    claim = Claim(
+        merchant=card.shop.id,
+        key=new_key(),
+        actor="staff:finance",
+        fingerprint="resolve",
+        route="resolve_operation",
+        subject=operation_id,
+        request_id="req_resolve",
+    )
+    resolve_operation(
+        operation_id=operation_id,
+        claim=claim,
+        verdict=verdict,
+        reference=reference,
+        reason="Seen in the dashboard.",
+        now=database_now(),
+    )
 
 
 @dataclass

@@ -54,17 +54,19 @@ def shares(
     return approved, Share(rest.held, max(rest.spent - restored, 0))
 
 
-def restored_amounts(captured: Mapping[str, int], refunds: Mapping[str, int]) -> dict[str, int]:
-    """Return how much of each purchase, given oldest first, the card's refunds have returned.
+def split_refund(
+    amount: int, named: str, purchases: Mapping[str, tuple[int, int]]
+) -> dict[str, int]:
+    """Return how a refund changes each purchase's restored amount. A negative one reverses.
 
-    A refund can name the wrong purchase or none. Whatever does not fit goes to the oldest
-    purchases, which frees the least room in the current period.
+    `purchases` has the captured and restored amounts by reference, oldest first. A refund can
+    name the wrong purchase or none, so what does not fit goes to the oldest, which frees the least
+    room in the current period. Anything beyond that is dropped: a credit never raises a limit.
     """
-    left = max(sum(refunds.values()), 0)
-    restored = dict.fromkeys(captured, 0)
-    for limits in (refunds, captured):
-        for reference, amount in captured.items():
-            part = max(min(limits.get(reference, 0), amount - restored[reference], left), 0)
-            restored[reference] += part
-            left -= part
-    return restored
+    parts = {}
+    for reference in sorted(purchases, key=lambda reference: reference != named):
+        captured, restored = purchases[reference]
+        if part := max(min(amount, max(captured - restored, 0)), -restored):
+            parts[reference] = part
+            amount -= part
+    return parts

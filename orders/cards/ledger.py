@@ -57,7 +57,7 @@ def read_authorization(
         card = _card_of(merchant, handler, seen)
         if card is None:
             return None
-        if capture and capture.card == seen.card:
+        if capture:
             seen = replace(seen, transactions=(*seen.transactions, capture))
         _settle_approvals(card, seen, actor=actor)
         if (authorization := _record(card.id, seen, version=version, actor=actor)) is not None:
@@ -79,10 +79,12 @@ def record_transaction(
     if card is None:
         return None
     if seen.is_refund:
+        if seen.authorization:  # Its capture must be known first, and events arrive in any order.
+            read_authorization(merchant, handler, seen.authorization, actor=actor)
         with transaction.atomic(durable=True):
-            locked = lock_card(card.id)
-            _store(locked, [seen], now=database_now())
-            postings.restore_refunds(locked)
+            locked, now = lock_card(card.id), database_now()
+            for refund in _store(locked, [seen], now=now):
+                postings.restore(locked, refund, now=now)
     elif seen.authorization:
         read_authorization(merchant, handler, seen.authorization, capture=seen, actor=actor)
     elif _record_force_capture(card.id, seen, actor=actor):
@@ -119,8 +121,8 @@ def _record(
     if authorization.version != version:
         return None
     before = _facts(authorization)
-    linked = [replace(item, authorization=seen.reference) for item in seen.transactions]
-    _store(card, linked, now=now)
+    own = [item for item in seen.transactions if item.card == seen.card]
+    added = _store(card, [replace(item, authorization=seen.reference) for item in own], now=now)
     _add_decisions(authorization, seen)
     is_overdue = now - authorization.created_at > CAPTURE_WINDOW
     authorization.seller = seen.seller or authorization.seller
@@ -138,6 +140,8 @@ def _record(
         authorization.version, authorization.updated_at = version + 1, now
     is_open = seen.status == "pending" or not all(entry.is_final for entry in entries)
     postings.post(card, authorization, is_open=is_open, actor=actor, now=now)
+    for refund in filter(lambda item: item.is_refund, added):
+        postings.restore(card, refund, now=now)
     return authorization
 
 
@@ -177,8 +181,14 @@ def _record_force_capture(card_id: str, seen: ProviderTransaction, *, actor: str
     return True
 
 
-def _store(card: Card, transactions: Iterable[ProviderTransaction], *, now: datetime) -> None:
-    """Store each transaction once, under the authorisation that it was first seen with."""
+def _store(
+    card: Card, transactions: Iterable[ProviderTransaction], *, now: datetime
+) -> list[ProviderTransaction]:
+    """Store and return the transactions that are new. The others keep their authorisation."""
+    by_reference = {item.reference: item for item in transactions}
+    stored = card.transactions.filter(reference__in=by_reference)
+    known = set(stored.values_list("reference", flat=True))
+    added = [item for reference, item in by_reference.items() if reference not in known]
     rows = [
         CardTransaction(
             card=card,
@@ -188,9 +198,10 @@ def _store(card: Card, transactions: Iterable[ProviderTransaction], *, now: date
             amount=item.amount,
             created_at=now,
         )
-        for item in transactions
+        for item in added
     ]
-    CardTransaction.objects.bulk_create(rows, ignore_conflicts=True)
+    CardTransaction.objects.bulk_create(rows)
+    return added
 
 
 def _captured(card: Card, reference: str) -> int:

@@ -7,7 +7,6 @@ from datetime import datetime
 
 import structlog
 from django.db import transaction
-from django.db.models import Sum
 
 from idempotency.answers import Claim
 from idempotency.rows import Rows, remembered, write
@@ -18,6 +17,7 @@ from orders.clock import database_now
 from orders.core import audit_lines
 from orders.core.mandate_rules import Spend
 from orders.errors import Refusal
+from orders.handlers.issuing import ProviderTransaction
 from orders.models import Card, CardAuthorization, Operation
 from orders.payments import reservations
 from orders.payments.accept import accept
@@ -46,21 +46,20 @@ def post(
     is_due = is_open or authorization.held or authorization.unapproved
     authorization.next_sync_at = next_read_at(authorization, now=now) if is_due else None
     write([authorization, *rows])
-    restore_refunds(card)
 
 
-def restore_refunds(card: Card) -> None:
-    """Return a locked card's refunds to its mandate, if the mandate has `refunds_restore`."""
-    refunds = card.transactions.filter(is_refund=True, card__mandate__refunds_restore=True)
-    refunded = dict(refunds.values_list("authorization").annotate(Sum("amount")))
-    if not refunded:
+def restore(card: Card, refund: ProviderTransaction, *, now: datetime) -> None:
+    """Return a locked card's new refund to its mandate, if the mandate has `refunds_restore`."""
+    if not card.mandate.refunds_restore:
         return
-    purchases = card.authorizations.exclude(captured=0, restored=0).order_by("id")
-    current = list(purchases.values_list("reference", "captured", "restored"))
-    targets = amounts.restored_amounts({name: amount for name, amount, _ in current}, refunded)
-    for reference in [name for name, _, restored in current if restored != targets[name]]:
+    purchases = card.authorizations.exclude(captured=0).order_by("id")
+    rows = purchases.values_list("reference", "captured", "restored")
+    current = {reference: (captured, restored) for reference, captured, restored in rows}
+    for reference, part in amounts.split_refund(
+        refund.amount, refund.authorization, current
+    ).items():
         purchase = remembered(purchases.select_for_update(no_key=True).get(reference=reference))
-        purchase.restored, purchase.updated_at = targets[reference], database_now()
+        purchase.restored, purchase.updated_at = purchase.restored + part, now
         write([purchase, *_count(card, purchase, _approvals(purchase))])
 
 

@@ -97,7 +97,7 @@ def sync_due(*, at_most: timedelta) -> int:
     """
     deadline, visited = time.monotonic() + at_most.total_seconds(), 0
     while time.monotonic() < deadline:
-        visits = [visit for lease in (_lease_card, _lease_authorization) if (visit := lease())]
+        visits = [leased for leased in (_lease_card(), _lease_authorization()) if leased]
         if not visits:
             break
         for subject, visit in visits:

@@ -107,6 +107,7 @@ class Migration(migrations.Migration):
                 "permissions": [("freeze_card", "Can freeze and close cards")],
                 "indexes": [
                     models.Index(fields=["merchant", "-id"], name="cards_by_time"),
+                    models.Index(fields=["merchant", "last4"], name="cards_by_last4"),
                     models.Index(
                         condition=models.Q(("next_sync_at__isnull", False)),
                         fields=["next_sync_at"],

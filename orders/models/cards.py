@@ -102,6 +102,7 @@ class Card(models.Model):
         ]
         indexes = [
             models.Index(fields=["merchant", "-id"], name="cards_by_time"),
+            models.Index(fields=["merchant", "last4"], name="cards_by_last4"),
             models.Index(
                 fields=["next_sync_at"],
                 condition=Q(next_sync_at__isnull=False),

@@ -115,15 +115,16 @@ class TestAuthorize:
         assert card.spent_and_held == (0, 1400)
         assert reasons(card) == [None, None, "mandate_limit_exceeded"]
 
-    def test_counts_yen_in_whole_units(self, acme):
-        card = new_card(acme, currency="jpy", max_per_day=1000)
+    @pytest.mark.parametrize(("currency", "left"), [("jpy", "1 JPY"), ("kwd", "0.001 KWD")])
+    def test_counts_in_the_currencys_minor_unit(self, acme, currency, left):
+        card = new_card(acme, currency=currency, max_per_day=1000)
 
         card.issuing.capture(card.pay(999))
         assert not card.decide(card.swipe(2))
 
         acme.deliver_events()
         assert card.spent_and_held == (999, 0)
-        assert "1 JPY is left" in card.authorizations()[1]["requests"][0]["message"]
+        assert f"{left} is left" in card.authorizations()[1]["requests"][0]["message"]
 
     def test_uses_the_cards_amount_for_a_foreign_purchase(self, acme):
         card = new_card(acme, max_per_day=1000)

@@ -6,15 +6,12 @@ from datetime import timedelta
 import pytest
 from django.db import connection
 
-from idempotency.answers import Claim
 from idempotency.models import OutboxEvent
 from orders.api import capacity
 from orders.cards import sync
-from orders.clock import database_now
 from orders.models import Card, Operation
 from orders.reconciliation.possible_verdicts import ProviderSaysOtherwise
-from orders.reconciliation.resolve_operation import resolve_operation
-from tests.cards import new_card, run_outbox, run_periodic_sync
+from tests.cards import new_card, resolve, run_outbox, run_periodic_sync
 from tests.mandates import change_mandate
 from tests.shop import new_key
 
@@ -35,27 +32,6 @@ def frozen(card):
 
 def status_of(response):
     return response.status, response.json().get("code") or response.json()["status"]
-
-
-def resolve(card, verdict):
-    operation_id = card.read()["operation"]["id"]
-    claim = Claim(
-        merchant=card.shop.id,
-        key=new_key(),
-        actor="staff:finance",
-        fingerprint="resolve",
-        route="resolve_operation",
-        subject=operation_id,
-        request_id="req_resolve",
-    )
-    resolve_operation(
-        operation_id=operation_id,
-        claim=claim,
-        verdict=verdict,
-        reference="",
-        reason="Seen in the dashboard.",
-        now=database_now(),
-    )
 
 
 def let_writes_time_out(card):

@@ -6,7 +6,16 @@ import pytest
 
 from orders.cards import create_card
 from orders.models import Card, Operation
-from tests.cards import card_from, issuing_of, new_card, post_card, run_outbox, run_periodic_sync
+from tests.cards import (
+    card_from,
+    issuing_of,
+    new_card,
+    post_card,
+    resolve,
+    run_outbox,
+    run_periodic_sync,
+)
+from tests.confirmations import approved, require_confirmations
 from tests.mandates import change_mandate, new_mandate
 from tests.shop import new_key
 from tests.threads import at_once
@@ -147,6 +156,62 @@ class TestLostCreation:
 
         assert card.statuses == ("closed", "canceled")
         assert not Operation.objects.filter(card=card.id, type="activate").exists()
+
+    def test_is_resolved_by_staff_with_stripes_id(self, acme, create):
+        issuing = issuing_of(acme)
+        issuing.fault("drop_after", **CREATE)
+        card = card_from(acme, create())
+        acme.let_time_pass(120)
+        issuing.fault("error_before", method="GET", path="/v1/issuing/cards*")
+
+        resolve(card, "succeeded", reference=issuing.cards()[0]["id"])
+        run_outbox(acme)
+
+        assert card.statuses == ("active", "active")
+        assert card.read()["last4"] == issuing.cards()[0]["last4"]
+
+    def test_is_not_declared_absent_by_an_unreadable_list(self, acme, create):
+        issuing_of(acme).fault("empty", method=None, path="/v1/issuing/cards", times=None)
+        card = card_from(acme, create())
+
+        acme.let_time_pass(200_000)
+        run_outbox(acme)
+
+        assert (card.read()["status"], len(issuing_of(acme).cards())) == ("indeterminate", 1)
+
+    def test_ends_a_queued_freeze_if_the_card_never_existed(self, acme, create):
+        issuing_of(acme).fault("drop_before", **CREATE)
+        card = card_from(acme, create())
+        assert card.post("freeze").status == 202
+
+        acme.let_time_pass(120)
+        run_outbox(acme)
+
+        assert card.read()["status"] == "failed"
+        assert operations(acme) == [("card_issue", "failed"), ("freeze", "failed")]
+
+
+class TestConfirmation:
+    def test_is_spent_once_on_a_creation(self, acme):
+        mandate, cardholder = new_mandate(acme), issuing_of(acme).create_cardholder()
+        create = partial(post_card, acme, mandate, cardholder)
+        require_confirmations(acme)
+        assert create().json()["code"] == "confirmation_required"
+        header = approved(acme, "create_card", body={"mandate": mandate, "cardholder": cardholder})
+
+        first = create(key="card-1", headers=header)
+
+        assert (first.json()["status"], create(key="card-1").content) == ("active", first.content)
+        assert create(headers=header).json()["code"] == "confirmation_invalid"
+
+    def test_is_needed_to_unfreeze_but_not_to_freeze(self, acme):
+        card = new_card(acme)
+        require_confirmations(acme)
+
+        assert card.post("freeze").status == 200
+        assert card.post("unfreeze").json()["code"] == "confirmation_required"
+        header = approved(acme, "unfreeze_card", subject=card.id)
+        assert card.post("unfreeze", headers=header).json()["status"] == "active"
 
 
 class TestActivation:
