@@ -18,22 +18,31 @@ from orders.admin.showing import by_id, merchant_link, moment
 from orders.admin.site import BackOffice
 from orders.anomalies.anomaly_kinds import (
     CAPTURED_MORE,
+    CARD_WRITE_FAILING,
     CHARGE_WITHOUT_ORDER,
     COMPARED,
     INDETERMINATE,
     KINDS,
+    LATE_PAYOUT,
+    LATE_SPENDING,
+    LATE_WRITE,
     LIKELY_DUPLICATE,
+    MANDATE_OVER_LIMIT,
+    MANDATE_SUMS_DIFFER,
     NOT_AT_THE_PROVIDER,
     NOT_COMPARED,
     ORDER_DIFFERED,
     ORPHAN_CHARGE,
+    ORPHAN_PAYOUT,
     OVERLAPPING_REFUND,
     PROVIDER_DIFFERS,
     REFUND_NEEDS_FUNDS,
+    SPENDING_DIFFERS,
     STUCK_SUBMITTING,
     TWO_CHARGES,
     TWO_ORDERS,
     TWO_PAYMENTS,
+    UNAPPROVED_CARD_SPENDING,
     WAITING_TOO_LONG,
     Anomaly,
 )
@@ -57,6 +66,15 @@ WORDS = {
     ORDER_DIFFERED: "The provider's list differs from the order",
     NOT_COMPARED: "A payment that could not be compared",
     NOT_AT_THE_PROVIDER: "A payment that is not at the provider",
+    MANDATE_OVER_LIMIT: "A mandate over its limit",
+    UNAPPROVED_CARD_SPENDING: "Unapproved card spending",
+    LATE_SPENDING: "Late spending under a mandate",
+    LATE_PAYOUT: "A payout made after it had failed",
+    ORPHAN_PAYOUT: "A payout that the database has lost",
+    CARD_WRITE_FAILING: "A card change that keeps failing",
+    LATE_WRITE: "A card or account changed after a failure",
+    SPENDING_DIFFERS: "A card or payout differs at the provider",
+    MANDATE_SUMS_DIFFER: "A mandate's sums differ from its reservations",
 }
 
 
@@ -83,6 +101,15 @@ PARAGRAPHS = {
     ORDER_DIFFERED: Paragraph.DIFFERENCE,
     NOT_COMPARED: Paragraph.DIFFERENCE,
     NOT_AT_THE_PROVIDER: Paragraph.DIFFERENCE,
+    MANDATE_OVER_LIMIT: Paragraph.OVER_LIMIT,
+    UNAPPROVED_CARD_SPENDING: Paragraph.UNAPPROVED_CARD_SPENDING,
+    LATE_SPENDING: Paragraph.LATE_SPENDING,
+    LATE_PAYOUT: Paragraph.LATE_SPENDING,
+    ORPHAN_PAYOUT: Paragraph.DIFFERENCE,
+    CARD_WRITE_FAILING: Paragraph.CARD_WRITE_FAILING,
+    LATE_WRITE: Paragraph.LATE_SPENDING,
+    SPENDING_DIFFERS: Paragraph.DIFFERENCE,
+    MANDATE_SUMS_DIFFER: Paragraph.DIFFERENCE,
 }
 
 
@@ -134,6 +161,7 @@ def _row(one: Anomaly) -> dict[str, Any]:
         if one.kind == ORPHAN_CHARGE
         else [],
         "checkouts": [by_id("orders_checkoutsession", pk) for pk in one.checkout_ids],
+        "mandate": one.mandate_id and by_id("orders_mandate", one.mandate_id),
         "finding": _finding_address(one),
         "repeat": _repeat_address(one),
         "runbook": PARAGRAPHS[one.kind].address,

@@ -51,6 +51,10 @@ class Paragraph(StrEnum):
     WAITING_TOO_LONG = "operation-pending-for-too-long"
     REFUND_NEEDS_FUNDS = "refund-waiting-for-funds"
     MISCONFIGURED = "provider-refuses-the-credentials"
+    CARD_WRITE_FAILING = "card-write-keeps-failing"
+    OVER_LIMIT = "mandate-over-its-limit"
+    UNAPPROVED_CARD_SPENDING = "unapproved-card-spending"
+    LATE_SPENDING = "late-payout-or-spending"
 
     @property
     def address(self) -> str:

@@ -12,14 +12,20 @@ from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
 
 from orders.anomalies.anomaly_kinds import (
     CAPTURED_MORE,
+    CARD_WRITE_FAILING,
     CHARGE_WITHOUT_ORDER,
     COMPARED,
     INDETERMINATE,
     KINDS,
+    LATE_PAYOUT,
+    LATE_SPENDING,
+    LATE_WRITE,
     LIKELY_DUPLICATE,
     LOOKED_BACK,
+    MANDATE_OVER_LIMIT,
     MOST_OTHERS,
     ORPHAN_CHARGE,
+    ORPHAN_PAYOUT,
     OVERLAPPING_REFUND,
     PROVIDER_DIFFERS,
     REFUND_NEEDS_FUNDS,
@@ -27,6 +33,7 @@ from orders.anomalies.anomaly_kinds import (
     TWO_CHARGES,
     TWO_ORDERS,
     TWO_PAYMENTS,
+    UNAPPROVED_CARD_SPENDING,
     WAITING_TOO_LONG,
     Anomaly,
     Page,
@@ -40,6 +47,15 @@ from orders.anomalies.operation_anomalies import (
     stuck_submitting,
     two_charges,
     waiting_too_long,
+)
+from orders.anomalies.overspent_mandates import overspent_mandates
+from orders.anomalies.spending_anomalies import (
+    failing_card_writes,
+    late_payouts,
+    late_spending,
+    late_writes,
+    orphan_payouts,
+    unapproved_card_spending,
 )
 from orders.base.inline import Inline
 from orders.core.pending import amounts_unfunded, unfunded_refunds
@@ -271,5 +287,12 @@ FINDERS: dict[str, Callable[[Page], list[Anomaly]]] = {
     STUCK_SUBMITTING: stuck_submitting,
     WAITING_TOO_LONG: waiting_too_long,
     REFUND_NEEDS_FUNDS: _refunds_needing_funds,
+    MANDATE_OVER_LIMIT: overspent_mandates,
+    UNAPPROVED_CARD_SPENDING: unapproved_card_spending,
+    LATE_SPENDING: late_spending,
+    LATE_PAYOUT: late_payouts,
+    ORPHAN_PAYOUT: orphan_payouts,
+    CARD_WRITE_FAILING: failing_card_writes,
+    LATE_WRITE: late_writes,
     **{kind: compared(kind) for kind in COMPARED},
 }

@@ -8,7 +8,16 @@ from typing import TypeVar
 
 from django.db.models import Q, QuerySet
 
-from orders.models import ExternalMovement, Finding, Operation, Order, OrphanCharge
+from orders.models import (
+    Card,
+    ExternalMovement,
+    Finding,
+    Mandate,
+    Operation,
+    Order,
+    OrphanCharge,
+    OrphanPayout,
+)
 
 TWO_ORDERS = "two_orders_for_one_key"
 TWO_CHARGES = "two_charges_for_one_checkout"
@@ -23,11 +32,35 @@ PROVIDER_DIFFERS = "provider_differs"
 CAPTURED_MORE = "captured_more_than_agreed"
 TWO_PAYMENTS = "two_payments_for_one_order"
 ORPHAN_CHARGE = "orphan_charge"
+MANDATE_OVER_LIMIT = "mandate_over_limit"
+UNAPPROVED_CARD_SPENDING = "unapproved_card_spending"
+LATE_SPENDING = "late_spending"
+LATE_PAYOUT = "late_payout"
+LATE_WRITE = "late_provider_write"
+ORPHAN_PAYOUT = "orphan_payout"
+CARD_WRITE_FAILING = "card_write_failing"
+SPENDING = (
+    CARD_WRITE_FAILING,
+    MANDATE_OVER_LIMIT,
+    UNAPPROVED_CARD_SPENDING,
+    LATE_SPENDING,
+    LATE_PAYOUT,
+    ORPHAN_PAYOUT,
+    LATE_WRITE,
+)
 # What only a comparison with the provider can see; they are read from its findings.
 ORDER_DIFFERED = "order_differed"
 NOT_COMPARED = "not_compared"
 NOT_AT_THE_PROVIDER = "not_at_the_provider"
-COMPARED = (ORDER_DIFFERED, NOT_COMPARED, NOT_AT_THE_PROVIDER)
+SPENDING_DIFFERS = "spending_differs"
+MANDATE_SUMS_DIFFER = "mandate_sums_differ"
+COMPARED = (
+    ORDER_DIFFERED,
+    NOT_COMPARED,
+    NOT_AT_THE_PROVIDER,
+    SPENDING_DIFFERS,
+    MANDATE_SUMS_DIFFER,
+)
 KINDS = (
     TWO_ORDERS,
     TWO_CHARGES,
@@ -42,13 +75,16 @@ KINDS = (
     STUCK_SUBMITTING,
     WAITING_TOO_LONG,
     REFUND_NEEDS_FUNDS,
+    *SPENDING,
     *COMPARED,
 )
 
 # Likely duplicates and further payments are looked for among the orders of so long; the other kinds
 # have no end.
 LOOKED_BACK = timedelta(days=7)
-Row = TypeVar("Row", Order, Operation, ExternalMovement, OrphanCharge, Finding)
+Row = TypeVar(
+    "Row", Order, Operation, ExternalMovement, OrphanCharge, Finding, Mandate, OrphanPayout, Card
+)
 # Of the rows that stand beside an anomaly's own.
 MOST_OTHERS = 20
 
@@ -66,6 +102,7 @@ class Anomaly:
     order_ids: list[str] = field(default_factory=list)
     operation_ids: list[str] = field(default_factory=list)
     checkout_ids: list[str] = field(default_factory=list)
+    mandate_id: str | None = None
 
     @property
     def subject(self) -> str:

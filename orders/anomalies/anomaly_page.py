@@ -9,12 +9,18 @@ from typing import Annotated, Any, Literal
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import (
     CAPTURED_MORE,
+    CARD_WRITE_FAILING,
     CHARGE_WITHOUT_ORDER,
     COMPARED,
     INDETERMINATE,
     KINDS,
+    LATE_PAYOUT,
+    LATE_SPENDING,
+    LATE_WRITE,
     LIKELY_DUPLICATE,
+    MANDATE_OVER_LIMIT,
     ORPHAN_CHARGE,
+    ORPHAN_PAYOUT,
     OVERLAPPING_REFUND,
     PROVIDER_DIFFERS,
     REFUND_NEEDS_FUNDS,
@@ -22,6 +28,7 @@ from orders.anomalies.anomaly_kinds import (
     TWO_CHARGES,
     TWO_ORDERS,
     TWO_PAYMENTS,
+    UNAPPROVED_CARD_SPENDING,
     WAITING_TOO_LONG,
     Anomaly,
 )
@@ -42,12 +49,18 @@ OF_OPERATIONS = (
     INDETERMINATE,
     STUCK_SUBMITTING,
     WAITING_TOO_LONG,
+    UNAPPROVED_CARD_SPENDING,
+    LATE_SPENDING,
+    LATE_PAYOUT,
+    LATE_WRITE,
 )
-OF_OTHERS = (OVERLAPPING_REFUND, ORPHAN_CHARGE, *COMPARED)
+OF_OTHERS = (OVERLAPPING_REFUND, ORPHAN_CHARGE, ORPHAN_PAYOUT, *COMPARED)
 ANOMALY_ID = re.compile(
     rf"(?:{'|'.join(OF_ORDERS)}):[0-9a-f]{{24}}"
     rf"|(?:{'|'.join(OF_OPERATIONS)}):op_[0-9a-f]{{32}}"
     rf"|(?:{'|'.join(OF_OTHERS)}):[0-9]{{20}}"
+    rf"|{MANDATE_OVER_LIMIT}:mnd_[0-9a-f]{{32}}"
+    rf"|{CARD_WRITE_FAILING}:crd_[0-9a-f]{{32}}"
 )
 
 
@@ -62,6 +75,7 @@ class AnomalyDocument(Document):
     order_ids: list[str]
     operation_ids: list[str]
     checkout_session_ids: list[str] = source("checkout_ids")
+    mandate_id: str | None
     detail: str
     at: datetime
 

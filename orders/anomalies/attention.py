@@ -17,6 +17,7 @@ from orders.base.inline import Inline
 from orders.core.pending import IS_UNKNOWN
 from orders.handlers.registry import for_configured_handler
 from orders.models import Operation, ProviderComparison
+from orders.models.operations import SUBJECTS
 
 # A worker takes what is due within seconds; what waits longer waits for a worker.
 LATE = timedelta(minutes=1)
@@ -100,11 +101,10 @@ def overdue_reconciliations(
 
 def misconfigured_operations() -> QuerySet[Operation]:
     """Return recent operations that failed on the merchant's setup and were not retried since."""
-    retries = Operation.objects.filter(
-        checkout=OuterRef("checkout"), type=OuterRef("type"), id__gt=OuterRef("id")
-    )
+    later = Operation.objects.filter(type=OuterRef("type"), id__gt=OuterRef("id"))
+    not_retried = [~Exists(later.filter(**{field: OuterRef(field)})) for field in SUBJECTS]
     return Operation.objects.filter(
-        ~Exists(retries), misconfigured=True, settled_at__gt=Now() - MISCONFIGURED_WINDOW
+        *not_retried, misconfigured=True, settled_at__gt=Now() - MISCONFIGURED_WINDOW
     )
 
 

@@ -210,7 +210,7 @@ def _of_moved(
 
 
 def _done(operation: Operation) -> str:
-    is_manual = operation.checkout.capture == CheckoutSession.Capture.MANUAL
+    is_manual = operation.purchase.capture == CheckoutSession.Capture.MANUAL
     is_taken = operation.order is not None and operation.order.amount_captured > 0
     if operation.type == Type.CHARGE and is_manual and not is_taken:
         return "Reserved"

@@ -23,6 +23,7 @@ def compared(kind: str) -> Callable[[Page], list[Anomaly]]:
                 detail=f"{finding.subject}: {finding.detail}",
                 order_ids=finding.evidence["order_ids"],
                 operation_ids=finding.evidence["operation_ids"],
+                mandate_id=finding.evidence.get("mandate_id"),
             )
             for finding in page.of(rows, kind=kind, time="first_seen_at")
         ]

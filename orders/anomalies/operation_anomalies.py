@@ -21,6 +21,7 @@ from orders.anomalies.anomaly_kinds import (
 from orders.base.inline import Inline
 from orders.core.operation_messages import MAY_COMPLETE_LATE, pending_message
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
+from orders.core.wording import operation_name
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, KEY_TAKEN_ELSEWHERE
 from orders.models import Operation, Order
@@ -32,6 +33,8 @@ RECOVERY_GRACE = timedelta(minutes=2)
 EXPIRY_GRACE = timedelta(minutes=15)
 MAX_PROCESSING = timedelta(days=1)
 MAX_REFUND_PENDING = timedelta(days=14)
+# PayPal returns a payout that its recipient has not claimed after 30 days.
+MAX_UNCLAIMED = timedelta(days=32)
 
 
 def _charges_of_the_checkout() -> QuerySet[Operation]:
@@ -74,7 +77,7 @@ def _two_charges_for(contradicted: Operation) -> Anomaly:
     paid = list(charges.order_by("created_at", "id")[:MOST_OTHERS])
     references = [charge.reference for charge in paid if charge.released_at is None]
     payments = " and ".join([*references, contradicted.contradicted_by])
-    return _about_operation(
+    return about_operation(
         contradicted,
         TWO_CHARGES,
         f"The provider took {payments} for one checkout"
@@ -92,7 +95,7 @@ def charges_without_orders(page: Page) -> list[Anomaly]:
         type=Inline(Operation.Type.CHARGE), status=Inline(SUCCEEDED), order__isnull=True
     )
     return [
-        _about_operation(
+        about_operation(
             charge,
             CHARGE_WITHOUT_ORDER,
             f"The provider took {format_amount(charge.amount, charge.currency)} as"
@@ -109,7 +112,7 @@ def indeterminate_for_long(page: Page) -> list[Anomaly]:
     needs_person = Q(submitted_at__lt=page.now - LONG) | Q(error_code=KEY_TAKEN_ELSEWHERE)
     rows = Operation.objects.filter(needs_person, IS_UNKNOWN)
     return [
-        _about_operation(operation, INDETERMINATE, _what_is_not_known(operation))
+        about_operation(operation, INDETERMINATE, _what_is_not_known(operation))
         for operation in page.of(rows, kind=INDETERMINATE, time="submitted_at")
     ]
 
@@ -117,8 +120,8 @@ def indeterminate_for_long(page: Page) -> list[Anomaly]:
 def _what_is_not_known(operation: Operation) -> str:
     if operation.error_code == AMOUNT_MISMATCH:
         return operation.error_message
-    money = format_amount(operation.amount, operation.currency)
-    detail = f"Nobody knows whether this {operation.type} of {money} moved money."
+    effect = "moved money" if operation.amount else "took effect"
+    detail = f"Nobody knows whether this {operation_name(operation)} {effect}."
     return f"{detail} {MAY_COMPLETE_LATE}" if operation.may_complete_late else detail
 
 
@@ -129,11 +132,12 @@ def stuck_submitting(page: Page) -> list[Anomaly]:
         submitted_at__lt=page.now - settings.SARVEX_STALE_AFTER - RECOVERY_GRACE,
     )
     return [
-        _about_operation(
+        about_operation(
             operation,
             STUCK_SUBMITTING,
-            f"{_describe(operation)} has no recorded outcome and may have moved money. Look it up,"
-            " or settle it by hand.",
+            f"{_describe(operation)} has no recorded outcome and may have"
+            f" {'moved money' if operation.amount else 'taken effect'}. Look it up, or settle it"
+            " by hand.",
         )
         for operation in page.of(rows, kind=STUCK_SUBMITTING, time="submitted_at")
     ]
@@ -143,13 +147,14 @@ def waiting_too_long(page: Page) -> list[Anomaly]:
     """Return the pending operations that should have ended by now."""
     is_old = Q(submitted_at__lt=page.now - MAX_PROCESSING)
     is_expired = Q(action_expires_at__lt=page.now - EXPIRY_GRACE)
+    is_claimable = Q(pending_reason="unclaimed", submitted_at__gte=page.now - MAX_UNCLAIMED)
     rows = Operation.objects.filter(
         WAITS_FOR_BUYER & (is_expired | is_old & Q(action_expires_at=None))
-        | WAITS_FOR_PROVIDER & is_old
+        | WAITS_FOR_PROVIDER & is_old & ~is_claimable
         | WAITS_FOR_BANK & Q(submitted_at__lt=page.now - MAX_REFUND_PENDING)
     )
     return [
-        _about_operation(
+        about_operation(
             operation,
             WAITING_TOO_LONG,
             f"{_describe(operation)} is still {pending_message(operation.waiting_for)} and should"
@@ -160,10 +165,10 @@ def waiting_too_long(page: Page) -> list[Anomaly]:
 
 
 def _describe(operation: Operation) -> str:
-    return f"This {operation.type} of {format_amount(operation.amount, operation.currency)}"
+    return f"This {operation_name(operation)}"
 
 
-def _about_operation(
+def about_operation(
     operation: Operation, kind: str, detail: str, *, others: Sequence[Operation] = ()
 ) -> Anomaly:
     """Return an anomaly about an operation, and about the others that stand beside it."""
@@ -178,5 +183,6 @@ def _about_operation(
         detail=detail,
         order_ids=list(dict.fromkeys(each.order_id for each in operations if each.order_id)),
         operation_ids=[each.id for each in operations],
-        checkout_ids=[operation.checkout_id],
+        checkout_ids=[operation.checkout_id] if operation.checkout_id else [],
+        mandate_id=operation.mandate_id,
     )

@@ -87,6 +87,7 @@ def _finding(anomaly: Anomaly) -> Finding:
             "order_ids": anomaly.order_ids,
             "operation_ids": anomaly.operation_ids,
             "checkout_session_ids": anomaly.checkout_ids,
+            **({"mandate_id": anomaly.mandate_id} if anomaly.mandate_id else {}),
         },
         occurred_at=anomaly.at,
     )

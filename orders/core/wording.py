@@ -10,7 +10,7 @@ from orders.base.verbs import VERBS
 from orders.core.events import FOR_MERCHANTS
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
-from orders.models import Order, RefundRequest, WebhookDelivery
+from orders.models import Operation, Order, RefundRequest, WebhookDelivery
 
 OUTCOMES = {
     "fresh": "The first one with its key.",
@@ -31,6 +31,15 @@ ROUTES = {
     "resolve_operation": "Settling an operation by hand",
     "send_receipt": "Sending a receipt",
 }
+OPERATION_NAMES = {
+    "onboarding": "beneficiary account creation",
+    "card_issue": "card creation",
+    "activate": "card activation",
+    "freeze": "card freeze",
+    "unfreeze": "card unfreeze",
+    "close": "card closure",
+    "card_spend": "card payment",
+}
 BEING_REFUNDED = (
     "All of its money is on its way back to the buyer, or may be. Do not send the goods unless that"
     " comes to nothing."
@@ -43,6 +52,13 @@ ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
 def provider_name(handler: str) -> str:
     """Return a payment provider's name as it is written."""
     return label_of(handler)
+
+
+def operation_name(operation: Operation) -> str:
+    """Return a name such as "payout of 5.00 USD" or "card freeze"."""
+    name = OPERATION_NAMES.get(operation.type, operation.type)
+    amount = format_amount(operation.amount, operation.currency)
+    return f"{name} of {amount}" if operation.amount else name
 
 
 def address_lines(address: dict[str, Any] | None) -> list[str]:

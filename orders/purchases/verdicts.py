@@ -30,6 +30,7 @@ from orders.anomalies.likely_duplicates import (
     paying_for,
     unsettled_like,
 )
+from orders.anomalies.spending_verdicts import spending_verdict
 from orders.core.operation_messages import (
     pending_message,
 )
@@ -70,8 +71,13 @@ def key_verdict(merchant_id: str, key: str) -> Verdict:
         return Verdict(verdict=UNKNOWN_KEY, sentence=sentence, requests=requests)
     of_key = Operation.tries_under(merchant_id, key)
     operations = _that_count(of_key)
-    verdict, sentence = verdict_about(operations, requests.later_by_outcome)
-    verdict, sentence = _with_other_payments(verdict, sentence, operations)
+    if operations and not operations[-1].checkout_id:
+        verdict, sentence = spending_verdict(operations)
+    else:
+        # An earlier generation of the key may have been used for something other than a purchase.
+        operations = [operation for operation in operations if operation.checkout_id]
+        verdict, sentence = verdict_about(operations, requests.later_by_outcome)
+        verdict, sentence = _with_other_payments(verdict, sentence, operations)
     if not any(operation.type == Operation.Type.CHARGE for operation in operations):
         # Of a charge its whole checkout is judged.
         merchant = Merchant.objects.get(id=merchant_id)

@@ -85,7 +85,7 @@ def _failed_refunds() -> list[Ids]:
 
 def _charged_twice() -> list[Ids]:
     contradicted = Operation.objects.filter(
-        ~Q(contradicted_by=Inline("")), contradiction_ended_at=None
+        ~Q(contradicted_by=Inline("")), contradiction_ended_at=None, checkout__isnull=False
     )
     checkouts = (contradicted.values("checkout"), OrphanCharge.held().values("checkout_session_id"))
     return [Order.objects.filter(checkout__in=ids).values_list("pk") for ids in checkouts]
@@ -201,7 +201,7 @@ def _unfunded(merchants: Sequence[str] | None, is_staff: bool) -> set[str]:
 def _unprovable(merchants: Sequence[str] | None, is_staff: bool) -> set[str]:
     """Return the purchases with an unknown outcome that no look-up can rule out."""
     rows = Operation.objects.filter(
-        status=Inline(Operation.Status.INDETERMINATE), error_code=NO_PROOF
+        status=Inline(Operation.Status.INDETERMINATE), error_code=NO_PROOF, checkout__isnull=False
     )
     return set(_of(rows, merchants).values_list("checkout_id", flat=True)[:FEW])
 

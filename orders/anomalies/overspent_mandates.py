@@ -1,0 +1,118 @@
+"""Mandates that are over one of their limits, in any period."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from datetime import date
+from typing import NamedTuple
+
+from django.db import connection
+from django.db.models import BigIntegerField, F, Max, OuterRef, Subquery
+from django.db.models.functions import Coalesce, Greatest
+
+from orders.anomalies.anomaly_kinds import MANDATE_OVER_LIMIT, MOST_OTHERS, Anomaly, Page
+from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL
+from orders.currencies import format_amount
+from orders.models import Finding, Mandate, Reservation
+from orders.models.reservations import UNCHECKED
+
+_EXCESSES = """
+SELECT m.id, used.type, used.start, sum(used.amount)::bigint
+FROM orders_mandate m JOIN orders_mandateday d ON d.mandate_id = m.id,
+LATERAL (VALUES
+    ('max_per_day', m.max_per_day, d.day, d.held + d.spent),
+    ('max_per_week', m.max_per_week, date_trunc('week', d.day::timestamp)::date, d.held + d.spent),
+    ('max_per_month', m.max_per_month, date_trunc('month', d.day::timestamp)::date,
+        d.held + d.spent),
+    ('max_total', m.max_total, NULL, d.held + d.spent),
+    ('max_purchases', m.max_purchases, NULL, d.purchases)
+) AS used (type, maximum, start, amount)
+WHERE used.maximum IS NOT NULL AND (%(all)s OR m.id = ANY(%(ids)s))
+GROUP BY m.id, used.type, used.start, used.maximum HAVING sum(used.amount) > used.maximum
+ORDER BY used.start DESC, used.type
+"""
+PERIODS = {
+    PER_PURCHASE: "in one payment",
+    "max_per_day": "on {start}",
+    "max_per_week": "in the week from {start}",
+    "max_per_month": "in the month from {start}",
+    TOTAL: "in total",
+}
+MOST_NAMED = 6
+
+
+class Excess(NamedTuple):
+    """The use of one limit in the period from `start`, in minor units or as a count."""
+
+    type: str
+    start: date | None
+    used: int
+
+
+def overspent_mandates(page: Page) -> list[Anomaly]:
+    """Return the mandates whose held and spent money exceeds a limit.
+
+    A request checks those with unchecked money or a finding. The periodic run checks all, because
+    released money can also come back, as when a refund fails.
+    """
+    unchecked = Reservation.objects.filter(UNCHECKED)
+    excesses = _excesses(page)
+    latest = unchecked.filter(mandate=OuterRef("pk")).order_by("-created_at").values("created_at")
+    rows = Mandate.objects.filter(pk__in=list(excesses)).annotate(
+        exceeded_at=Coalesce(Subquery(latest[:1]), "created_at")
+    )
+    return [
+        Anomaly(
+            id=f"{MANDATE_OVER_LIMIT}:{mandate.id}",
+            kind=MANDATE_OVER_LIMIT,
+            merchant_id=mandate.merchant_id,
+            key="",
+            at=mandate.exceeded_at,
+            detail=_describe(mandate, excesses[mandate.id]),
+            operation_ids=list(
+                unchecked.filter(mandate=mandate)
+                .order_by("-operation_id")
+                .values_list("pk", flat=True)[:MOST_OTHERS]
+            ),
+            mandate_id=mandate.id,
+        )
+        for mandate in page.of(rows, kind=MANDATE_OVER_LIMIT, time="exceeded_at")
+    ]
+
+
+def _excesses(page: Page) -> dict[str, list[Excess]]:
+    unchecked = Reservation.objects.filter(UNCHECKED)
+    findings = Finding.still_open().filter(kind=MANDATE_OVER_LIMIT)
+    if page.merchant_id is not None:
+        unchecked = unchecked.filter(mandate__merchant=page.merchant_id)
+        findings = findings.filter(merchant=page.merchant_id)
+    largest = unchecked.values_list("mandate", "mandate__max_per_purchase").annotate(
+        largest=Max(Greatest(F("held") + F("spent"), "late", output_field=BigIntegerField()))
+    )
+    candidates = set(findings.values_list("subject", flat=True))
+    excesses = defaultdict(list)
+    for mandate_id, maximum, amount in largest:
+        candidates.add(mandate_id)
+        if maximum is not None and amount > maximum:
+            excesses[mandate_id].append(Excess(PER_PURCHASE, None, amount))
+    if candidates or page.anew:
+        with connection.cursor() as cursor:
+            cursor.execute(_EXCESSES, {"all": page.anew, "ids": sorted(candidates)})
+            for mandate_id, *values in cursor.fetchall():
+                excesses[mandate_id].append(Excess(*values))
+    return excesses
+
+
+def _describe(mandate: Mandate, excesses: list[Excess]) -> str:
+    parts = [_describe_excess(mandate, excess) for excess in excesses[:MOST_NAMED]]
+    if more := len(excesses) - len(parts):
+        parts.append(f"and {more} earlier periods")
+    return f"The mandate of agent {mandate.agent} is over its limit: {'; '.join(parts)}."
+
+
+def _describe_excess(mandate: Mandate, excess: Excess) -> str:
+    maximum = getattr(mandate, excess.type)
+    if excess.type == PURCHASES:
+        return f"{excess.used} payments (limit {maximum})"
+    used, limit = (format_amount(amount, mandate.currency) for amount in (excess.used, maximum))
+    return f"{used} {PERIODS[excess.type].format(start=excess.start)} (limit {limit})"
