@@ -35,9 +35,11 @@ from orders.models import ExternalMovement, Merchant, MerchantEventStream, Opera
 from orders.models.orphan_charges import CLOCK_SLACK
 from orders.payments import absences
 from orders.payments.settle import settle_locked
+from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.differences import Comparison, Difference
 from orders.reconciliation.reconcile_provider import compare_older
 from orders.reconciliation.record_comparison import record_comparison
+from orders.reconciliation.restored_mandates import review_mandates
 
 # How much of the provider's list is compared before that is written down.
 SLICE = timedelta(hours=6)
@@ -137,12 +139,12 @@ def time_to_wait() -> timedelta:
 
 
 def compare_merchant(
-    merchant: Merchant, *, actor: str, skip: Collection[str] = ()
+    merchant: Merchant, *, actor: str, skip: Collection[str] = (), suspend_mandates: bool = False
 ) -> Iterator[Progress]:
     """Compare a closed merchant's payments slice by slice, and let it move money again.
 
     Every orphan is held before the slice counts as compared. The handlers in `skip` are not
-    compared, which the audit log records.
+    compared, which the audit log records. The last `Progress` names the active mandates.
 
     Raises:
         NotComparable: the provider's list could not be read to its end, is not the right one, or
@@ -154,6 +156,8 @@ def compare_merchant(
     for handler in handlers:
         _check_account(merchant, handler)
     waiting = Operation.objects.filter(merchant=merchant, status=Operation.Status.ACCEPTED)
+    # Freezing or closing a card is safe to repeat, and must still happen.
+    waiting = waiting.exclude(type__in=[Operation.Type.FREEZE, Operation.Type.CLOSE])
     for operation_id in waiting.values_list("id", flat=True):
         _take_for_sent(operation_id, merchant, actor=actor)
     begin = merchant.compared_until
@@ -168,7 +172,10 @@ def compare_merchant(
             raise NotComparable(CLOSED_ANEW)
         yield progress
         begin = until
-    yield _follow_what_had_not_ended(merchant, handlers, until=begin, actor=actor)
+    last = _follow_what_had_not_ended(merchant, handlers, until=begin, actor=actor)
+    last.findings.extend(check_mandates(merchant))
+    last.findings.extend(review_mandates(merchant, suspend=suspend_mandates, actor=actor))
+    yield last
     _open(merchant, skipped=sorted(skip), actor=actor)
 
 

@@ -10,6 +10,7 @@ from orders.clock import database_now
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import handler_for, label_of
 from orders.models import ComparisonRun, Merchant
+from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.compare_payment import recheck_reviews
 from orders.reconciliation.differences import Comparison, Difference
 from orders.reconciliation.reconcile_provider import SLACK
@@ -67,6 +68,9 @@ def compare_day(run: ComparisonRun, *, actor: str) -> Iterator[Difference | Comp
         step = next_step(step, took=timedelta(seconds=time.monotonic() - began))
     look_again(merchant=run.merchant, handler=run.handler, seen_before=run_began, actor=actor)
     recheck_reviews(run.merchant, run.handler, actor=actor)
+    for difference in check_mandates(run.merchant):
+        run.for_a_person += 1
+        yield difference
     if end < day_end:
         raise NotListedYet(
             f"{label_of(run.handler)} has only listed payments up to {end:%F %H:%M} UTC."

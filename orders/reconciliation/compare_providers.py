@@ -13,6 +13,7 @@ from orders.handlers.base import ProviderUnreadable
 from orders.handlers.registry import handler_for
 from orders.models import ProviderComparison
 from orders.reconciliation import schedule
+from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.compare_payment import recheck_reviews
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.record_comparison import look_again, record_comparison
@@ -61,6 +62,7 @@ def _compare_part(comparison: ProviderComparison, *, actor: str, now: datetime) 
         if end >= present:
             look_again(**of_whom, seen_before=seen_before)
             recheck_reviews(**of_whom)
+            check_mandates(merchant)
     except Exception as error:
         # One merchant's trouble is not the others'.
         if isinstance(error, ProviderUnreadable):

@@ -22,6 +22,7 @@ class Difference:
     operation_id: str = ""
     mended: bool = False
     is_in_rows: bool = False
+    resource: str = ""  # what `reference` names, if it is not a payment
 
     def line(self) -> str:
         ids = " ".join(filter(None, (self.reference, self.operation_id, self.order_id)))

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 from functools import partial
+from itertools import chain
 
 from django.db import transaction
 
@@ -16,6 +17,7 @@ from orders.models import Finding, Merchant
 from orders.reconciliation.compare_payment import compare_payment
 from orders.reconciliation.differences import Comparison, Difference
 from orders.reconciliation.reconcile_provider import noted, reconcile_provider
+from orders.reconciliation.reconcile_spending import PAYOUT, payout_matches, reconcile_spending
 
 # Each costs a question to the provider. Where more are left, every comparison takes some of them.
 MOST_AGAIN = 200
@@ -30,7 +32,7 @@ def record_comparison(
     actor: str,
     counts: Comparison,
 ) -> Iterator[Difference]:
-    """Yield what `reconcile_provider` finds, each once it is written down.
+    """Yield what `reconcile_provider` and `reconcile_spending` find, each once it is written down.
 
     Raises:
         ProviderUnreadable: the list could not be read to its end; what was found stands.
@@ -39,7 +41,10 @@ def record_comparison(
     differences = reconcile_provider(
         merchant=merchant, handler=handler, begin=begin, end=end, actor=actor, counts=counts
     )
-    for difference in differences:
+    spending = reconcile_spending(
+        merchant=merchant, handler=handler, begin=begin, end=end, actor=actor
+    )
+    for difference in chain(differences, spending):
         _record(difference, merchant, handler, now=now)
         counts.count(difference)
         yield difference
@@ -59,7 +64,11 @@ def look_again(*, merchant: Merchant, handler: str, seen_before: datetime, actor
         last_seen_at__lt=seen_before,
     )
     for finding in earlier.order_by("?")[:MOST_AGAIN]:
-        _look_at(finding, merchant, handler, actor=actor, now=now)
+        resource = finding.evidence.get("resource")
+        if not resource:
+            _look_at(finding, merchant, handler, actor=actor, now=now)
+        elif resource == PAYOUT and payout_matches(merchant, handler, finding.subject, actor=actor):
+            Finding.present().filter(id=finding.id).update(ended_at=now, ended_as=Finding.End.GONE)
 
 
 @transaction.atomic
@@ -76,6 +85,7 @@ def _record(difference: Difference, merchant: Merchant, handler: str, *, now: da
             "handler": handler,
             "order_ids": [difference.order_id] if difference.order_id else [],
             "operation_ids": [difference.operation_id] if difference.operation_id else [],
+            **({"resource": difference.resource} if difference.resource else {}),
         },
         occurred_at=now,
     )

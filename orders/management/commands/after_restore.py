@@ -21,6 +21,7 @@ from orders.reconciliation.after_restore import (
     compare_merchant,
     time_to_wait,
 )
+from orders.reconciliation.restored_mandates import ACTIVE, SUSPENDED
 
 ACTOR = "system:after-restore"
 
@@ -55,6 +56,14 @@ class Command(BaseCommand):
                 " there can then be charged again"
             ),
         )
+        parser.add_argument(
+            "--suspend-mandates",
+            action="store_true",
+            help=(
+                "suspend each merchant's active mandates before it reopens; their revocations and"
+                " spending in the lost period may be missing"
+            ),
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Print how far each merchant has come, what was found, and who stays closed."""
@@ -79,8 +88,17 @@ class Command(BaseCommand):
         stay_closed = [
             merchant.id
             for merchant in closed_merchants()
-            if not self._compare(merchant, differences, skip=skip[merchant.id])
+            if not self._compare(
+                merchant,
+                differences,
+                skip=skip[merchant.id],
+                suspend_mandates=options["suspend_mandates"],
+            )
         ]
+        if active := differences.pop(ACTIVE, 0):
+            self.stdout.write(f"{active} mandates are active and may allow too much: review them")
+        if suspended := differences.pop(SUSPENDED, 0):
+            self.stdout.write(f"{suspended} mandates are suspended until merchants resume them")
         self.stdout.write(
             f"{differences['orphan_charge']} charges without an operation hold their checkouts;"
             f" {differences.total()} differences in all"
@@ -88,10 +106,19 @@ class Command(BaseCommand):
         if stay_closed:
             raise CommandError(f"still closed: {', '.join(stay_closed)}. Run after_restore again")
 
-    def _compare(self, merchant: Merchant, differences: Counter[str], *, skip: set[str]) -> bool:
+    def _compare(
+        self,
+        merchant: Merchant,
+        differences: Counter[str],
+        *,
+        skip: set[str],
+        suspend_mandates: bool,
+    ) -> bool:
         """Compare one merchant; whether it may move money again."""
         try:
-            for progress in compare_merchant(merchant, actor=ACTOR, skip=skip):
+            for progress in compare_merchant(
+                merchant, actor=ACTOR, skip=skip, suspend_mandates=suspend_mandates
+            ):
                 for finding in progress.findings:
                     differences[finding.kind] += 1
                     self.stdout.write(f"{merchant.id}: {finding.line()}")

@@ -1,0 +1,76 @@
+"""Reconcile a merchant's payouts and cards. A merchant without any causes no provider call."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+
+from django.conf import settings
+
+from orders.anomalies.anomaly_kinds import NOT_COMPARED, SPENDING_DIFFERS
+from orders.cards.reconcile import reconcile_cards
+from orders.handlers.base import ProviderUnreadable
+from orders.handlers.payouts import provider_for
+from orders.handlers.registry import handler_for
+from orders.models import Merchant
+from orders.payouts import reconcile as payouts
+from orders.payouts.sync import Sync, sync_payout
+from orders.reconciliation.differences import Difference
+
+PAYOUT, CARD = "payout", "card"
+CARD_SYNCED = "card_synced"
+PAYOUT_KINDS = {payouts.MISMATCH: SPENDING_DIFFERS, payouts.UNREADABLE: NOT_COMPARED}
+
+
+def reconcile_spending(
+    *, merchant: Merchant, handler: str, begin: datetime, end: datetime, actor: str
+) -> Iterator[Difference]:
+    """Yield what differs in a period, after syncing what can be synced.
+
+    Raises:
+        ProviderUnreadable: a list could not be read to its end.
+    """
+    # A restore can have lost the first beneficiary or card of a merchant who uses mandates.
+    may_be_lost = merchant.restored_since is not None and merchant.mandates.exists()
+    if may_be_lost or merchant.beneficiaries.filter(handler=handler).exists():
+        for payout in payouts.reconcile_payouts(merchant, handler, begin, end, actor):
+            yield Difference(
+                kind=PAYOUT_KINDS.get(payout.kind, payout.kind),
+                reference=payout.reference,
+                detail=payout.detail,
+                operation_id=payout.operation_id,
+                mended=payout.mended,
+                is_in_rows=payout.is_in_rows,
+                resource=PAYOUT,
+            )
+    has_cards = merchant.cards.filter(handler=handler).exclude(reference="").exists()
+    if handler not in settings.CARD_ISSUERS or not (has_cards or may_be_lost):
+        return
+    try:
+        for card in reconcile_cards(merchant, begin, end, actor, handler=handler):
+            yield Difference(
+                kind=CARD_SYNCED if card.mended else SPENDING_DIFFERS,
+                reference=card.reference,
+                detail=card.detail,
+                mended=card.mended,
+                resource=CARD,
+            )
+    except ProviderUnreadable as error:
+        if has_cards:
+            raise
+        # Most accounts have no Issuing, so this must not keep the merchant paused.
+        yield Difference(
+            kind="cards_not_read",
+            reference="",
+            detail=f"Cards that the database has lost could not be looked for: {error}",
+            is_in_rows=True,
+        )
+
+
+def payout_matches(merchant: Merchant, handler: str, reference: str, *, actor: str) -> bool:
+    """Read and sync a payout again. Returns False if it still differs or cannot be read."""
+    current = provider_for(handler_for(handler, merchant)).read_payout(reference)
+    return (
+        current is not None
+        and sync_payout(merchant, handler, current, actor=actor) is not Sync.MISMATCH
+    )
