@@ -25,6 +25,8 @@ RIGHTS = [
     ("orders.look_up_operation", "Look operations up at the provider"),
     ("orders.cancel_operation", "Take accepted operations back"),
     ("orders.resolve_operation", "Settle operations by hand"),
+    ("orders.stop_mandate", "Suspend and revoke mandates"),
+    ("orders.freeze_card", "Freeze and close cards"),
     ("orders.add_intendedrepeat", "Say that two purchases that look alike were both meant"),
     ("orders.close_finding", "Close findings that need nobody"),
     ("orders.redeliver_events", "Have events delivered again"),

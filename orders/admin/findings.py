@@ -129,6 +129,7 @@ class Findings(Looking):
         "closed_because",
         "orders",
         "operations",
+        "mandate",
         "evidence",
     )
 
@@ -142,6 +143,7 @@ class Findings(Looking):
     state_word = column("State", lambda row: state(_state(row)))
     orders = column("Orders", lambda row: _links(row, "order"))
     operations = column("Operations", lambda row: _links(row, "operation"))
+    mandate = column("Mandate", lambda row: by_id("orders_mandate", row.evidence.get("mandate_id")))
 
     def name_of(self, row: Finding) -> str:
         return row.subject

@@ -9,13 +9,14 @@ from django.utils import timezone
 from django.utils.functional import cached_property
 
 from idempotency.answers import Answer, Claim
-from orders.admin.showing import age, end_of, money
+from orders.admin.showing import age, amount_of, end_of, link_to_subject
 from orders.admin.steps import RowStep
 from orders.clock import database_now
 from orders.core.operation_messages import (
     MAY_COMPLETE_LATE,
     pending_message,
 )
+from orders.core.wording import OPERATION_NAMES
 from orders.currencies import format_amount
 from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import label_of
@@ -41,6 +42,24 @@ WORDS = {
     "not_sent": "it shows no trace of it.",
     "unknown": "it does not know yet. Money may have moved.",
 }
+# The same, for operations that move no money.
+WRITE_VERDICTS = {SUCCEEDED: "It was done", FAILED: "It was not done"}
+WRITE_WORDS = WORDS | {
+    "succeeded": "it was done.",
+    "declined": "it was not done.",
+    "unknown": "it does not know yet.",
+}
+CONSEQUENCES = {
+    "checkout": "an order is made, refunded or released, or it is not",
+    "payout": "the payout counts as paid, or its hold and its reference are released",
+    "card": "the card and its mandate are updated",
+    "beneficiary": "the beneficiary gets the account, or fails",
+}
+
+
+def verdicts_of(operation: Operation) -> dict[str, str]:
+    """Return the label of each verdict."""
+    return VERDICTS if operation.amount else WRITE_VERDICTS
 
 
 class OperationStep(RowStep[Operation]):
@@ -54,15 +73,21 @@ class OperationStep(RowStep[Operation]):
 
     def facts(self) -> list[tuple[str, Any]]:
         """Return what was to be moved, and for how long nobody has known."""
+        name = OPERATION_NAMES.get(self.row.type, self.row.type)
         told = [
             ("Operation", self.row.id),
             ("Merchant", self.row.merchant_id),
-            ("What", f"{self.row.type} at {label_of(self.row.handler)}"),
-            ("Amount", money(self.row.amount, self.row.currency)),
+            (
+                "What",
+                f"{name} at {label_of(self.row.handler)}",
+            ),
+            ("Amount", amount_of(self.row)),
             ("Status", end_of(self.row)),
             ("Provider's key", self.row.handler_key),
             ("Provider's id", self.row.reference or "–"),
         ]
+        if not self.row.checkout_id:
+            told.append((self.row.subject_field.capitalize(), link_to_subject(self.row.subject_id)))
         if self.row.submitted_at is not None:
             told.append(("Sent", f"{age(timezone.now() - self.row.submitted_at)} ago"))
         if self.row.looks:
@@ -141,12 +166,27 @@ class SettleForm(StepForm):
         super().__init__(*args, **named)
         self.ask_only_if("accept_late_completion", is_asked=may_still_complete(self.step.row))
         verdict = self.fields["verdict"]
+        assert isinstance(verdict, forms.ChoiceField)
+        labels = verdicts_of(self.step.row)
+        verdict.choices = [("", "–"), *labels.items()]
+        if not self.step.row.checkout_id:
+            self._reword(labels[FAILED])
         if isinstance(self.step, Settle) and not self.is_bound and not self.step.obstacles():
-            possible = [item for item in VERDICTS.items() if item[0] not in self.step.impossible]
-            assert isinstance(verdict, forms.ChoiceField)
+            possible = [item for item in labels.items() if item[0] not in self.step.impossible]
             verdict.choices = [("", "–"), *possible]
             if len(possible) == 1:
                 self.initial["verdict"] = possible[0][0]
+
+    def _reword(self, failed: str) -> None:
+        """Describe the fields for a payout, card or beneficiary."""
+        self.fields[
+            "reference"
+        ].help_text = (
+            "From the provider's dashboard; needed for a payout, card or account that it created."
+        )
+        if not self.step.row.amount and (field := self.fields.get("accept_late_completion")):
+            field.label = "I accept that the provider may still complete it"
+            field.help_text = f"Required for “{failed}”. It is recorded in the audit log."
 
 
 class Settle(OperationStep):
@@ -188,25 +228,29 @@ class Settle(OperationStep):
         return [
             self.provider_says(),
             *(
-                f"“{VERDICTS[name]}” is not possible: {why}"
+                f"“{verdicts_of(self.row)[name]}” is not possible: {why}"
                 for name, why in self.impossible.items()
             ),
             (
-                "Your verdict is taken for the provider's own: an order is made, refunded or"
-                " released, or it is not. It ends the operation, and cannot be undone."
+                "Your verdict is taken for the provider's own:"
+                f" {CONSEQUENCES[self.row.subject_field]}. It ends the operation, and cannot be"
+                " undone."
             ),
         ]
 
     def notice(self) -> str:
         """Warn that finding nothing at the provider does not prove a failure."""
         if self.row.error_code == NO_PROOF and not may_still_complete(self.row):
+            claim = "no money moved" if self.row.amount else "it was not done"
             return (
-                f"Sarvex cannot prove from {label_of(self.row.handler)}'s records that no money"
-                " moved. Search for this operation in the provider's dashboard before you decide."
+                f"Sarvex cannot prove from {label_of(self.row.handler)}'s records that {claim}."
+                " Search for this operation in the provider's dashboard before you decide."
             )
         if not may_still_complete(self.row) or self.outcome.result is not Result.UNKNOWN:
             return ""
         cause = MAY_COMPLETE_LATE if self.row.may_complete_late else "The buyer may still pay it."
+        if not self.row.amount:
+            return f"{cause} That can happen hours later. Waiting is safe."
         return (
             f"{cause} That can happen hours later, even if the dashboard shows nothing now."
             f" “{VERDICTS[FAILED]}” releases the hold, so a new {self.row.type} could move the"
@@ -216,7 +260,8 @@ class Settle(OperationStep):
     def provider_says(self) -> str:
         """Return what the provider says now, in words."""
         outcome = self.outcome
-        status = "it is pending." if outcome.waiting_for else WORDS[outcome.result.value]
+        words = WORDS if self.row.amount else WRITE_WORDS
+        status = "it is pending." if outcome.waiting_for else words[outcome.result.value]
         sentences = [f"The provider was asked just now, and says: {status}"]
         if outcome.message:
             sentences.append(outcome.message)

@@ -13,15 +13,17 @@ from django.utils import timezone
 from audit.models import MutationAttempt
 from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
 from orders.admin.operation_steps import OPERATION_STEPS
+from orders.admin.repeat_payout import RepeatPayout
 from orders.admin.showing import (
     age,
+    amount_of,
     as_json,
     by_id,
     code,
     end_of,
     link_to_key,
+    link_to_subject,
     moment,
-    money,
     outcome_of,
 )
 from orders.admin.steps import offers, step_paths
@@ -30,6 +32,7 @@ from orders.handlers.registry import label_of
 from orders.models import Operation
 from orders.search.lookups import named_by, scope
 
+STEPS = {**OPERATION_STEPS, "repeat": RepeatPayout}
 CONDITIONS = {"unknown": IS_UNKNOWN, "waiting": IS_WAITING, "misconfigured": Q(misconfigured=True)}
 
 
@@ -65,6 +68,13 @@ def _open_for(operation: Operation) -> str:
     return age(timezone.now() - operation.submitted_at)
 
 
+def _subject_of(operation: Operation) -> str:
+    """Return a link to the operation's order, card, beneficiary or payout."""
+    return link_to_subject(
+        (operation.order_id or "") if operation.checkout_id else operation.subject_id
+    )
+
+
 class OperationAdmin(Looking):
     """Every operation of every merchant."""
 
@@ -76,7 +86,7 @@ class OperationAdmin(Looking):
         "amount_text",
         "outcome",
         "waits",
-        "order_link",
+        "subject_link",
     )
     filters = OperationFilters
     joined = ("merchant",)
@@ -92,6 +102,10 @@ class OperationAdmin(Looking):
         "provider_id",
         "order_link",
         "checkout_link",
+        "payout",
+        "card",
+        "beneficiary",
+        "mandate",
         "key_link",
         "actor",
         "request",
@@ -113,10 +127,11 @@ class OperationAdmin(Looking):
 
     column = Column[Operation]
     created = column("Created", lambda row: moment(row.created_at))
-    amount_text = column("Amount", lambda row: money(row.amount, row.currency))
+    amount_text = column("Amount", amount_of)
     outcome = column("Status", end_of)
     waits = column("For", _open_for)
     order_link = column("Order", lambda row: by_id("orders_order", row.order_id or ""))
+    subject_link = column("About", _subject_of)
     checkout_link = column("Checkout", lambda row: by_id("orders_checkoutsession", row.checkout_id))
     key_link = column("Idempotency key", lambda row: link_to_key(row.idempotency_key))
     provider = column("Provider", lambda row: label_of(row.handler))
@@ -136,13 +151,13 @@ class OperationAdmin(Looking):
 
     def steps(self, name: str) -> list[URLPattern]:
         """Return the addresses of what can be done to an operation."""
-        return step_paths(self, OPERATION_STEPS)
+        return step_paths(self, STEPS)
 
     def context_of(self, request: HttpRequest, row: Operation) -> dict[str, Any]:
         """Return what may be done, the reason that was given, and the trail of the attempt."""
         lines = MutationAttempt.objects.filter(mutation_id=row.mutation_id).order_by("id")
         return {
-            "offers": offers(request, row, OPERATION_STEPS),
+            "offers": offers(request, row, STEPS),
             "status": end_of(row),
             "reason": row.handler_request.get("reason", ""),
             "lines": [

@@ -19,6 +19,24 @@ from orders.models import Operation, Order
 NOTHING = "–"
 # Rows whose page is the one of their purchase.
 PURCHASES = {"orders_order", "orders_checkoutsession"}
+# Rows whose page is shared with the merchant pages: the URL's name and its parameter.
+SPENDING = {
+    "orders_mandate": ("mandate", "mandate_id"),
+    "orders_card": ("card", "card_id"),
+    "orders_beneficiary": ("beneficiary", "beneficiary_id"),
+    "orders_payout": ("payout", "payout_id"),
+    "orders_confirmationintent": ("approval", "intent_id"),
+}
+# What an id names, by its prefix. An order's id has none.
+PREFIXES = {
+    "cs": "orders_checkoutsession",
+    "op": "orders_operation",
+    "mnd": "orders_mandate",
+    "crd": "orders_card",
+    "ben": "orders_beneficiary",
+    "pyt": "orders_payout",
+    "ci": "orders_confirmationintent",
+}
 
 # How a state is told: its colour says no more than its word.
 GOOD = {"confirmed", "shipped", "captured", "succeeded", "completed", "delivered", "approved"}
@@ -39,6 +57,11 @@ def money(amount: int | None, currency: str) -> SafeString | str:
     if amount is None:
         return NOTHING
     return format_html('<span class="number">{}</span>', format_amount(amount, currency))
+
+
+def amount_of(operation: Operation) -> SafeString | str:
+    """Return an operation's amount, or a dash for a type that moves no money."""
+    return money(operation.amount or None, operation.currency)
 
 
 def state(word: str) -> SafeString:
@@ -124,6 +147,9 @@ def _address(kind: str, pk: Any) -> str:
     try:
         if kind in PURCHASES:
             return reverse("admin:purchase", kwargs={"purchase_id": pk})
+        if kind in SPENDING:
+            name, parameter = SPENDING[kind]
+            return reverse(f"admin:{name}", kwargs={parameter: pk})
         return reverse(f"admin:{kind}_change", args=[pk])
     except NoReverseMatch:
         return ""
@@ -137,7 +163,7 @@ def link_to(row: Model | None) -> SafeString | str:
     return format_html('<a href="{}">{}</a>', address, row) if address else str(row)
 
 
-def by_id(kind: str, pk: str) -> SafeString | str:
+def by_id(kind: str, pk: str | None) -> SafeString | str:
     """Return a link to a row that is known by its id alone, such as `orders_order`."""
     if not pk:
         return NOTHING
@@ -162,11 +188,7 @@ def narrowed(address: str, name: str, value: str, *, text: str = "") -> SafeStri
 
 def link_to_subject(subject: str) -> SafeString | str:
     """Return a link to what a key or an event is about, by the look of its id."""
-    if subject.startswith("cs_"):
-        return by_id("orders_checkoutsession", subject)
-    if subject.startswith("op_"):
-        return by_id("orders_operation", subject)
-    return by_id("orders_order", subject)
+    return by_id(PREFIXES.get(subject.partition("_")[0], "orders_order"), subject)
 
 
 def link_to_key(key: str) -> SafeString | str:

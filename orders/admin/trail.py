@@ -11,17 +11,40 @@ from audit.admin import TrailFilters as AuditFilters
 from audit.models import MutationAttempt
 from audit.queries import attempts
 from orders.admin.lists import Column, Filters, Looking
-from orders.admin.showing import by_id, code, link_to_key, merchant_link, moment, outcome_of
+from orders.admin.showing import (
+    by_id,
+    code,
+    lines,
+    link_to_key,
+    link_to_subject,
+    merchant_link,
+    moment,
+    outcome_of,
+)
 
 
 class TrailFilters(AuditFilters, Filters):
     """The audit app's filters on a back-office list."""
 
 
+def _spending_ids(entry: MutationAttempt) -> list[str]:
+    """Return the ids of the payout, card, beneficiary, approval and mandate that an entry names."""
+    names = ("payout_id", "card_id", "beneficiary_id", "confirmation_intent", "mandate_id")
+    return [str(entry.handler_response[name]) for name in names if entry.handler_response.get(name)]
+
+
 class Trail(Looking):
     """Every attempt to change something, told by its newest line."""
 
-    columns = ("mutation_type", "attempted", "merchant", "outcome", "phase", "actor", "order_link")
+    columns = (
+        "mutation_type",
+        "attempted",
+        "merchant",
+        "outcome",
+        "phase",
+        "actor",
+        "subject_link",
+    )
     keyset = ("-mutation_id",)
     filters = TrailFilters
     export = "admin:export_mutations"
@@ -36,6 +59,7 @@ class Trail(Looking):
         "order_link",
         "operation",
         "checkout_link",
+        "spending_links",
         "key_link",
         "generation",
         "actor",
@@ -59,6 +83,12 @@ class Trail(Looking):
     recorded = column("Written down", lambda row: moment(row.recorded_at))
     outcome = column("Outcome", outcome_of)
     order_link = column("Order", lambda row: by_id("orders_order", row.order_id))
+    subject_link = column(
+        "About", lambda row: link_to_subject(row.order_id or next(iter(_spending_ids(row)), ""))
+    )
+    spending_links = column(
+        "Spending", lambda row: lines([link_to_subject(pk) for pk in _spending_ids(row)])
+    )
     operation = column("Operation", lambda row: by_id("orders_operation", row.operation_id))
     checkout_link = column(
         "Checkout", lambda row: by_id("orders_checkoutsession", row.checkout_session_id)
@@ -72,10 +102,10 @@ class Trail(Looking):
 
     def context_of(self, request: HttpRequest, row: MutationAttempt) -> dict[str, Any]:
         """Return the attempt's earlier lines."""
-        lines = MutationAttempt.objects.filter(mutation_id=row.mutation_id).exclude(pk=row.pk)
+        earlier = MutationAttempt.objects.filter(mutation_id=row.mutation_id).exclude(pk=row.pk)
         return {
             "lines": [
                 (one.phase, outcome_of(one), moment(one.recorded_at), one.error_message)
-                for one in lines.order_by("id")
+                for one in earlier.order_by("id")
             ]
         }

@@ -114,7 +114,9 @@ def _audit_log(wanted: Wanted) -> Iterator[list[str]]:
 FILES = {
     "money-movements": File("Money movements", "orders.view_order", _movements),
     "orders": File("Orders", "orders.view_order", _orders),
-    "operations": File("Charges, captures and refunds", "orders.view_operation", _operations),
+    "operations": File(
+        "Charges, refunds, payouts and other operations", "orders.view_operation", _operations
+    ),
     "audit-log": File("Audit log", "audit.view_mutationattempt", _audit_log),
 }
 

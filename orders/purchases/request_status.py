@@ -19,6 +19,7 @@ from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCha
 from orders.purchases.purchase_facts import states_of_orders
 from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.search.lookups import checkouts_of_buyer, named_by
+from orders.search.spending import Spending, spending_matches
 
 NOT_FOUND = "Nothing here has this key, id or address."
 IF_IT_IS_A_KEY = (
@@ -100,7 +101,16 @@ def _purchases(text: str, merchant_id: str) -> tuple[list[RequestStatus], bool]:
         if isinstance(charge, OrphanCharge)
         and charge.checkout_session_id not in checkout_ids | set(further)
     ]
+    if not purchases:
+        spending = spending_matches(text, matches, merchants=[merchant_id])
+        purchases = [_of_spending(row) for row in spending[:1]]
     return purchases, len(judged) == len(further)
+
+
+def _of_spending(row: Spending) -> RequestStatus:
+    """Return a pointer to a mandate, card, beneficiary, payout or confirmation intent."""
+    headline = f"This matches the {row._meta.verbose_name} {row.id}, not a purchase."
+    return RequestStatus(is_known=True, headline=headline, sentences=["Search for it for details."])
 
 
 def _of_key(merchant_id: str, key: str) -> RequestStatus:

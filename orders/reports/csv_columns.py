@@ -57,6 +57,10 @@ OPERATION_COLUMNS = {
     "waiting_for": "waiting_for",
     "pending_reason": "pending_reason",
     "decline_code": "decline_code",
+    "mandate_id": "mandate_id",
+    "card_id": "card_id",
+    "beneficiary_id": "beneficiary_id",
+    "payout_id": "payout_id",
 }
 MUTATION_COLUMNS = {
     "mutation_id": "mutation_id",

@@ -27,6 +27,8 @@ from orders.base.id_formats import (
     OPERATION_ID,
     ORDER_ID,
     PROVIDER_ID,
+    SPENDING_ID,
+    SPENDING_PROVIDER_ID,
     unquoted,
 )
 from orders.base.inline import Inline
@@ -47,6 +49,8 @@ from orders.models.checkouts import MerchantOrderId
 from orders.models.orders import request_digits
 
 MOST = 200
+# The foreign key from an operation, by id prefix.
+SUBJECTS = {"crd": "card", "ben": "beneficiary", "pyt": "payout"}
 MOST_OF_BUYER = 5_000
 
 
@@ -69,7 +73,9 @@ class Named:
     def checkout_ids(self) -> set[str]:
         """The checkouts that have the id, or of which something has it."""
         ids = {checkout.id for checkout in self.checkouts}
-        return ids | {operation.checkout_id for operation in self.operations}
+        return ids | {
+            operation.checkout_id for operation in self.operations if operation.checkout_id
+        }
 
     def __bool__(self) -> bool:
         """Whether anything has the id."""
@@ -174,6 +180,8 @@ def _by_shape(text: str, merchants: list[str]) -> Named:
     operations |= Q(id__in=recovered)
     if OPERATION_ID.fullmatch(text):
         operations |= Q(id=text)
+    if SPENDING_ID.fullmatch(text) and (subject := SUBJECTS.get(text[:3])):
+        operations |= Q(**{subject: text})
     if ORDER_ID.fullmatch(text.lower()):
         orders |= Q(id=text.lower())
     if CHECKOUT_ID.fullmatch(text):
@@ -210,7 +218,11 @@ def _by_shape(text: str, merchants: list[str]) -> Named:
 
 def _may_be_provider_id(text: str) -> bool:
     """Whether a text has the format of any handler's ids. Without a prefix, it may be a name."""
-    patterns = [PROVIDER_ID, *(capabilities_of(name).id_pattern for name in known_handlers())]
+    patterns = [
+        PROVIDER_ID,
+        SPENDING_PROVIDER_ID,
+        *(capabilities_of(name).id_pattern for name in known_handlers()),
+    ]
     return any(pattern and pattern.fullmatch(text) for pattern in patterns)
 
 

@@ -2,6 +2,7 @@
 
 It finds purchases: by an id of any kind or its last characters, by words of the buyer, the goods,
 the card or the parcel, by an amount and by days. Staff also find merchants, operations and keys.
+It also finds mandates, cards, beneficiaries and payouts: see `orders.search.spending`.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from orders.base.id_formats import LONGEST, PART_OF_ORDER_ID, looks_like_an_id, 
 from orders.models import CheckoutSession, Merchant, Order
 from orders.search.lookups import Named, named_by
 from orders.search.order_lists import NEWEST_FIRST, Count
+from orders.search.spending import Spending, spending_matches
 from orders.search.text_matches import (
     VERY_MANY,
     Matches,
@@ -51,11 +53,12 @@ class SearchResult:
     is_complete: bool = True
     merchants: list[Merchant] = field(default_factory=list)
     named: Named = field(default_factory=Named)
+    spending: list[Spending] = field(default_factory=list)
 
     @property
     def is_empty(self) -> bool:
         """Whether nothing at all was found."""
-        return not (self.purchases or self.merchants or self.named)
+        return not (self.purchases or self.merchants or self.named or self.spending)
 
 
 def search(
@@ -87,6 +90,7 @@ def search(
         is_complete=not Order.objects.filter(search=None).exists(),
         merchants=_merchants(text) if merchants is None else [],
         named=named,
+        spending=spending_matches(text, named, merchants=scope.merchants),
     )
 
 

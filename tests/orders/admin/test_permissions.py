@@ -35,6 +35,7 @@ DEEDS: dict[str, set[str]] = {
     "receipt": {"support", "finance"},
     "orders_operation_look-up": {"support", "finance"},
     "orders_operation_settle": {"finance"},
+    "orders_operation_repeat": {"finance"},
     "orders_operation_cancel": {"support", "finance"},
     "orders_refundrequest_approve": {"finance"},
     "orders_refundrequest_refuse": {"finance"},

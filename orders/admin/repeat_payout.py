@@ -1,0 +1,79 @@
+"""Repeat a payout whose response was lost, at a provider that rejects duplicates."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.utils import timezone
+
+from idempotency.answers import Answer, Claim
+from orders.admin.operation_steps import OperationStep
+from orders.clock import database_now
+from orders.core.mandate_rules import why_unusable
+from orders.core.wording import operation_name
+from orders.handlers.registry import label_of
+from orders.models import Operation
+from orders.payouts.repeat_payout import ROUTE, repeat_payout, why_not_repeatable
+from orders.people.forms.fields import reason_field
+from orders.people.forms.step_forms import StepForm
+
+
+class RepeatForm(StepForm):
+    """What the person checked, and their consent if the mandate has been stopped."""
+
+    reason = reason_field(
+        "Reason", "What you checked at the provider. It is kept in the audit log."
+    )
+    accept_stopped_mandate = forms.BooleanField(
+        label="I accept that this may pay, although the mandate no longer allows spending",
+        required=False,
+    )
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        self.ask_only_if("accept_stopped_mandate", is_asked=bool(self.step.notice()))
+
+
+class RepeatPayout(OperationStep):
+    """Send the same payout again. It can move money, so it needs the right to settle by hand."""
+
+    route, permission = ROUTE, "orders.resolve_operation"
+    title, button_words, is_grave = "Repeat the payout", "Send it again", True
+    form_class = RepeatForm
+
+    def obstacles(self) -> list[str]:
+        reason = why_not_repeatable(self.row, now=database_now())
+        return [reason] if reason else []
+
+    def sentences(self) -> list[str]:
+        provider = label_of(self.row.handler)
+        return [
+            f"The {operation_name(self.row)} is sent again with the same id.",
+            (
+                f"If {provider} received the first request, it rejects this one and identifies the"
+                " first. Otherwise, it pays the beneficiary now."
+            ),
+        ]
+
+    def notice(self) -> str:
+        error = self.row.mandate and why_unusable(self.row.mandate, now=database_now())
+        return error.reason if error else ""
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return repeat_payout(
+            operation_id=self.row.id,
+            claim=claim,
+            reason=form_data["reason"],
+            accept_stopped_mandate=form_data["accept_stopped_mandate"],
+            now=timezone.now(),
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        """Report the outcome, which can still be unknown."""
+        operation = Operation.objects.get(id=self.row.id)
+        if operation.is_final:
+            return f"The payout was repeated, and has {operation.status}."
+        if operation.reference:
+            return f"The provider has the payout as {operation.reference} and is processing it."
+        return "The payout was repeated, but its outcome is still unknown."

@@ -1,0 +1,77 @@
+"""Find mandates, cards, beneficiaries, payouts and confirmation intents.
+
+A text that matches none of them costs one query.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from django.db.models import Q
+
+from orders.base.id_formats import SPENDING_ID, looks_like_an_id
+from orders.models import Beneficiary, Card, CardAuthorization, ConfirmationIntent, Mandate, Payout
+from orders.search.lookups import Named
+
+Spending = Mandate | Card | Beneficiary | Payout | ConfirmationIntent
+MODELS: dict[str, type[Spending]] = {
+    "mnd": Mandate,
+    "crd": Card,
+    "ben": Beneficiary,
+    "pyt": Payout,
+    "ci": ConfirmationIntent,
+}
+LAST_FOUR = re.compile(r"(?:[•*.]+ ?)?([0-9]{4})")
+MOST = 50  # of each type
+SHORTEST_NAME = 3
+
+
+def spending_matches(text: str, named: Named, *, merchants: list[str]) -> list[Spending]:
+    """Return these merchants' objects that a text names, by type and then newest first.
+
+    `named` is what has the text as its id or key; the subjects of those rows match too.
+    """
+    ids = {text, *_subjects(named)}
+    if not SPENDING_ID.fullmatch(text):
+        ids.update(_ids_by_text(text, merchants))
+    ids = set(filter(SPENDING_ID.fullmatch, ids))
+    matches: list[Spending] = []
+    for prefix, model in MODELS.items():
+        if own := [pk for pk in ids if pk.startswith(f"{prefix}_")]:
+            rows = model.objects.filter(id__in=own, merchant_id__in=merchants)
+            matches += rows.order_by("-id")[:MOST]
+    return matches
+
+
+def _subjects(named: Named) -> Iterable[str]:
+    yield from (operation.subject_id for operation in named.operations)
+    for record in named.keys:
+        yield record.result_id if SPENDING_ID.fullmatch(record.result_id) else record.subject
+    yield from (getattr(row, "subject", "") for row in named.others)  # an event's
+
+
+def _ids_by_text(text: str, merchants: list[str]) -> Iterable[str]:
+    spellings = sorted({text, text.lower(), text.upper()})
+    beneficiaries = Q(destination__in=spellings)
+    if len(text) >= SHORTEST_NAME and not looks_like_an_id(text):
+        beneficiaries |= Q(name__icontains=text)
+    conditions: list[tuple[type[Spending], Q]] = [
+        (Mandate, Q(agent__in=sorted({*spellings, text.removeprefix("agent:")}))),
+        (Beneficiary, beneficiaries),
+        (Payout, Q(reference__in=spellings)),
+    ]
+    if digits := LAST_FOUR.fullmatch(text):
+        conditions.append((Card, Q(last4=digits[1])))
+    if text.startswith(("iauth_", "ipi_", "cau_")):
+        authorizations = CardAuthorization.objects.filter(Q(reference=text) | Q(id=text))
+        conditions.append((Card, Q(id__in=authorizations.values("card"))))
+    if text.startswith("ipi_"):
+        conditions.append((Card, Q(transactions__reference=text)))
+    first, *others = (
+        model.objects.filter(condition, merchant_id__in=merchants)
+        .order_by("-id")
+        .values_list("id", flat=True)[:MOST]
+        for model, condition in conditions
+    )
+    return first.union(*others, all=True)
