@@ -47,6 +47,27 @@ groups:
           summary: "{{ $value }} operations failed in the last hour because of a merchant's payment setup"
           runbook_url: docs/runbook.md#provider-refuses-the-credentials
 
+      - alert: SarvexMandateOverLimit
+        expr: max(sarvex_findings_open{kind="mandate_over_limit"}) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} mandates are over a limit"
+          runbook_url: docs/runbook.md#mandate-over-its-limit
+
+      - alert: SarvexUnapprovedCardSpending
+        expr: max(sarvex_findings_open{kind="unapproved_card_spending"}) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} card payments went through without approval"
+          runbook_url: docs/runbook.md#unapproved-card-spending
+
+      - alert: SarvexLatePayout
+        expr: max(sarvex_findings_open{kind="late_payout"}) > 0
+        labels: {severity: page}
+        annotations:
+          summary: A payout that was recorded as failed was made, so a beneficiary may be paid twice
+          runbook_url: docs/runbook.md#late-payout-or-spending
+
       - alert: SarvexOutboxStuck
         expr: max(sarvex_queue_oldest_age_seconds{queue="outbox"}) > 300
         for: 5m
@@ -64,7 +85,7 @@ groups:
           runbook_url: docs/runbook.md#comparison-failed
 
       - alert: SarvexComparisonFoundDifference
-        expr: max by (kind) (sarvex_findings_open{kind=~"orphan_charge|provider_differs|order_differed|not_at_the_provider|overlapping_refund|captured_more_than_agreed"}) > 0
+        expr: max by (kind) (sarvex_findings_open{kind=~"orphan_charge|orphan_payout|provider_differs|order_differed|not_at_the_provider|overlapping_refund|captured_more_than_agreed|spending_differs|mandate_sums_differ"}) > 0
         labels: {severity: page}
         annotations:
           summary: "Reconciliation found a discrepancy: {{ $labels.kind }}"
@@ -130,6 +151,56 @@ groups:
         annotations:
           summary: A merchant order was paid more than once
           runbook_url: docs/runbook.md#double-charge-suspected
+
+      - alert: SarvexLateSpending
+        expr: max by (kind) (sarvex_findings_open{kind=~"late_spending|late_provider_write"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "An operation took effect after it was recorded as failed: {{ $labels.kind }}"
+          runbook_url: docs/runbook.md#late-payout-or-spending
+
+      - alert: SarvexPayoutUnknown
+        # SarvexOutcomeUnknown pages after an hour.
+        expr: max(sarvex_operations_unknown{type="payout"}) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} payouts have an unknown outcome"
+          runbook_url: docs/runbook.md#unknown-payout
+
+      - alert: SarvexCardWriteUnknown
+        expr: max by (type) (sarvex_operations_unknown{type=~"card_issue|activate|freeze|unfreeze|close"}) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A card change has an unknown outcome: {{ $labels.type }}"
+          runbook_url: docs/runbook.md#unknown-card-write
+
+      - alert: SarvexCardWriteFailing
+        expr: max(sarvex_findings_open{kind="card_write_failing"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Changing {{ $value }} cards at the provider keeps failing"
+          runbook_url: docs/runbook.md#card-write-keeps-failing
+
+      - alert: SarvexCardAuthorizationsSlow
+        # Stripe waits two seconds, including the network.
+        expr: |
+          1 - sum(rate(sarvex_card_authorization_duration_seconds_bucket{le=~"1|1.0"}[15m]))
+            / sum(rate(sarvex_card_authorization_duration_seconds_count[15m])) > 0.01
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of card authorisations take more than a second"
+          runbook_url: docs/runbook.md#card-authorisations-slow
+
+      - alert: SarvexAgentKeepsTrying
+        expr: sum by (code) (increase(sarvex_mandate_denials_total[15m])) > 100
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Agents keep sending requests that their mandates deny: {{ $labels.code }}"
+          runbook_url: docs/runbook.md#stop-an-agent
 
       - alert: SarvexAcceptedNotSent
         expr: max(sarvex_queue_oldest_age_seconds{queue="accepted_operations"}) > 60

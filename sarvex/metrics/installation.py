@@ -133,6 +133,18 @@ def _queues(now: datetime) -> Iterator[Metric]:
     yield from (lengths, ages)
 
 
+def _unknown_operations(now: datetime) -> Iterator[Metric]:
+    unknown = GaugeMetricFamily(
+        "sarvex_operations_unknown", "Operations whose outcome is unknown.", labels=["type"]
+    )
+    with connection.cursor() as cursor:
+        cursor.execute("SET LOCAL enable_seqscan = off")  # see `queue_of`
+    counts = dict(Operation.objects.filter(IS_UNKNOWN).values_list("type").annotate(Count("pk")))
+    for name in Operation.Type.values:
+        unknown.add_metric([name], counts.get(name, 0))
+    yield unknown
+
+
 def _findings(now: datetime) -> Iterator[Metric]:
     found = GaugeMetricFamily(
         "sarvex_findings_open", "What should not be, and needs a person.", labels=["kind"]
@@ -179,7 +191,7 @@ def _audit_log(now: datetime) -> Iterator[Metric]:
     )
 
 
-READERS: tuple[Reader, ...] = (_queues, _findings, _comparisons, _audit_log)
+READERS: tuple[Reader, ...] = (_queues, _unknown_operations, _findings, _comparisons, _audit_log)
 
 
 def _gauge(name: str, documentation: str, value: float) -> Metric:

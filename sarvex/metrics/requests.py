@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from django.http import HttpRequest, HttpResponseBase
-from prometheus_client import Histogram
+from prometheus_client import Counter, Histogram
 
 METHODS = frozenset({"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"})
 # Refusals that say how an Idempotency-Key stands.
@@ -19,6 +19,9 @@ REQUESTS = Histogram(
     ["method", "route", "status", "idempotency"],
     buckets=(0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 20, 40),
 )
+DENIALS = Counter(
+    "sarvex_mandate_denials_total", "Requests that a mandate denied, by error code.", ["code"]
+)
 
 
 def count_request(
@@ -29,6 +32,8 @@ def count_request(
     REQUESTS.labels(method, route, response.status_code, _idempotency(response, key)).observe(
         seconds
     )
+    if (code := getattr(response, "refusal", "")).startswith("mandate_"):
+        DENIALS.labels(code).inc()
 
 
 def _idempotency(response: HttpResponseBase, key: str) -> str:

@@ -23,6 +23,8 @@ PRUNE, HAND_OVER = "orders.prune", "audit.hand_over_digests"
 TASKS = ("idempotency.deliver_due", "orders.reconcile_operations", PRUNE, HAND_OVER)
 REQUESTS = "sarvex_http_request_duration_seconds_count"
 CALLS = "sarvex_provider_call_duration_seconds_count"
+AUTHORIZATIONS = "sarvex_card_authorization_duration_seconds"
+DENIALS = 'sarvex_mandate_denials_total{code="mandate_limit_exceeded"}'
 COMPLETE = 'method="POST",route="complete"'
 
 # Series as promtool spells them, one sample a minute: `0+60x240` begins at 0 and adds 60 each time.
@@ -52,6 +54,9 @@ CALM = {
     # One that waits for its bank.
     f'{CALLS}{{handler="sleepy",verb="look_up_refund",outcome="unknown"}}': "0+1x240",
     'sarvex_findings_open{kind="likely_duplicate"}': "40x240",
+    DENIALS: "0+2x240",
+    f"{AUTHORIZATIONS}_count": BUSY,
+    f'{AUTHORIZATIONS}_bucket{{le="1.0"}}': BUSY,
     # Of a host that was not scraped for an hour, with the mistakes of last week.
     'sarvex_redis_up{instance="back"}': "1x120 _x110 1x10",
     f'{REQUESTS}{{instance="back",status="500"}}': "9x120 _x110 9x10",
@@ -96,6 +101,19 @@ REASONS: list[tuple[str, dict[str, str]]] = [
     ("SarvexComparisonFoundDifference", found("not_at_the_provider")),
     ("SarvexComparisonFoundDifference", found("overlapping_refund")),
     ("SarvexComparisonFoundDifference", found("captured_more_than_agreed")),
+    ("SarvexComparisonFoundDifference", found("spending_differs")),
+    ("SarvexComparisonFoundDifference", found("mandate_sums_differ")),
+    ("SarvexComparisonFoundDifference", found("orphan_payout")),
+    ("SarvexCardWriteFailing", found("card_write_failing")),
+    ("SarvexMandateOverLimit", found("mandate_over_limit")),
+    ("SarvexUnapprovedCardSpending", found("unapproved_card_spending")),
+    ("SarvexLatePayout", found("late_payout")),
+    ("SarvexLateSpending", found("late_spending")),
+    ("SarvexLateSpending", found("late_provider_write")),
+    ("SarvexPayoutUnknown", {'sarvex_operations_unknown{type="payout"}': "1x240"}),
+    ("SarvexCardWriteUnknown", {'sarvex_operations_unknown{type="freeze"}': "1x240"}),
+    ("SarvexCardAuthorizationsSlow", {f'{AUTHORIZATIONS}_bucket{{le="1.0"}}': "0+95x240"}),
+    ("SarvexAgentKeepsTrying", {DENIALS: "0+20x240"}),
     ("SarvexPaymentNotCompared", found("not_compared")),
     ("SarvexNotPruned", stopped(PRUNE)),
     ("SarvexRefundPending", waits("refunds_at_banks", 700_000)),

@@ -12,6 +12,8 @@ import requests
 import yaml
 
 from sarvex.dev.servers import CHECKOUT
+from tests.cards import new_card
+from tests.mandates import purchase
 from tests.metrics.conftest import Installation
 from tests.metrics.scrapes import TOKEN
 from tests.patience import PATIENCE
@@ -83,10 +85,13 @@ def prometheus(
 def buy_until_seen(prometheus: Prometheus, installation: Installation) -> None:
     """Buy something now and then until a series that began with it shows in a rate, as all do."""
     shop = open_shop("acme").at(installation.url)
+    card = new_card(shop, max_total=100)
     deadline = time.monotonic() + PATIENCE
     replayed = 'sarvex_http_request_duration_seconds_count{idempotency="replayed"}'
     while not prometheus.query(f"sum(rate({replayed}[5m])) > 0"):
         assert time.monotonic() < deadline
+        purchase(shop, card.mandate)  # over its limit
+        card.decide(card.swipe(1))
         checkout, key = shop.checkout(), new_key()
         shop.complete(checkout, key)
         shop.complete(checkout, key)

@@ -8,8 +8,10 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from sarvex.metrics import installation
+from tests.mandates import new_mandate, purchase
 from tests.metrics.scrapes import Scrape
 from tests.shop import Shop
+from tests.spending_operations import unknown_operation
 
 pytestmark = pytest.mark.usefixtures("alone")
 
@@ -42,3 +44,26 @@ def test_refunds_wait_apart_that_only_a_bank_has_to_confirm(
     acme.ask(acme.bought("pm_card_pendingRefund"), "refund")
 
     assert waiting("refunds_at_banks", "indeterminate_operations") == [1, 0]
+
+
+def test_unknown_operations_are_counted_by_type(acme, stripe, monkeypatch):
+    unknown_operation(acme, stripe, "payout")
+    monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
+
+    scrape = Scrape(acme.get("/metrics").content.decode())
+
+    assert scrape.value("sarvex_operations_unknown", type="payout") == 1
+    assert scrape.value("sarvex_operations_unknown") == 1
+
+
+def test_denials_are_counted_by_code(acme):
+    mandate = new_mandate(acme, max_total=3500)
+
+    def denials(**labels):
+        scrape = Scrape(acme.get("/metrics").content.decode())
+        return scrape.value("sarvex_mandate_denials_total", **labels)
+
+    before = denials(), denials(code="mandate_limit_exceeded")
+    assert [purchase(acme, mandate).status for _ in range(2)] == [200, 409]
+
+    assert (denials(), denials(code="mandate_limit_exceeded")) == (before[0] + 1, before[1] + 1)
