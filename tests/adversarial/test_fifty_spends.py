@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from functools import partial
-from itertools import cycle, islice
+from itertools import chain, cycle, islice
 
 import pytest
 
@@ -22,11 +22,14 @@ class Spends:
 
     def __init__(self, shop, limit):
         self.shop, self.issuing = shop, issuing_of(shop)
-        self.payees = {handler: new_beneficiary(shop, handler) for handler in shop.handlers}
-        self.mandate = new_mandate(shop, beneficiaries=list(self.payees.values()), **limit)
-        self.card = card_from(shop, post_card(shop, self.mandate))
+        # Several of each, so that only the mandate's lock puts the spends in order.
+        payees = {name: [new_beneficiary(shop, name) for _ in range(5)] for name in shop.handlers}
+        self.mandate = new_mandate(shop, beneficiaries=[*chain(*payees.values())], **limit)
+        cards = [card_from(shop, post_card(shop, self.mandate)) for _ in range(5)]
+        self.payees, self.cards = {name: cycle(ids) for name, ids in payees.items()}, cycle(cards)
         # Only Sarvex enforces the limit, and a slow machine does not time out.
-        self.issuing.update_card(self.card.reference, spending_controls={"spending_limits": ""})
+        for card in cards:
+            self.issuing.update_card(card.reference, spending_controls={"spending_limits": ""})
         url = f"{shop.url}/handlers/stripe/{shop.id}/authorizations"
         self.issuing.configure_authorizations(url=url, secret="whsec_test", timeout_ms=60_000)
 
@@ -35,20 +38,21 @@ class Spends:
         return lambda: self._outcome(self.shop.complete(checkout, new_key(), mandate=self.mandate))
 
     def transfer(self, handler="stripe"):
-        send = partial(execute, self.shop, self.mandate, self.payees[handler], amount=AMOUNT)
+        send = partial(execute, self.shop, self.mandate, next(self.payees[handler]), amount=AMOUNT)
         return lambda: self._outcome(send())
 
     def paypal_payout(self):
         return self.transfer("paypal")
 
     def card_payment(self):
-        reference = self.card.reference
+        card = next(self.cards)
+        reference = card.reference
 
         def pay():
             payment = self.issuing.authorize(reference, AMOUNT)
             if payment["approved"]:
                 return "spent"
-            [ours] = [a for a in self.card.authorizations() if a["reference"] == payment["id"]]
+            [ours] = [a for a in card.authorizations() if a["reference"] == payment["id"]]
             return ours["requests"][0]["reason"]
 
         return pay
