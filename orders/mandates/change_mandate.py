@@ -6,6 +6,7 @@ operation is either cancelled by it or was submitted before it.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -93,6 +94,8 @@ def _allow_resume(
         reason = "The mandate was revoked." if is_revoked else "The mandate has expired."
         raise CannotResume(f"{reason} Create a new one.", violations=[reason])
     if mandate.status == Mandate.Status.SUSPENDED:
+        if confirmation:  # an approval from before this suspension was for an earlier one
+            confirmation = replace(confirmation, approved_after=mandate.updated_at)
         merchant = mandate.merchant
         write(
             use_confirmation(confirmation, claim, merchant=merchant, used_for=mandate.id, now=now)
@@ -158,8 +161,8 @@ def _went_through(mandate: Mandate, *, since: datetime) -> tuple[list[Operation]
 
     One query reads both, so an operation that settles meanwhile is in one of the lists.
     """
-    has_spent = Q(spent__gt=0, operation__settled_at__gte=since) | Q(late__gt=0)
-    rows = mandate.reservations.filter(Q(held__gt=0) | Q(has_spent, updated_at__gte=since))
+    has_spent = Q(spent__gt=0) | Q(late__gt=0)
+    rows = mandate.reservations.filter(Q(held__gt=0) | Q(has_spent, spent_at__gte=since))
     reservations = list(rows.select_related("operation").order_by("operation_id"))
     return (
         [reservation.operation for reservation in reservations if reservation.held],

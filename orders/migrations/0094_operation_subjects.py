@@ -57,6 +57,15 @@ END $$;
 CREATE CONSTRAINT TRIGGER reservations_are_summed AFTER INSERT OR UPDATE ON orders_reservation
     DEFERRABLE INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION reservations_are_summed();
 
+CREATE FUNCTION reservations_say_when_spent() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    NEW.spent_at = statement_timestamp();
+    RETURN NEW;
+END $$;
+CREATE TRIGGER reservations_say_when_spent BEFORE UPDATE ON orders_reservation FOR EACH ROW
+    WHEN (NEW.spent + NEW.late > OLD.spent + OLD.late)
+    EXECUTE FUNCTION reservations_say_when_spent();
+
 CREATE FUNCTION reservations_keep_their_mandate_and_day() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
     RAISE EXCEPTION 'reservations_keep_their_mandate_and_day: the daily sums depend on them' USING
@@ -67,7 +76,10 @@ CREATE TRIGGER reservations_keep_their_mandate_and_day
     BEFORE UPDATE OF operation_id, mandate_id, day OR DELETE ON orders_reservation
     FOR EACH ROW EXECUTE FUNCTION reservations_keep_their_mandate_and_day();
 """
-DROP_SUMS = "DROP FUNCTION reservations_are_summed, reservations_keep_their_mandate_and_day CASCADE"
+DROP_SUMS = """
+DROP FUNCTION reservations_are_summed, reservations_say_when_spent,
+    reservations_keep_their_mandate_and_day CASCADE
+"""
 
 
 class Migration(migrations.Migration):
@@ -153,17 +165,6 @@ class Migration(migrations.Migration):
                 null=True,
                 on_delete=django.db.models.deletion.PROTECT,
                 related_name="operations",
-                to="orders.mandate",
-            ),
-        ),
-        migrations.AddField(
-            model_name="order",
-            name="mandate",
-            field=models.ForeignKey(
-                db_index=False,
-                null=True,
-                on_delete=django.db.models.deletion.PROTECT,
-                related_name="orders",
                 to="orders.mandate",
             ),
         ),
@@ -332,11 +333,12 @@ class Migration(migrations.Migration):
                 ("is_unapproved", models.BooleanField(default=False)),
                 ("created_at", models.DateTimeField()),
                 ("updated_at", models.DateTimeField()),
+                ("spent_at", models.DateTimeField(null=True)),
             ],
             options={
                 "indexes": [
                     models.Index(fields=["mandate", "-operation"], name="reservations_by_time"),
-                    models.Index(fields=["mandate", "updated_at"], name="reservations_by_change"),
+                    models.Index(fields=["mandate", "spent_at"], name="reservations_by_spending"),
                     models.Index(
                         condition=models.Q(("held__gt", 0)),
                         fields=["mandate"],

@@ -42,6 +42,8 @@ class Reservation(models.Model):
     is_unapproved = models.BooleanField(default=False)
     created_at = models.DateTimeField()
     updated_at = models.DateTimeField()
+    # When its spent amount last rose; set by the trigger `reservations_say_when_spent`.
+    spent_at = models.DateTimeField(null=True)
 
     class Meta:
         constraints = [
@@ -52,7 +54,7 @@ class Reservation(models.Model):
         ]
         indexes = [
             models.Index(fields=["mandate", "-operation"], name="reservations_by_time"),
-            models.Index(fields=["mandate", "updated_at"], name="reservations_by_change"),
+            models.Index(fields=["mandate", "spent_at"], name="reservations_by_spending"),
             models.Index(fields=["mandate"], condition=Q(held__gt=0), name="reservations_held"),
             models.Index(fields=["mandate"], condition=UNCHECKED, name="reservations_unchecked"),
         ]

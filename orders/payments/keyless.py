@@ -89,7 +89,8 @@ def _is_retried(record: IdempotencyRecord, claim: Claim) -> bool:
     if record.answered_at is None or not record.operation_id:  # a free order has no operation
         return True
     charge = Operation.objects.get(id=record.operation_id)
-    if charge.status == Operation.Status.CANCELLED:
+    # A mandate's cancellation has an error code, and lasts only as long as a decline.
+    if charge.status == Operation.Status.CANCELLED and not charge.error_code:
         return True
     if charge.status != Operation.Status.SUCCEEDED:
         is_young = record.answered_at + SAME_TRY > database_now()

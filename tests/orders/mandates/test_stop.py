@@ -10,8 +10,8 @@ from django.test import Client
 
 from orders.clock import database_now
 from orders.core import locks
-from orders.models import Merchant, Operation
-from orders.payments import reconcile, submit
+from orders.models import Merchant, Operation, Reservation
+from orders.payments import keyless, reconcile, submit
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
 from tests.orders.payments.test_hand_offs import PAYMENT
 from tests.patience import PATIENCE
@@ -88,6 +88,20 @@ class TestStop:
 
         assert Client().get(link).headers.get("Location") != challenge
 
+    def test_lists_a_recent_capture_but_not_a_recent_refund(self, acme, action, status):
+        mandate = new_mandate(acme, refunds_restore=True)
+        paid = purchase(acme, mandate).json()["order_id"]
+        authorised = purchase(acme, mandate, capture="manual").json()["order_id"]
+        yesterday = database_now() - timedelta(days=1)
+        Operation.objects.filter(mandate=mandate).update(settled_at=yesterday)
+        Reservation.objects.filter(mandate=mandate).update(spent_at=yesterday)
+        acme.ask(authorised, "capture")
+        acme.ask(paid, "refund", {"amount": 100})
+
+        report = change_mandate(acme, mandate, action).json()
+
+        assert [operation["order_id"] for operation in report["recently_spent"]] == [authorised]
+
     def test_is_not_for_agents(self, acme, action, status):
         assert change_mandate(acme, new_mandate(acme), action, role="agent").status == 403
 
@@ -114,6 +128,19 @@ class TestResume:
 
         assert change_mandate(acme, mandate, "suspend", key=key).content == first.content
         assert purchase(acme, mandate).status == 200
+
+    def test_lets_an_agent_without_keys_buy_again(self, acme, monkeypatch):
+        Merchant.objects.filter(id=acme.id).update(idempotency="optional")
+        mandate = new_mandate(acme)
+        buy = partial(acme.complete, acme.checkout(), None, mandate=mandate)
+        buy(headers=ASYNC)
+        change_mandate(acme, mandate, "suspend")
+        change_mandate(acme, mandate, "resume")
+        assert buy().json()["status"] == "cancelled"
+
+        monkeypatch.setattr(keyless, "SAME_TRY", timedelta(0))
+
+        assert buy().json()["object"] == "order"
 
     def test_is_impossible_after_revocation(self, acme):
         mandate = new_mandate(acme)

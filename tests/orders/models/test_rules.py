@@ -41,6 +41,7 @@ COPYING_TRIGGERS = {
     "changed_stripe_keys_are_copied",
     "stripe_keys_are_copied_back",
     "reservations_are_summed",
+    "reservations_say_when_spent",
 }
 
 

@@ -21,6 +21,7 @@ from tests.orders.models import (
     mails,
     mandates,
     orphan_charges,
+    payouts,
     refund_requests,
     webhooks,
 )
@@ -299,5 +300,6 @@ VIOLATIONS = [
     *mails.VIOLATIONS,
     *mandates.VIOLATIONS,
     *cards.VIOLATIONS,
+    *payouts.VIOLATIONS,
     *balances.VIOLATIONS,
 ]
