@@ -127,8 +127,8 @@ class PayoutProvider(Protocol):
     repeat_window: timedelta | None = None
     # Whether `create_recipient`, `look_up_recipient` and `onboarding_link` are implemented.
     creates_recipients: bool = False
-    # Whether `payouts_made` and `payouts_returned` are implemented.
-    lists_payouts: bool = False
+    # Whether `payouts_returned` is implemented. Without it, recent payouts are read one by one.
+    lists_returns: bool = False
 
     @staticmethod
     def clean_destination(destination: str) -> str:
@@ -162,12 +162,15 @@ class PayoutProvider(Protocol):
         return Outcome(result=Result.UNKNOWN, code="cannot_repeat")
 
     def payouts_made(self, begin: datetime, end: datetime) -> Iterator[ProviderPayout]:
-        """Yield the payouts created in the period, or raise `ProviderUnreadable`."""
-        raise ProviderUnreadable("The provider does not list payouts.")
+        """Yield the payouts created in the period, or raise `ProviderUnreadable`.
+
+        A payout that is missing from it is never taken for not made.
+        """
+        ...
 
     def payouts_returned(self, begin: datetime, end: datetime) -> Iterator[str]:
         """Yield the ids of payouts from which money came back in the period, in any order."""
-        raise ProviderUnreadable("The provider does not list payouts.")
+        raise ProviderUnreadable("The provider does not list returns.")
 
     def read_recipient(self, destination: str) -> Recipient:
         """Return a recipient, or raise `UnknownRecipient` or `ProviderUnreadable`.

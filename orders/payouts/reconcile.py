@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+import structlog
 from django.conf import settings
 from django.db.models import F
 
@@ -18,6 +19,8 @@ from orders.models import Beneficiary, Merchant, OrphanPayout, Payout
 from orders.payouts.recipients import refresh_beneficiary
 from orders.payouts.sync import Sync, sync_payout
 
+log = structlog.get_logger(__name__)
+
 SYNCED, MISMATCH, UNREADABLE = "payout_synced", "payout_mismatch", "payout_unreadable"
 ORPHANED, LATE = "orphan_payout", "late_payout"
 KINDS = {
@@ -26,6 +29,7 @@ KINDS = {
     Sync.MISMATCH: MISMATCH,
     Sync.ORPHANED: ORPHANED,
     Sync.LATE: LATE,
+    Sync.UNIDENTIFIED: UNREADABLE,
 }
 # How long a paid payout is read again, at a provider that lists no returns.
 RETURN_WINDOW = timedelta(days=35)
@@ -75,6 +79,7 @@ def reconcile_payouts(
     except ProviderUnreadable:
         if is_used or discrepancies:
             raise
+        log.warning("payouts_not_listed", merchant=merchant.id, handler=handler)
     for beneficiary in beneficiaries.filter(status=Beneficiary.Status.ONBOARDING):
         with suppress(ProviderUnreadable):
             refresh_beneficiary(beneficiary)
@@ -90,18 +95,18 @@ def _payouts(
         beneficiary__handler=handler,
         status=Payout.Status.PAID,
         amount_returned__lt=F("amount"),
-        created_at__gte=begin if provider.lists_payouts else begin - RETURN_WINDOW,
+        created_at__gte=begin if provider.lists_returns else begin - RETURN_WINDOW,
         created_at__lt=end,
     )
     orphans = OrphanPayout.held().filter(merchant=merchant, handler=handler)
     unlisted = set(paid.values_list("provider_reference", flat=True))
     unlisted.update(orphans.values_list("provider_reference", flat=True))
-    if provider.lists_payouts:
+    if provider.lists_returns:
         unlisted.update(provider.payouts_returned(begin, end))
-        for listed in provider.payouts_made(begin, end):
-            unlisted.discard(listed.reference)
-            if listed.operation_id:
-                yield listed.reference, listed
+    for listed in provider.payouts_made(begin, end):
+        unlisted.discard(listed.reference)
+        if listed.operation_id:
+            yield listed.reference, listed
     for reference in sorted(unlisted):
         yield reference, provider.read_payout(reference)
 

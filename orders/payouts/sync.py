@@ -34,6 +34,7 @@ class Sync(StrEnum):
     RETURNED = "money came back"
     LATE = "it contradicts an operation that had ended"
     ORPHANED = "its operation is lost"
+    UNIDENTIFIED = "its operation is lost, and its recipient is not shown yet"
     MISMATCH = "its amount or status differs"
     UNSETTLED = "its operation has yet to record it"  # try again later
 
@@ -131,7 +132,11 @@ def _record_return(paid: Operation, current: ProviderPayout, *, actor: str) -> b
 
 def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, actor: str) -> Sync:
     """Hold the reference of a payout that this merchant made, and that the database has lost."""
-    if current.merchant_id != merchant.id or not OPERATION_ID.fullmatch(current.operation_id):
+    if not OPERATION_ID.fullmatch(current.operation_id):
+        return Sync.NOT_OURS
+    if current.state is PayoutState.PENDING and not current.destination:
+        return Sync.UNIDENTIFIED
+    if current.merchant_id != merchant.id:
         return Sync.NOT_OURS
     if _rename_retry(merchant, handler, current):
         return sync_payout(merchant, handler, current, actor=actor)

@@ -30,7 +30,7 @@ class StripePayouts(PayoutProvider):
     amounts = DEFAULT_AMOUNTS
     proves_absence = True
     creates_recipients = True
-    lists_payouts = True
+    lists_returns = True
 
     def __init__(self, handler: StripeHandler) -> None:
         self._handler = handler

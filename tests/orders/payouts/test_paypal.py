@@ -136,6 +136,11 @@ class TestLostResponse:
 
         assert (payee.statuses(), len(shop.provider().requests(**SEND))) == (["paid"], 1)
 
+    def test_without_a_webhook_is_ended_by_reconciliation(self, shop, payee):
+        unknown(payee, "drop_after")
+
+        assert (reconcile(shop), payee.statuses()) == (["payout_synced"], ["paid"])
+
     def test_is_ended_by_staff_with_the_batchs_id(self, shop, payee):
         operation_id = unknown(payee, "drop_after")
 

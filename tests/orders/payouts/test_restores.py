@@ -2,10 +2,13 @@
 
 import pytest
 
-from orders.models import OrphanPayout
+from orders.handlers.payouts import PayoutState, ProviderPayout
+from orders.models import Merchant, OrphanPayout
+from orders.payouts.reconcile import KINDS
+from orders.payouts.sync import sync_payout
 from tests.orders.payouts.steps import lose_payouts, reconcile
 from tests.payouts import connect
-from tests.shop import new_key
+from tests.shop import Shop, new_key
 
 
 @pytest.fixture
@@ -63,12 +66,30 @@ class TestLostTransfer:
 
 
 class TestLostPayPalPayout:
-    def test_is_adopted_after_its_webhook(self, paypal_payee):
+    @pytest.mark.parametrize("find", [Shop.catch_up, reconcile])
+    def test_is_adopted_after_a_webhook_or_reconciliation(self, paypal_payee, find):
         shop = paypal_payee.shop
         batch = paypal_payee.pay().json()["reference"]
         lose_payouts(paypal_payee)
-        shop.catch_up()
+        find(shop)
 
         assert paypal_payee.pay().json()["reference"] == batch
         assert len(shop.provider().act("list_payouts")["payouts"]) == 1
         assert paypal_payee.statuses() == ["paid"]
+
+    def test_is_not_dismissed_before_paypal_lists_its_item(self, paypal_payee):
+        merchant = Merchant.objects.get(id=paypal_payee.shop.id)
+        batch = paypal_payee.pay().json()
+        lose_payouts(paypal_payee)
+        # The simulator lists the item at once; PayPal may not.
+        unprocessed = ProviderPayout(
+            reference=batch["reference"],
+            state=PayoutState.PENDING,
+            amount=2500,
+            currency="usd",
+            operation_id=batch["id"],
+        )
+
+        result = sync_payout(merchant, "paypal", unprocessed, actor="system:tests")
+
+        assert KINDS[result] == "payout_unreadable"

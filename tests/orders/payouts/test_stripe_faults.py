@@ -2,6 +2,7 @@
 
 import pytest
 
+from idempotency.models import OutboxEvent
 from orders.payments.submit import submit_accepted
 from tests.mandates import change_mandate
 from tests.orders.payouts.steps import look_up, reconcile, resolve, run_guardian, transfer_late
@@ -188,6 +189,7 @@ class TestReversal:
         connect(acme).fault("drop_after", kind="payout")
         operation_id = payee.pay().json()["id"]
         connect(acme).reverse(connect(acme).transfers()[0]["id"], 300)
+        OutboxEvent.objects.filter(subject=operation_id).delete()  # as if delivered long ago
 
         look_up(acme, operation_id)
         run_guardian(acme)
