@@ -269,10 +269,10 @@ class TestUse:
     def test_is_needed_to_unfreeze_but_never_to_freeze_or_close(self, acme):
         card = new_card(acme)
         require_confirmations(acme)
-        header = approved(acme, "unfreeze_card", subject=card.id)
 
         assert card.post("freeze").json()["status"] == "frozen"
         assert error_of(card.post("unfreeze")) == (403, "confirmation_required")
+        header = approved(acme, "unfreeze_card", subject=card.id)
         assert card.post("unfreeze", headers=header).json()["status"] == "active"
         assert card.post("close").json()["status"] == "closed"
 
