@@ -13,7 +13,8 @@ from idempotency.rows import Rows, later, remembered, write
 from orders.cards.authorizations import FIRST_READ, lock_authorization, new_authorization
 from orders.cards.internal_keys import internal_claim
 from orders.core import audit_lines, locks
-from orders.core.mandate_rules import MandateError, Spend, usable_mandate
+from orders.core.mandate_rules import MandateError, Spend, refuse_over_limit, usable_mandate
+from orders.core.mandate_usage import read_usage
 from orders.errors import Refusal
 from orders.handlers.issuing import AuthorizationRequest
 from orders.models import Card, CardAuthorization, Mandate, Merchant, Operation
@@ -65,7 +66,7 @@ def authorize(
         reason = (error.code, error.reason)
     except (Refusal, DatabaseError) as error:
         log.warning("authorization_unchecked", card=card.id, error=type(error).__name__)
-        reason = UNAVAILABLE
+        reason = _likely_reason(card, request, now=now)
     return _record(card, request, claim, reason, now=now)
 
 
@@ -85,6 +86,18 @@ def _check(
     if request.currency != card.currency:
         message = f"The card spends {card.currency.upper()}, not {request.currency.upper()}."
         raise Declined("currency_mismatch", message)
+
+
+def _likely_reason(card: Card, request: AuthorizationRequest, *, now: datetime) -> tuple[str, str]:
+    """Explain a decline whose check timed out. A read without the lock never approves."""
+    stored = card.authorizations.filter(reference=request.reference).first()
+    spend = Spend(increases=stored.total_held + stored.captured if stored else 0)
+    try:
+        usage = read_usage(card.mandate_id, now=now)
+        refuse_over_limit(card.mandate, usage, spend, amount=request.amount)
+    except MandateError as error:
+        return error.code, error.reason
+    return UNAVAILABLE
 
 
 def _add(authorization: CardAuthorization, entry: RequestEntry, seller: str, now: datetime) -> None:

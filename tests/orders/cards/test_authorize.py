@@ -164,16 +164,20 @@ class TestDoubt:
         assert not card.ask(card.swipe(amount))
         assert reasons(card) == ["mandate_suspended"]
 
-    def test_declines_while_the_mandate_is_locked(self, acme, monkeypatch):
+    @pytest.mark.parametrize(
+        ("amount", "reason"), [(100, "service_unavailable"), (101, "mandate_limit_exceeded")]
+    )
+    def test_declines_while_the_mandate_is_locked(self, acme, monkeypatch, amount, reason):
+        card = new_card(acme, max_per_day=1000)
+        card.pay(900)
+        authorization = card.swipe(amount)
         monkeypatch.setattr(authorize, "LOCK_TIMEOUT", timedelta(milliseconds=50))
-        card = new_card(acme)
-        authorization = card.swipe(100)
 
         with transaction.atomic():
             locks.mandate(merchant_id=acme.id, mandate_id=card.mandate)
             assert at_once(partial(card.ask, authorization)) == [False]
 
-        assert (reasons(card), card.spent_and_held) == (["service_unavailable"], (0, 0))
+        assert (reasons(card), card.spent_and_held) == ([None, reason], (0, 900))
 
     def test_declines_after_an_unexpected_error(self, acme, monkeypatch):
         card = new_card(acme)
