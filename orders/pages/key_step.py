@@ -78,7 +78,7 @@ class RequireMandate(KeyStep):
         except NotAnAgent as error:
             raise Invalid(NOT_AN_AGENT) from error
         needs = "needs a" if self.is_required else "needs no"
-        return f"{self.row.name} {needs} mandate. The change applies within 5 seconds."
+        return f"The agent {self.row.name} {needs} mandate. The change applies within 5 seconds."
 
 
 class WaiveMandate(RequireMandate):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import orjson
-from django.conf import settings
 from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
@@ -15,7 +14,7 @@ from orders.handlers.base import ProviderUnreadable
 from orders.models import Beneficiary, Member
 from orders.pages.members import for_managers, viewer_of
 from orders.payouts.execute_mandate import BeneficiaryNotReady
-from orders.payouts.onboarding_links import RETURN_PATH, ROUTE, create_onboarding_link
+from orders.payouts.onboarding_links import ROUTE, create_onboarding_link, default_return_url
 from orders.payouts.recipients import ProviderUnavailable, refresh_beneficiary
 from orders.people.forms.claims import claim_of
 from orders.people.spending.lists import render
@@ -31,7 +30,7 @@ def create_link(request: HttpRequest, member: Member, beneficiary_id: str) -> Ht
     claim = claim_of(
         request, viewer, merchant_id=member.merchant_id, route=ROUTE, subject=beneficiary.id
     )
-    return_url = "" if settings.SARVEX_URL else request.build_absolute_uri(f"/{RETURN_PATH}")
+    return_url = default_return_url(request)
     try:
         response = create_onboarding_link(claim=claim, return_url=return_url, now=timezone.now())
     except (BeneficiaryNotReady, ProviderUnavailable) as error:

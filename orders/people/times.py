@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
-from django.utils.html import format_html
+from django.utils.html import escape, format_html
 from django.utils.safestring import SafeString
+
+API_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +31,17 @@ class Clock:
     def exact(self, moment: datetime) -> SafeString:
         """Return date, seconds and zone."""
         return self._told(moment, "%H:%M:%S %Z")
+
+    def localize(self, text: str) -> SafeString:
+        """Escape an API message, and show the RFC 3339 times in it in this zone."""
+
+        def local(match: re.Match[str]) -> str:
+            try:
+                return self.brief(datetime.fromisoformat(match[0]))
+            except (ValueError, OverflowError):  # a message can quote a client's text
+                return match[0]
+
+        return SafeString(API_TIME.sub(local, escape(text)))
 
     def _told(self, moment: datetime, clock_format: str) -> SafeString:
         local, absolute = moment.astimezone(self.zone), moment.astimezone(UTC)

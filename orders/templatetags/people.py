@@ -30,6 +30,12 @@ def time(viewer: Viewer, moment: datetime) -> str:
 
 
 @register.simple_tag
+def message(viewer: Viewer, text: str) -> str:
+    """Return an API message with its times in the viewer's time zone."""
+    return viewer.clock.localize(text)
+
+
+@register.simple_tag
 def address(viewer: Viewer, name: str, **named: str) -> str:
     """Return where a shared page is in the viewer's face."""
     return viewer.address(name, **named)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
+from orders.core.mandate_rules import PERIODS
 from orders.core.mandate_usage import (
     EXPIRED,
     PER_PURCHASE,
     PURCHASES,
-    TOTAL,
     Limit,
     Usage,
     limits_of,
@@ -18,12 +18,6 @@ from orders.core.mandate_usage import (
 from orders.currencies import format_amount
 from orders.models import Mandate
 
-PERIODS = {
-    "max_per_day": "today",
-    "max_per_week": "this week",
-    "max_per_month": "this month",
-    TOTAL: "in total",
-}
 # The least width of a part, in percent, so that a small amount stays visible.
 MIN_WIDTH = 1.0
 

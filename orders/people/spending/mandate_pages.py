@@ -67,7 +67,6 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
         denials=mandate_history.recent_denials(mandate),
         changes=mandate_history.recent_changes(mandate),
         offers_card=not viewer.is_staff and viewer.may(WIDEN) and allows_cards(mandate),
-        replacements=mandate.replacements.order_by("id"),
         cards=paginate(request, mandate.cards.all(), parameter="older_cards"),
     )
 

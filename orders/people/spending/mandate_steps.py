@@ -9,9 +9,11 @@ from django.utils import timezone
 from idempotency.answers import Answer, Claim
 from orders.clock import database_now
 from orders.core.mandate_usage import read_usage
+from orders.errors import Invalid
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate
 from orders.mandates.create_mandate import Terms, create_mandate
 from orders.models import Mandate
+from orders.people.forms.claims import earlier_request
 from orders.people.forms.fields import amount_on_button
 from orders.people.forms.step_forms import StepForm
 from orders.people.forms.steps import Button
@@ -20,7 +22,7 @@ from orders.people.spending.labels import LIMIT_NAMES, mandate_name
 from orders.people.spending.mandate_form import AMOUNT_LIMITS, MandateForm, agent_names, form_values
 from orders.people.spending.mandate_history import stops_of
 from orders.people.spending.mandate_terms import limit_facts
-from orders.people.spending.steps import WIDEN, CreateStep, SpendingStep, created_url
+from orders.people.spending.steps import WIDEN, CreateStep, SpendingStep
 
 Status = Mandate.Status
 REVOKED = "The mandate is revoked."
@@ -101,7 +103,21 @@ class MandateStep(SpendingStep[Mandate]):
         return [REVOKED] if self.row.status == Status.REVOKED else []
 
 
-class ReplaceMandate(MandateStep):
+class ReportedStep(MandateStep):
+    """An action that stops the mandate and then shows what still went through."""
+
+    def next_url(self, response: Answer | str, claim: Claim) -> str:
+        """Return this request's report, or the latest one if the mandate was already stopped."""
+        stops = stops_of(self.row)
+        entry = stops.filter(idempotency_key=claim.key).first() or stops.first()
+        if entry is None:
+            return self.back
+        return self.viewer.address(
+            "mandate-report", mandate_id=self.row.id, mutation_id=entry.mutation_id
+        )
+
+
+class ReplaceMandate(ReportedStep):
     """Create a mandate with changed terms and revoke this one, in one transaction."""
 
     name, route, permission = "replace-mandate", "replace_mandate", WIDEN
@@ -124,17 +140,17 @@ class ReplaceMandate(MandateStep):
         return _button(self.button_words, form)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        is_replay = earlier_request(self.viewer, self.merchant_id, form_data["intent"])
+        if self.obstacles() and not is_replay:  # a stale form would grant a second mandate
+            raise Invalid("The mandate was revoked or replaced while this form was open.")
         return _create(form_data, claim, replaces_id=self.row.id)
 
     def done(self, form_data: dict[str, Any]) -> str:
-        return "The old mandate is revoked, and this one replaces it. Give its ID to the agent."
-
-    def next_url(self, response: Answer | str, claim: Claim) -> str:
-        return created_url(self.viewer, response)
+        return "The mandate is replaced. Give the new ID to the agent."
 
 
-class StopMandate(MandateStep):
-    """Suspend or revoke a mandate, then show the report."""
+class StopMandate(ReportedStep):
+    """Suspend or revoke a mandate."""
 
     action: ClassVar[str]
     permission = "orders.stop_mandate"
@@ -147,16 +163,6 @@ class StopMandate(MandateStep):
     def done(self, form_data: dict[str, Any]) -> str:
         """Report the stored status: a suspension does not change a revoked mandate."""
         return f"The mandate is {self.row.status}."
-
-    def next_url(self, response: Answer | str, claim: Claim) -> str:
-        """Return this request's report, or the latest one if the mandate was already stopped."""
-        stops = stops_of(self.row)
-        entry = stops.filter(idempotency_key=claim.key).first() or stops.first()
-        if entry is None:
-            return self.back
-        return self.viewer.address(
-            "mandate-report", mandate_id=self.row.id, mutation_id=entry.mutation_id
-        )
 
 
 class SuspendMandate(StopMandate):

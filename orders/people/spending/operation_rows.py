@@ -87,11 +87,13 @@ def _reservation_notes(reservation: Reservation) -> Iterable[str]:
 
 def operation_row(operation: Operation, *, is_linked: bool = False) -> OperationRow:
     """Describe an operation, by default on the page of its own subject."""
+    is_account = operation.type == Operation.Type.ONBOARDING
+    title = "Create the account" if is_account else VERBS[operation.type].entry
     is_done = operation.status == Status.SUCCEEDED
     return OperationRow(
         operation_id=operation.id,
         at=operation.created_at,
-        title=_title(operation) if is_linked else VERBS[operation.type].entry,
+        title=_title(operation) if is_linked else title,
         subject_id=operation.subject_id if is_linked else "",
         detail=status_detail(operation),
         state=DONE if is_done else unsuccessful_state(operation),
@@ -107,6 +109,8 @@ def status_detail(operation: Operation) -> str:
         reason = reason_text(operation.pending_reason)
         message = pending_message(operation.waiting_for).capitalize()
         return f"{message}: {reason}." if reason else f"{message}."
+    if operation.type == Operation.Type.CARD_SPEND and not operation.is_final:
+        return "Approved by Sarvex. The provider has not confirmed it yet."
     error = f"{public_error(operation)} {private_error(operation)}".strip()
     return UNFINISHED.get(Status(operation.status), error)
 

@@ -71,7 +71,12 @@ class CreateStep(SpendingStep[Merchant]):
         return self.may()
 
     def next_url(self, response: Answer | str, claim: Claim) -> str:
-        return created_url(self.viewer, response) or self.back
+        """Return the page of the object that the request created, or began to create."""
+        assert isinstance(response, Answer)
+        body = orjson.loads(response.body)
+        document = body.get("operation") or body
+        object_id = document.get("card_id") or document.get("beneficiary_id") or document.get("id")
+        return url_of(self.viewer, object_id or "") or self.back
 
 
 def own_merchant(viewer: Viewer) -> Merchant:
@@ -79,15 +84,6 @@ def own_merchant(viewer: Viewer) -> Merchant:
     if viewer.merchant is None:
         raise NotFound("Only a merchant's managers can do this.")
     return viewer.merchant
-
-
-def created_url(viewer: Viewer, response: Answer | str) -> str:
-    """Return the page of the object that an API response created or began to create."""
-    assert isinstance(response, Answer)
-    body = orjson.loads(response.body)
-    document = body.get("operation") or body
-    object_id = document.get("card_id") or document.get("beneficiary_id") or document.get("id", "")
-    return url_of(viewer, object_id)
 
 
 def offers(

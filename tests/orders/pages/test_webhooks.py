@@ -26,6 +26,7 @@ pytestmark = pytest.mark.usefixtures("alone")
 SECRET = re.compile(r"whsec_[\w+/=]{44}")
 ALL = ["sync.order.created", "sync.order.updated", "sync.refund.updated"]
 ALL += ["sync.operation.indeterminate", "sync.operation.updated"]
+ALL += [f"sync.{name}.updated" for name in ("mandate", "card", "beneficiary", "payout")]
 
 
 def post(client: Client, path: str, **fields: Any) -> str:

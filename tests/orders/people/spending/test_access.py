@@ -3,7 +3,7 @@
 import re
 
 import pytest
-from django.contrib.auth.models import Permission, User
+from django.contrib.auth.models import User
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
@@ -112,8 +112,7 @@ class TestStaff:
                 assert 'href="/orders/' not in staff.see(url), name
         assert ids["card_id"] in staff.see(f"{pages['cards']}?merchant={acme.id}")
         assert ids["card_id"] not in staff.see(f"{pages['cards']}?merchant={rival.id}")
-        allowed = Permission.objects.filter(codename__in=["stop_mandate", "freeze_card"])
-        User.objects.get(username=staff.username).user_permissions.set(allowed)
+        staff = staff_of("support")
 
         assert "The card was frozen." in staff.do(pages["freeze-card"])
         assert "Already submitted: 1" in staff.do(pages["revoke-mandate"])

@@ -34,7 +34,7 @@ def test_parts_fill_the_bar(spent, held, shapes, last):
 @pytest.mark.parametrize(
     ("limits", "title"),
     [
-        ({"max_total": 9000, "max_per_day": 1000}, "1,000 JPY today"),
+        ({"max_total": 9000, "max_per_day": 1000}, "1,000 JPY per day"),
         ({"max_total": 5500, "max_per_day": 1000}, "5,500 JPY in total"),
         ({"max_total": 3000, "max_per_day": 50}, "3,000 JPY in total"),
         ({"max_per_purchase": 1, "max_purchases": 1}, "No total or periodic limit"),

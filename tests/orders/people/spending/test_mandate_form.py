@@ -175,8 +175,19 @@ class TestReplace:
 
         new, replaced = mandates(acme)
         assert (new["max_per_day"], new["max_total"], new["replaces"]) == (12340, 100000, old)
-        assert (replaced["status"], new["id"] in page.request["PATH_INFO"]) == ("revoked", True)
+        assert replaced["status"] == "revoked"
+        assert re.search(
+            f"a second time.* Replaced by .*{new['id']}.* Cancelled: 0", text(page.text)
+        )
         assert f"{BASE}/mandates/{new['id']}" in manager.see(f"{BASE}/mandates/{old}")
+
+    def test_happens_once_from_two_windows(self, acme, manager):
+        path = f"{BASE}/mandates/{new_mandate(acme)}/replace"
+        first, second = form_of(manager, path), form_of(manager, path)
+        first.send()
+
+        assert "replaced while this form was open" in second.send().text
+        assert [mandate["status"] for mandate in mandates(acme)] == ["active", "revoked"]
 
     def test_leaves_the_old_mandate_if_the_terms_are_wrong(self, acme, stripe, manager):
         old = new_mandate(acme)

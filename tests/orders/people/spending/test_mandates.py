@@ -9,7 +9,7 @@ from orders.models import Mandate
 from orders.people.spending.mandate_history import stops_of
 from tests.cards import new_card
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate
-from tests.orders.people.spending.pages import ASYNC, BASE, priced, section, text
+from tests.orders.people.spending.pages import ASYNC, BASE, MARKUP, priced, section, text
 from tests.payouts import new_payee
 from tests.people import member_of
 from tests.shop import open_shop
@@ -29,8 +29,8 @@ class TestPage:
 
         used = "60.00 USD spent 10.00 USD held"
         assert re.search(
-            rf"150.00 USD today Resets .* {used} 80.00 USD left 200.00 USD in total {used}"
-            " 130.00 USD left 9 purchases 3 used 6 left",
+            rf"150.00 USD per day Resets .* {used} 80.00 USD left Limit: 200.00 USD in total {used}"
+            " 130.00 USD left Limit: 9 purchases 3 used 6 left",
             section(page, "usage"),
         )
         assert re.search(
@@ -44,7 +44,7 @@ class TestPage:
         for url in (f"/orders/{checkout}", f"{BASE}/payouts/{payout}", f"{BASE}/cards/{card.id}"):
             assert f'href="{url}"' in page
             assert f'href="{BASE}/mandates/{payee.mandate}"' in manager.see(url)
-        assert f"150.00 USD today {used} 80.00 USD left" in text(manager.see(f"{BASE}/mandates"))
+        assert f"150.00 USD per day {used} 80.00 USD left" in text(manager.see(f"{BASE}/mandates"))
 
     def test_explains_holds_and_releases(self, acme, stripe, manager):
         mandate = new_mandate(acme)
@@ -86,9 +86,20 @@ class TestPage:
 
     def test_shows_a_reset_in_the_merchants_time_zone(self):
         shop = open_shop("tokyo", time_zone="Asia/Tokyo")
-        page = member_of(shop, "viewer").see(f"{BASE}/mandates/{new_mandate(shop, max_per_day=9)}")
+        mandate = new_mandate(shop, max_per_day=9)
+        purchase(shop, mandate)
+
+        page = member_of(shop, "viewer").see(f"{BASE}/mandates/{mandate}")
 
         assert re.search(r"Resets \d+ \w+ \d+, 09:00 .* midnight UTC", section(page, "usage"))
+        assert re.search(r"resets at \d+ \w+ \d+, 09:00", section(page, "denials"))
+
+    def test_keeps_a_denied_sku_as_text(self, acme, manager):
+        mandate, basket = new_mandate(acme, skus=["PEN"]), priced(500)
+        basket["line_items"][0]["sku"] = sku = f"{MARKUP} 2027-13-45T00:00:00.000Z"
+        purchase(acme, mandate, **basket)
+
+        assert sku in section(manager.see(f"{BASE}/mandates/{mandate}"), "denials")
 
     def test_warns_until_the_agents_keys_require_a_mandate(self, acme, manager):
         path, warning = f"{BASE}/mandates/{new_mandate(acme)}", "can still pay for checkouts"
