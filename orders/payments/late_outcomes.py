@@ -92,7 +92,7 @@ def _contradicts(operation: Operation, outcome: Outcome) -> bool:
     if outcome.result is Result.UNKNOWN:
         was_not_sent = operation.error_code == Result.NOT_SENT
         if operation.error_code == BY_HAND and not operation.checkout_id:
-            was_not_sent = not operation.reference  # a payout can stay pending for weeks
+            was_not_sent = True  # a payout can stay pending for weeks
         return operation.names_itself and was_not_sent and bool(outcome.reference)
     return outcome.result is Result.SUCCEEDED and not _is_failed_refund(operation, outcome)
 

@@ -12,7 +12,7 @@ from django.conf import settings
 from django.db.models import F
 
 from orders.currencies import format_amount
-from orders.handlers.base import ProviderUnreadable
+from orders.handlers.base import BY_HAND, ProviderUnreadable
 from orders.handlers.payouts import PayoutProvider, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Beneficiary, Merchant, OrphanPayout, Payout
@@ -98,8 +98,16 @@ def _payouts(
         created_at__gte=begin if provider.lists_returns else begin - RETURN_WINDOW,
         created_at__lt=end,
     )
+    failed_by_hand = Payout.objects.filter(
+        merchant=merchant,
+        beneficiary__handler=handler,
+        status=Payout.Status.FAILED,
+        status_reason=BY_HAND,
+        updated_at__gte=begin - RETURN_WINDOW,
+    ).exclude(provider_reference="")
     orphans = OrphanPayout.held().filter(merchant=merchant, handler=handler)
     unlisted = set(paid.values_list("provider_reference", flat=True))
+    unlisted.update(failed_by_hand.values_list("provider_reference", flat=True))
     unlisted.update(orphans.values_list("provider_reference", flat=True))
     if provider.lists_returns:
         unlisted.update(provider.payouts_returned(begin, end))

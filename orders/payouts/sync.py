@@ -12,7 +12,7 @@ from orders.base.id_formats import OPERATION_ID
 from orders.clock import database_now
 from orders.core import audit_lines, locks
 from orders.core.payout_documents import payout_changed
-from orders.handlers.base import KEYS_TAKEN, PROVIDER, Outcome, Result
+from orders.handlers.base import BY_HAND, KEYS_TAKEN, PROVIDER, Outcome, Result
 from orders.handlers.payouts import PayoutState, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, OrphanPayout
@@ -73,7 +73,8 @@ def sync_payout(merchant: Merchant, handler: str, current: ProviderPayout, *, ac
         return Sync.RETURNED if _record_return(operation, current, actor=actor) else result
     if current.state is PayoutState.FAILED or operation.contradicted_by == current.reference:
         return result
-    if current.state is PayoutState.PENDING and operation.reference == current.reference:
+    has_failed_there = operation.reference == current.reference and operation.error_code != BY_HAND
+    if current.state is PayoutState.PENDING and has_failed_there:
         return result  # read just before it failed
     settle(operation.id, _outcome(current), actor=actor, now=database_now())
     return Sync.LATE

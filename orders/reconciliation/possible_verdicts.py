@@ -10,6 +10,7 @@ from orders.handlers.registry import handler_for
 from orders.models import Operation
 from orders.payments import absences, hand_offs, reconcile
 from orders.payments.absences import NOT_SEEN_YET
+from orders.payments.movements import SUBJECT_MOVEMENTS
 
 SUCCEEDED, FAILED = "succeeded", "failed"
 BACK_FIRST = "Refund it in full in the provider's dashboard, then settle it here as not moved."
@@ -31,7 +32,11 @@ def can_be_settled(operation: Operation) -> bool:
 
 
 def may_still_complete(operation: Operation) -> bool:
-    """Whether money can still move: after a provider's 5xx, or an uncancelled hand-off."""
+    """Whether money can still move: after a provider's 5xx, an uncancelled hand-off, or a payout
+    that its provider cannot search for.
+    """
+    if operation.payout_id and not SUBJECT_MOVEMENTS[operation.type].proves_absence(operation):
+        return True
     return operation.may_complete_late or operation.action_expires_at is not None
 
 
@@ -60,6 +65,13 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
         return ProviderSaysOtherwise(
             "The provider has accepted this request and has not reported its outcome yet.",
             violations=["The outcome at the provider is not final."],
+        )
+    is_unread = outcome.result is Result.UNKNOWN and outcome.code != NO_SUCH_ID
+    if verdict == FAILED and is_unread and operation.payout_id and operation.reference:
+        return ProviderSaysOtherwise(
+            f"The provider has this payout as {operation.reference}, and it cannot be read right"
+            " now. Try again later.",
+            violations=["The outcome at the provider is not known."],
         )
     if reason := _why_to_wait(operation, verdict, outcome):
         return ProviderSaysOtherwise(

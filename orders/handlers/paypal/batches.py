@@ -19,9 +19,10 @@ ID = re.compile(r"[A-Z0-9]{8,30}")
 OPERATION_ID = re.compile(r"op_[0-9a-f]{32}")
 CODE = re.compile(r"[A-Z0-9_]{1,60}")
 PAID_BACK = ("REFUNDED", "REVERSED")
+NEVER_PROCESSED = ("DENIED", "CANCELED")  # statuses of a batch
 STATES = {
     **dict.fromkeys(("SUCCESS", *PAID_BACK), PayoutState.PAID),
-    **dict.fromkeys(("FAILED", "BLOCKED", "RETURNED", "DENIED"), PayoutState.FAILED),
+    **dict.fromkeys(("FAILED", "BLOCKED", "RETURNED", *NEVER_PROCESSED), PayoutState.FAILED),
 }
 
 
@@ -58,8 +59,9 @@ def parse(batch: object, merchant_id: str) -> ProviderPayout:
         raise unreadable()
     item = next(iter(listed), None)
     status = text(item, "transaction_status") or "PENDING"
-    if status == "PENDING" and text(batch, "batch_header", "batch_status") == "DENIED":
-        status = "DENIED"
+    batch_status = text(batch, "batch_header", "batch_status")
+    if status == "PENDING" and batch_status in NEVER_PROCESSED:
+        status = batch_status
     money = field(item, "payout_item", "amount") or field(batch, "batch_header", "amount")
     amount, currency = from_money(
         {"currency_code": field(money, "currency"), "value": field(money, "value")}

@@ -76,12 +76,13 @@ class Client:
         options |= {"paypal_request_id": key, "prefer": "return=representation"}
         return self._send(lambda token: self._sdk(method, options, token), self._token())
 
-    def post_money(self, path: str, body: Mapping[str, Any]) -> Response:
+    def post_money(self, path: str, key: str, body: Mapping[str, Any]) -> Response:
         """Send a money request to an API that the SDK lacks, and never repeat it."""
 
         def send(token: str) -> RawResponse:
+            headers = {"Authorization": f"Bearer {token}", "PayPal-Request-Id": key}
             response = transport.session_at(self.address).post(
-                self.address + path, json=body, headers={"Authorization": f"Bearer {token}"}
+                self.address + path, json=body, headers=headers
             )
             return response.status_code, response.text, response.headers
 

@@ -71,10 +71,14 @@ class PayPalPayouts(PayoutProvider):
     def send_payout(self, request: PayoutRequest) -> Outcome:
         try:
             with begun_within(request.begin_within):
-                batch = self._client.post_money(batches.PATH, _body(request)).body
+                batch = self._client.post_money(
+                    batches.PATH, request.handler_key, _body(request)
+                ).body
         except PayPalError as error:
             if first := payout_errors.linked_batch(error):
-                return self._outcome(first, request.operation_id, request.destination)
+                outcome = self._outcome(first, request.operation_id, request.destination)
+                # Keep the id even if the batch is unreadable now: nothing else can find it.
+                return outcome if outcome is OTHER_BATCH else replace(outcome, reference=first)
             return payout_errors.outcome_of(error)
         if not batches.id_of(batch) or batches.sender_id_of(batch) != request.operation_id:
             return errors.unreadable().outcome
@@ -121,8 +125,9 @@ class PayPalPayouts(PayoutProvider):
             payout = batches.parse(batch, self._merchant_id)
         except PayPalError as error:
             return NO_SUCH_BATCH if error.is_not_found else errors.unknown(error)
-        # A batch lists no recipient before it is processed, or if it was denied.
-        if destination and payout.destination not in ("", destination):
+        # A batch lists no recipient before it is processed, and PayPal may shorten a phone number.
+        is_comparable = destination and recipients.type_of(destination) != "PHONE"
+        if is_comparable and payout.destination not in ("", destination):
             return OTHER_BATCH
         return _outcome_of(payout)
 

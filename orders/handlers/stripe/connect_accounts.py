@@ -35,10 +35,10 @@ RECEIVING_CAPABILITIES = ("transfers", "legacy_payments")
 
 
 def create(client: stripe.StripeClient, request: RecipientRequest) -> Outcome:
-    """Create an account that requests the `transfers` capability."""
+    """Create an account. Requesting `transfers` alone needs approval from Stripe."""
     params: stripe.params.AccountCreateParams = {
         "controller": CONTROLLER,
-        "capabilities": {"transfers": {"requested": True}},
+        "capabilities": {"card_payments": {"requested": True}, "transfers": {"requested": True}},
         "business_profile": {"name": request.name},
         "metadata": request.metadata,
     }

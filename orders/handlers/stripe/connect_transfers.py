@@ -33,7 +33,10 @@ from orders.handlers.stripe.rejections import AMOUNT_CODES, misconfigured
 log = structlog.get_logger(__name__)
 
 SETUP_CODES = frozenset({"parameter_unknown", "platform_account_required"})
-SETUP_MESSAGE = re.compile(r"unknown parameter|API version|signed up for Connect", re.IGNORECASE)
+SETUP_MESSAGE = re.compile(
+    r"unknown parameter|API version|signed up for Connect|platform needs approval|Accounts v1",
+    re.IGNORECASE,
+)
 OTHER_TRANSFER = "Stripe's response is about a different transfer."
 
 

@@ -60,7 +60,7 @@ def staff_claim(shop, operation_id, key=""):
     )
 
 
-def resolve(shop, operation_id, verdict, reference=""):
+def resolve(shop, operation_id, verdict, reference="", *, accept=True):
     shop.let_time_pass(120)
     return resolve_operation(
         operation_id=operation_id,
@@ -68,7 +68,7 @@ def resolve(shop, operation_id, verdict, reference=""):
         verdict=verdict,
         reference=reference,
         reason="Checked the dashboard",
-        accept_late_completion=True,
+        accept_late_completion=accept,
         now=timezone.now(),
     )
 

@@ -203,6 +203,17 @@ class TestNewAccount:
 
         assert listed(acme)[0]["destination"] == account
 
+    def test_requests_card_payments_too_as_stripe_requires(self, acme):
+        post_beneficiary(acme)
+
+        assert set(connect(acme).accounts()[0]["capabilities"]) == {"card_payments", "transfers"}
+
+    def test_that_the_platform_may_not_create_is_a_setup_error(self, acme, stripe):
+        error = {"type": "invalid_request_error", "message": "Your platform needs approval for it"}
+        stripe.fault("error_before", status=400, account=acme.account, method="POST", **error)
+
+        assert post_beneficiary(acme).json()["code"] == "payment_handler_misconfigured"
+
     def test_that_the_provider_rejects_has_failed(self, acme):
         error = {"status": 400, "type": "invalid_request_error", "code": "country_unsupported"}
         connect(acme).fault("error_before", **CREATE, **error)

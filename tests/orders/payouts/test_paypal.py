@@ -6,8 +6,14 @@ import pytest
 from django.utils import timezone
 
 from orders.errors import Invalid
+from orders.handlers import transport
+from orders.handlers.payouts import PayoutState
+from orders.handlers.paypal import batches as paypal_batches
 from orders.merchants.credentials import save_credentials
+from orders.models import Merchant
+from orders.payouts.reconcile import reconcile_payouts
 from orders.payouts.repeat_payout import NotRepeatable, repeat_payout
+from orders.reconciliation.possible_verdicts import ProviderSaysOtherwise
 from tests.mandates import change_mandate
 from tests.orders.payouts.steps import look_up, reconcile, resolve, run_guardian, staff_claim
 from tests.payouts import connect, new_payee
@@ -162,6 +168,56 @@ class TestLostResponse:
         shop.catch_up()
         run_guardian(shop)
         assert (payee.statuses(), payee.spent_and_held()) == (["failed"], (0, 0))
+
+
+class TestFailingByHand:
+    def test_a_lost_response_needs_the_persons_acceptance(self, shop, payee):
+        with pytest.raises(Invalid, match="may still complete"):
+            resolve(shop, unknown(payee, "drop_after"), "failed", accept=False)
+
+    def test_a_known_batch_is_refused_while_it_is_unreadable(self, shop, payee):
+        shop.provider().configure(payout_status="UNCLAIMED")
+        operation_id = payee.pay().json()["id"]
+        shop.provider().fault("error_before", kind="read", status=503, times=None)
+
+        with pytest.raises(ProviderSaysOtherwise, match="cannot be read"):
+            resolve(shop, operation_id, "failed")
+
+        assert payee.spent_and_held() == (0, 2500)
+
+    @pytest.mark.parametrize(
+        ("item", "counted"), [("UNCLAIMED", (0, 2500)), ("SUCCESS", (2500, 0))]
+    )
+    def test_is_undone_by_reconciliation_if_the_batch_reappears(
+        self, shop, payee, monkeypatch, item, counted
+    ):
+        shop.provider().configure(payout_status=item)
+        operation_id = payee.pay().json()["id"]
+        with monkeypatch.context() as other_account:
+            other_account.setattr(paypal_batches, "PATH", f"{paypal_batches.PATH}/gone")
+            resolve(shop, operation_id, "failed")
+        later = timezone.now() + timedelta(days=7)  # its webhooks are in another period
+
+        reconcile_payouts(Merchant.objects.get(id=shop.id), "paypal", later, later, "system:tests")
+        run_guardian(shop)
+
+        assert payee.spent_and_held() == counted
+
+
+class TestBatch:
+    def test_that_is_cancelled_has_failed(self):
+        header = {"batch_status": "CANCELED", "amount": {"currency": "USD", "value": "1.00"}}
+
+        assert paypal_batches.parse({"batch_header": header}, "acme").state is PayoutState.FAILED
+
+    def test_is_sent_under_the_idempotency_key(self, shop, payee, settings, monkeypatch):
+        sent, session = [], transport.session_at(settings.PAYPAL_API_BASE)
+        hook = lambda response, **_: sent.append(response.request.headers)  # noqa: E731
+        monkeypatch.setitem(session.hooks, "response", [hook])
+
+        operation = payee.pay().json()
+
+        assert sent[-1]["PayPal-Request-Id"] == operation["handler_key"]
 
 
 class TestRepeat:

@@ -230,7 +230,9 @@ class TestRepeating:
         request, _ = batch_in(shop)
         paypal.fault("error_before", kind="read", status=403)
 
-        assert payouts_of(shop).send_payout(request).result is UNKNOWN
+        outcome = payouts_of(shop).send_payout(request)
+
+        assert (outcome.result, outcome.reference) == (UNKNOWN, batches_of(shop)[0]["id"])
 
     @pytest.mark.parametrize("options", [{"payout_balance": 0}, {"payouts": False}])
     def test_a_rejection_says_nothing_about_the_first_attempt(self, shop, paypal, options):
