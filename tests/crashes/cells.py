@@ -4,44 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from tests.crashes.point_names import LOOK_UP, NEVER_ACCEPTED, NEVER_SENT, POINTS, PREPARE
+from tests.crashes.spending.table import SPENDING
 from tests.variants import VARIANTS, Variant
 
 FOLLOW_UPS = ("same key", "new key", "nobody")
-
-# Somebody else holds the lock; at all others the process kills itself.
-WAITING = "web: waiting for a lock"
-WEB = (
-    "web: accept not committed",
-    "web: accepted, not sent",
-    "web: provider working",
-    "web: provider acted",
-    "web: answered, not settled",
-    "web: settle not committed",
-    "web: settled, not answered",
-)
-WORKER = (
-    "worker: leased, not worked on",
-    "worker: claimed, not begun",
-    "worker: begun, not sent",
-    "worker: provider working",
-    "worker: provider acted",
-    "worker: answered, not settled",
-    "worker: settle not committed",
-    "worker: settled, not marked delivered",
-)
-EVENT = ("event: kept, not worked on", "event: settle not committed", "event: settled, not marked")
-LOOK_UP = (
-    "look-up: begun, not asked",
-    "look-up: answered, not settled",
-    "look-up: settle not committed",
-    "look-up: settled",
-)
-# Only for charges at a handler with a `prepare_charge` step.
-PREPARE = ("web: prepared, not saved", "web: prepared, not sent")
-POINTS = (WAITING, *WEB, *WORKER, *EVENT, *LOOK_UP)
-# Nobody has been asked to move money when these die, so nothing may have moved.
-NEVER_ACCEPTED = {WAITING, "web: accept not committed"}
-NEVER_SENT = {*NEVER_ACCEPTED, "web: accepted, not sent", *PREPARE, "worker: begun, not sent"}
 
 
 @dataclass(frozen=True, order=True)
@@ -62,6 +29,8 @@ class Cell:
 
     @property
     def operation_type(self) -> str:
+        if self.verb in SPENDING:
+            return SPENDING[self.verb].operation_type
         return self.verb if self.verb in ("capture", "refund", "void") else "charge"
 
     @property
@@ -114,5 +83,12 @@ _ALL = [
     for point in points
     for follow_up in FOLLOW_UPS
 ]
-CELLS = tuple(cell for cell in _ALL if cell.is_possible)
+_SPENDING = [
+    Cell(verb, point, follow_up, provider)
+    for verb, row in SPENDING.items()
+    for provider in row.providers
+    for point in row.points
+    for follow_up in row.follow_ups_after(point, provider)
+]
+CELLS = (*(cell for cell in _ALL if cell.is_possible), *_SPENDING)
 LEFT_OUT = tuple(cell for cell in _ALL if not cell.is_possible)

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import fcntl
+import os
+
 import django
+from celery import signals
 from django.conf import settings
 
 from sarvex.celery import app
@@ -19,5 +23,20 @@ app.conf.beat_schedule = {
     for name, entry in settings.CELERY_BEAT_SCHEDULE.items()
     if isinstance(entry["schedule"], float)
 }
+
+_locks: list[int] = []
+
+
+@signals.task_prerun.connect
+def wait_while_paused(**_: object) -> None:
+    """Hold a shared lock during each task: see `CrashStack.pause_worker`."""
+    _locks.append(os.open(points.ARMED.with_suffix(".pause"), os.O_CREAT | os.O_RDWR))
+    fcntl.flock(_locks[-1], fcntl.LOCK_SH)
+
+
+@signals.task_postrun.connect
+def allow_pause(**_: object) -> None:
+    os.close(_locks.pop())
+
 
 __all__ = ["app"]

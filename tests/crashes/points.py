@@ -10,6 +10,7 @@ import gc
 import os
 import signal
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from functools import wraps
 from importlib import import_module
@@ -24,9 +25,10 @@ from django.utils.module_loading import import_string
 
 from idempotency import delivery
 from idempotency.models import IdempotencyRecord
+from orders.cards import authorize, postings, sync, system_writes
 from orders.payments import accept, keys, prepared_charges, reconcile, settle, submit
 from orders.reconciliation import receive_event, resolve_operation, stored_events
-from tests.crashes.cells import PREPARE
+from tests.crashes.point_names import APPROVED, DEFERRED, POSTED, PREPARE
 
 ARMED = Path(os.environ["SARVEX_CRASH_FILE"])
 
@@ -78,6 +80,20 @@ def _after_pending(*points: str) -> None:
     settle.record_unresolved = dying
 
 
+def _arm_deferred_point_before(module: Any, name: str) -> None:
+    """Let a request survive its first operation, and die in the one that this function starts."""
+    real: Callable[..., Any] = getattr(module, name)
+
+    @wraps(real)
+    def arming(*args: Any, **kwargs: Any) -> Any:
+        with suppress(FileNotFoundError):
+            if (point := ARMED.read_text()).startswith(DEFERRED):
+                ARMED.write_text(point.removeprefix(DEFERRED))
+        return real(*args, **kwargs)
+
+    setattr(module, name, arming)
+
+
 def _wrap(module: Any, name: str, *, before: tuple[str, ...], after: tuple[str, ...]) -> None:
     real: Callable[..., Any] = getattr(module, name)
 
@@ -97,13 +113,17 @@ def load_everything() -> None:
     """Load what first requests and tasks load, so that what is forked anew need not again."""
     import_module(settings.ROOT_URLCONF)
     subscribers = [path for paths in settings.OUTBOX_SUBSCRIBERS.values() for path in paths]
-    for path in (*settings.PAYMENT_HANDLERS.values(), *subscribers, settings.OUTBOX_NUDGE):
+    providers = (settings.PAYMENT_HANDLERS, settings.PAYOUT_PROVIDERS, settings.CARD_ISSUERS)
+    adapters = [path for paths in providers for path in paths.values()]
+    for path in (*adapters, *subscribers, settings.OUTBOX_NUDGE):
         import_string(path)
     # The Stripe SDK imports these on first use. Building a client sends no request.
     services = stripe.StripeClient("unused", base_addresses={"api": "http://127.0.0.1:9"}).v1
-    for name in ("accounts", "events", "payment_intents", "refunds"):
+    for name in ("account_links", "accounts", "events", "payment_intents", "refunds", "transfers"):
         getattr(services, name)
-    for name in ("Account", "Charge", "Event", "PaymentIntent", "Refund"):
+    for name in ("authorizations", "cards", "transactions"):
+        getattr(services.issuing, name)
+    for name in ("Account", "Charge", "Event", "PaymentIntent", "Refund", "Transfer"):
         getattr(stripe, name)
     for name in ("Adyen", "orders.handlers.braintree.sdk", "orders.handlers.paypal.sdk"):
         import_module(name)
@@ -119,8 +139,8 @@ def install() -> None:
     settle.FIRST_LOOK = timedelta(seconds=0.5)
     reconcile.LOOK_MARGIN = timedelta(seconds=1)
     # The request's and the worker's way to the provider.
-    _after(accept, "write", "web: accept not committed")
-    _before(accept, "submit", "web: accepted, not sent")
+    _after(accept, "write", "web: accept not committed", "worker: accept not committed")
+    _before(accept, "submit", "web: accepted, not sent", "worker: accepted, not sent")
     _wrap(prepared_charges, "_save", before=PREPARE[:1], after=PREPARE[1:])
     _before(submit, "_begin", "worker: claimed, not begun")
     _after(submit, "_begin", "worker: begun, not sent")
@@ -130,6 +150,12 @@ def install() -> None:
     _after(accept, "submit", "web: settled, not answered")
     _after(submit, "submit_queued", "worker: settled, not marked delivered")
     _before(delivery, "_deliver", "worker: leased, not worked on")
+    # Cards.
+    _after(sync, "submit_queued", "worker: settled, not marked delivered")
+    _after(system_writes, "move_money", "worker: settled, not marked delivered")
+    _arm_deferred_point_before(system_writes, "move_money")
+    _after(authorize, "accept", APPROVED)
+    _after(postings, "post", POSTED)
     # A person's word.
     _before(resolve_operation, "_resolve", "web: provider asked, nothing written")
     _after_answering(keys, "web: answer stored, not committed")

@@ -10,6 +10,8 @@ from tests.crashes.cells import HAND_OFFS, Cell
 from tests.crashes.checks import check
 from tests.crashes.hand_offs import run_hand_off
 from tests.crashes.intentions import begin
+from tests.crashes.spending.run import run_spending_cell
+from tests.crashes.spending.table import SPENDING
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import ask_until_final, come_to_rest, die, let_time_pass
 from tests.crashes.unproven import proof_of, release_and_retry
@@ -36,6 +38,8 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
         AssertionError: an effect too many, one lost, or something that never comes to rest.
     """
     stack.wait_until_up()
+    if cell.verb in SPENDING:
+        return Verdict(*run_spending_cell(stack, shop, cell))
     wanted = begin("complete" if cell.verb in HAND_OFFS else cell.verb, shop, cell.variant)
     come_to_rest(shop)  # so that whoever dies dies of this
     began = time.monotonic()

@@ -13,7 +13,9 @@ from itertools import cycle
 
 from sarvex.dev.servers import CHECKOUT
 from tests import proof
-from tests.crashes.cells import CELLS, FOLLOW_UPS, POINTS, Cell
+from tests.crashes.cells import CELLS, FOLLOW_UPS, Cell
+from tests.crashes.point_names import POINTS
+from tests.crashes.spending.table import SPENDING
 
 # A purchase at Stripe dies once at every point, with the follow-ups in turn.
 PURCHASES = tuple(zip(POINTS, cycle(FOLLOW_UPS)))
@@ -29,6 +31,20 @@ OTHER_PROVIDERS = (
     ("capture", "worker: answered, not settled", "nobody"),
     ("refund", "web: provider acted", "same key"),
 )
+# Every type of operation under a mandate, and every way to finish one.
+SPENDING_CELLS = (
+    Cell("spending: purchase", "web: accepted, not sent", "new key"),
+    Cell("spending: payout", "worker: answered, not settled", "same key"),
+    Cell("spending: payout", "web: provider acted", "nobody", "paypal"),
+    Cell("spending: payout", "web: accepted, not sent", "staff repeat", "paypal"),
+    Cell("spending: onboarding", "web: provider acted", "staff"),
+    Cell("spending: card issue", "web: answered, not settled", "nobody"),
+    Cell("spending: activation", "web: provider acted", "same key"),
+    Cell("spending: freeze", "web: accepted, not sent", "nobody"),
+    Cell("spending: unfreeze", "web: settle not committed", "event"),
+    Cell("spending: close on revoke", "worker: provider acted", "nobody"),
+    Cell("spending: card payment", "web: approved, not answered", "nobody"),
+)
 SAMPLED = 8
 SMOKE = (
     Cell("complete", "web: accepted, not sent", "nobody"),
@@ -40,7 +56,7 @@ SMOKE = (
 
 def selected_cells() -> list[Cell]:
     """Return the cells of this run in their order."""
-    return [cell for cell in CELLS if proof.IS_FULL or _is_always_run(cell) or cell in _sample()]
+    return [cell for cell in CELLS if proof.IS_FULL or is_always_run(cell) or cell in _sample()]
 
 
 def description() -> str:
@@ -54,7 +70,9 @@ def description() -> str:
     )
 
 
-def _is_always_run(cell: Cell) -> bool:
+def is_always_run(cell: Cell) -> bool:
+    if cell.verb in SPENDING:
+        return cell in SPENDING_CELLS
     if cell.provider != "stripe":
         return (cell.verb, cell.point, cell.follow_up) in OTHER_PROVIDERS
     always = PURCHASES if cell.verb == "complete" else OTHER_SCENARIOS
@@ -64,7 +82,7 @@ def _is_always_run(cell: Cell) -> bool:
 @cache
 def _sample() -> list[Cell]:
     """Draw from the cells that are not always run; another commit draws others."""
-    others = [cell for cell in CELLS if not _is_always_run(cell)]
+    others = [cell for cell in CELLS if not is_always_run(cell)]
     return sorted(random.Random(_commit()).sample(others, SAMPLED))
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import signal
 import subprocess
@@ -9,7 +10,7 @@ import sys
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -41,6 +42,18 @@ class CrashStack:
     web: subprocess.Popen[bytes]
     worker: subprocess.Popen[bytes]
     crash_file: Path
+    _pause: int | None = field(default=None, init=False)
+
+    def pause_worker(self) -> None:
+        """Wait until no task is running, and let none begin until `resume_worker`."""
+        if self._pause is None:
+            self._pause = os.open(self.crash_file.with_suffix(".pause"), os.O_CREAT | os.O_RDWR)
+            fcntl.flock(self._pause, fcntl.LOCK_EX)
+
+    def resume_worker(self) -> None:
+        if self._pause is not None:
+            os.close(self._pause)
+            self._pause = None
 
     def arm(self, point: str) -> None:
         """Let the first process that comes to the point die of it."""

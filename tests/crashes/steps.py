@@ -8,13 +8,15 @@ from concurrent.futures import Future, ThreadPoolExecutor
 
 import requests
 from django.db import connection, transaction
+from django.db.models import Model
 
 from idempotency.models import OutboxEvent
 from orders.models import CheckoutSession, Operation, Order
 from orders.sandbox.provider_client import SignedEvent
 from orders.webhooks.publish import publish_events
-from tests.crashes.cells import WAITING, Cell
+from tests.crashes.cells import Cell
 from tests.crashes.intentions import Intention
+from tests.crashes.point_names import WAITING
 from tests.crashes.stack import CrashStack
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop
@@ -36,7 +38,10 @@ def die(
     """Send the first request, and return once somebody has died."""
     where = cell.point.partition(": ")[2]
     if cell.point == WAITING:
-        return _die_waiting(stack, wanted, pool)
+        model = CheckoutSession if wanted.verb.name == "complete" else Order
+        return die_waiting(
+            stack, model, wanted.subject, lambda: pool.submit(wanted.send, wanted.key)
+        )
     provider, kind = wanted.shop.provider(), wanted.verb.operation
     gate = f"gate-{wanted.key}" if where.startswith("provider") else ""
     if gate:
@@ -62,18 +67,17 @@ def die(
     return sent
 
 
-def _die_waiting(
-    stack: CrashStack, wanted: Intention, pool: ThreadPoolExecutor
+def die_waiting(
+    stack: CrashStack, row: type[Model], row_id: str, send: Callable[[], Future[Reply | None]]
 ) -> Future[Reply | None]:
     """Kill the web server while its statement waits for a lock, which it gets all the same."""
-    row = CheckoutSession if wanted.verb.name == "complete" else Order
     deadline = time.monotonic() + PATIENCE
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(
             f"SELECT FROM {row._meta.db_table} WHERE {row._meta.pk.column} = %s FOR UPDATE",
-            [wanted.subject],
+            [row_id],
         )
-        sent = pool.submit(wanted.send, wanted.key)
+        sent = send()
         while True:
             cursor.execute(HELD_UP)
             if cursor.fetchone() == (True,):

@@ -12,8 +12,8 @@ import requests
 
 from orders.models import Operation, Order, RefundRequest
 from tests import proof
-from tests.crashes.cells import WEB
 from tests.crashes.intentions import VERBS, Intention
+from tests.crashes.point_names import WEB
 from tests.crashes.stack import CrashStack
 from tests.crashes.steps import come_to_rest, let_time_pass
 from tests.patience import PATIENCE

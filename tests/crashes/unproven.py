@@ -38,7 +38,7 @@ def release_and_retry(stack, wanted, cell):
         assert operation.cancel_requested_at, "time alone must not release the hold"
     else:
         ending = "resolved by staff"
-        mark_failed(_staff_at(stack.url), operation.id)
+        mark_failed(staff_at(stack.url), operation.id)
     let_time_pass(stack, shop)  # Sarvex reads the payment again a while after a manual verdict
     come_to_rest(shop, wanted.report_outcomes)
     assert operations.get().status == "failed"
@@ -83,5 +83,5 @@ def _check_nothing_moved(wanted):
 
 
 @cache
-def _staff_at(url):
+def staff_at(url):
     return staff_of("finance").at(url)

@@ -12,7 +12,17 @@ from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
 from idempotency.models import IdempotencyRecord, OutboxEvent
-from orders.models import CheckoutSession, Operation, Order, ProviderEvent
+from orders.models import (
+    Beneficiary,
+    Card,
+    CardAuthorization,
+    CheckoutSession,
+    Operation,
+    Order,
+    Payout,
+    ProviderEvent,
+    Reservation,
+)
 from tests.crashes.cells import Cell
 from tests.shop import Shop
 
@@ -45,6 +55,11 @@ class Scene:
             "checkouts": CheckoutSession.objects.filter(merchant_id=merchant),
             "operations": operations,
             "orders": orders,
+            "reservations": Reservation.objects.filter(operation__in=operations),
+            "beneficiaries": Beneficiary.objects.filter(merchant_id=merchant),
+            "payouts": Payout.objects.filter(merchant_id=merchant),
+            "cards": Card.objects.filter(merchant_id=merchant),
+            "authorizations": CardAuthorization.objects.filter(card__merchant_id=merchant),
             "keys": IdempotencyRecord.objects.filter(merchant=merchant),
             "events": OutboxEvent.objects.filter(merchant=merchant).order_by("id"),
             "provider-events": ProviderEvent.objects.filter(merchant_id=merchant),

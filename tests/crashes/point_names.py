@@ -1,0 +1,51 @@
+"""The names of the crash points. `points.py` installs them."""
+
+from __future__ import annotations
+
+# Somebody else holds the lock; at all others the process kills itself.
+WAITING = "web: waiting for a lock"
+WEB = (
+    "web: accept not committed",
+    "web: accepted, not sent",
+    "web: provider working",
+    "web: provider acted",
+    "web: answered, not settled",
+    "web: settle not committed",
+    "web: settled, not answered",
+)
+WORKER = (
+    "worker: leased, not worked on",
+    "worker: claimed, not begun",
+    "worker: begun, not sent",
+    "worker: provider working",
+    "worker: provider acted",
+    "worker: answered, not settled",
+    "worker: settle not committed",
+    "worker: settled, not marked delivered",
+)
+EVENT = ("event: kept, not worked on", "event: settle not committed", "event: settled, not marked")
+LOOK_UP = (
+    "look-up: begun, not asked",
+    "look-up: answered, not settled",
+    "look-up: settle not committed",
+    "look-up: settled",
+)
+# Only for charges at a handler with a `prepare_charge` step.
+PREPARE = ("web: prepared, not saved", "web: prepared, not sent")
+# Only for card writes that a worker starts on its own.
+STARTED_BY_WORKER = ("worker: accept not committed", "worker: accepted, not sent")
+# Only for card payments.
+APPROVED = "web: approved, not answered"
+POSTED = "event: capture not committed"
+POINTS = (WAITING, *WEB, *WORKER, *EVENT, *LOOK_UP)
+# Nobody has been asked to move money when these die, so nothing may have moved.
+NEVER_ACCEPTED = {WAITING, "web: accept not committed", "worker: accept not committed"}
+NEVER_SENT = {
+    *NEVER_ACCEPTED,
+    "web: accepted, not sent",
+    *PREPARE,
+    "worker: accepted, not sent",
+    "worker: begun, not sent",
+}
+# Prefixes a point that is armed only once Sarvex starts a card write on its own.
+DEFERRED = "deferred "

@@ -1,0 +1,1 @@
+"""Crash cells for purchases under a mandate, beneficiaries, payouts and cards."""

@@ -1,0 +1,77 @@
+"""Kill a process at a cell's crash point. The worker is paused before and afterwards."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from functools import partial
+
+import requests
+from django.db.models.functions import Now
+
+from tests.crashes.point_names import DEFERRED, WAITING
+from tests.crashes.steps import die_waiting, wait_for, wait_until_dead
+from tests.shop import new_key
+
+GATES = {"provider working": "before", "provider acted": "after"}
+
+
+def kill(scenario):
+    """Return once the process is dead, the server is up again and the provider has finished."""
+    kills = {
+        "web": _kill_web,
+        "worker": _kill_worker,
+        "event": _kill_event,
+        "look-up": _kill_look_up,
+    }
+    kills[scenario.cell.who](scenario, scenario.cell.point)
+    scenario.stack.pause_worker()
+    scenario.stack.wait_until_up()
+    wait_for(lambda: not scenario.provider.requests(state="in_progress"))
+
+
+def _kill_web(scenario, point):
+    with ThreadPoolExecutor(1) as pool:
+        if point == WAITING:
+            sent = die_waiting(scenario.stack, *scenario.lock(), lambda: pool.submit(scenario.send))
+        else:
+            with _dying_at(scenario, point, prefix=DEFERRED if scenario.is_second_write else ""):
+                sent = pool.submit(scenario.send)
+    assert sent.result() is None, "the request got a response"
+
+
+def _kill_worker(scenario, point):
+    scenario.enqueue()
+    with _dying_at(scenario, point):
+        scenario.stack.resume_worker()
+
+
+def _kill_event(scenario, point):
+    scenario.leave_for_event(partial(_kill_web, scenario))
+    scenario.stack.wait_until_up()
+    with _dying_at(scenario, point), suppress(requests.RequestException):
+        scenario.deliver_events()
+
+
+def _kill_look_up(scenario, point):
+    scenario.leave_for_look_up()
+    scenario.operations().filter(status="indeterminate").update(next_look_at=Now())
+    with _dying_at(scenario, point):
+        scenario.stack.resume_worker()
+
+
+@contextmanager
+def _dying_at(scenario, point, *, prefix=""):
+    """Set the trap, let the block start the work, and wait for the death."""
+    stack, (who, _, where) = scenario.stack, point.partition(": ")
+    if where not in GATES:
+        stack.arm(prefix + point)
+        yield
+        wait_until_dead(stack, point)
+        return
+    gate = new_key("gate")
+    scenario.provider.gate(gate, when=GATES[where], method="POST", path=scenario.path, times=1)
+    yield
+    assert stack.stripe.waiting_at(gate, at_least=1) == 1, "nobody came to the gate"
+    stack.kill(who)
+    stack.stripe.open_gate(gate)
