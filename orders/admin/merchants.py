@@ -75,6 +75,9 @@ class Merchants(Looking):
             "keys": row.api_keys.order_by("-id")[:100],
             "people": row.members.select_related("user").order_by("id")[:100],
             "orders": narrowed(orders, "merchant", row.id, text="its orders"),
+            "mandates": narrowed(
+                reverse("admin:mandates"), "merchant", row.id, text="its mandates"
+            ),
         }
 
 

@@ -18,11 +18,11 @@ from orders.admin.showing import (
     age,
     amount_of,
     as_json,
+    brief_link,
     by_id,
     code,
     end_of,
     link_to_key,
-    link_to_subject,
     moment,
     outcome_of,
 )
@@ -70,9 +70,7 @@ def _open_for(operation: Operation) -> str:
 
 def _subject_of(operation: Operation) -> str:
     """Return a link to the operation's order, card, beneficiary or payout."""
-    return link_to_subject(
-        (operation.order_id or "") if operation.checkout_id else operation.subject_id
-    )
+    return brief_link((operation.order_id or "") if operation.checkout_id else operation.subject_id)
 
 
 class OperationAdmin(Looking):

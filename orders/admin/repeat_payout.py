@@ -46,6 +46,13 @@ class RepeatPayout(OperationStep):
         reason = why_not_repeatable(self.row, now=database_now())
         return [reason] if reason else []
 
+    def facts(self) -> list[tuple[str, Any]]:
+        """Add what the person must look for in the provider's dashboard."""
+        if (payout := self.row.payout) is None:
+            return super().facts()
+        recipient = f"{payout.beneficiary.name} ({payout.beneficiary.destination})"
+        return [*super().facts(), ("Beneficiary", recipient), ("Reference", payout.reference)]
+
     def sentences(self) -> list[str]:
         provider = label_of(self.row.handler)
         return [

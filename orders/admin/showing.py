@@ -15,18 +15,11 @@ from django.utils.safestring import SafeString
 from audit.models import MutationAttempt
 from orders.currencies import format_amount
 from orders.models import Operation, Order
+from orders.people.spending.links import PAGES
 
 NOTHING = "–"
 # Rows whose page is the one of their purchase.
 PURCHASES = {"orders_order", "orders_checkoutsession"}
-# Rows whose page is shared with the merchant pages: the URL's name and its parameter.
-SPENDING = {
-    "orders_mandate": ("mandate", "mandate_id"),
-    "orders_card": ("card", "card_id"),
-    "orders_beneficiary": ("beneficiary", "beneficiary_id"),
-    "orders_payout": ("payout", "payout_id"),
-    "orders_confirmationintent": ("approval", "intent_id"),
-}
 # What an id names, by its prefix. An order's id has none.
 PREFIXES = {
     "cs": "orders_checkoutsession",
@@ -37,6 +30,7 @@ PREFIXES = {
     "pyt": "orders_payout",
     "ci": "orders_confirmationintent",
 }
+SHARED_PAGES = {PREFIXES[prefix]: page for prefix, page in PAGES.items()}
 
 # How a state is told: its colour says no more than its word.
 GOOD = {"confirmed", "shipped", "captured", "succeeded", "completed", "delivered", "approved"}
@@ -147,8 +141,8 @@ def _address(kind: str, pk: Any) -> str:
     try:
         if kind in PURCHASES:
             return reverse("admin:purchase", kwargs={"purchase_id": pk})
-        if kind in SPENDING:
-            name, parameter = SPENDING[kind]
+        if kind in SHARED_PAGES:
+            name, parameter = SHARED_PAGES[kind]
             return reverse(f"admin:{name}", kwargs={parameter: pk})
         return reverse(f"admin:{kind}_change", args=[pk])
     except NoReverseMatch:
@@ -189,6 +183,15 @@ def narrowed(address: str, name: str, value: str, *, text: str = "") -> SafeStri
 def link_to_subject(subject: str) -> SafeString | str:
     """Return a link to what a key or an event is about, by the look of its id."""
     return by_id(PREFIXES.get(subject.partition("_")[0], "orders_order"), subject)
+
+
+def brief_link(subject: str) -> SafeString | str:
+    """Return `link_to_subject` for a list, where only an order's id is short enough to fit."""
+    prefix, _, digits = subject.partition("_")
+    address = _address(PREFIXES[prefix], subject) if prefix in PREFIXES else ""
+    if not address:
+        return link_to_subject(subject)
+    return format_html('<a href="{}"><code>{}_…{}</code></a>', address, prefix, digits[-8:])
 
 
 def link_to_key(key: str) -> SafeString | str:

@@ -34,7 +34,7 @@ from orders.people.viewer import SharedView
 
 Page = Callable[..., HttpResponseBase]
 # What stands in the menu itself; "More" has the rest.
-DAILY = ("Orders", "Refund requests", "Totals", "Exports", "Audit log")
+DAILY = ("Orders", "Refund requests", "Spending", "Totals", "Exports", "Audit log")
 
 
 class BackOffice(AdminSite):
@@ -162,6 +162,7 @@ class BackOffice(AdminSite):
         pages = []
         if request.user.has_perm("orders.view_order"):
             pages.append(MenuItem("Orders", reverse("admin:purchases"), section="orders"))
+            pages.append(MenuItem("Spending", reverse("admin:mandates"), section="spending"))
             pages.append(MenuItem("Totals", reverse("admin:totals"), section="totals"))
         if request.user.has_perm("orders.export_lists"):
             pages.append(MenuItem("Exports", reverse("admin:exports"), section="exports"))

@@ -12,6 +12,7 @@ from audit.models import MutationAttempt
 from audit.queries import attempts
 from orders.admin.lists import Column, Filters, Looking
 from orders.admin.showing import (
+    brief_link,
     by_id,
     code,
     lines,
@@ -84,7 +85,7 @@ class Trail(Looking):
     outcome = column("Outcome", outcome_of)
     order_link = column("Order", lambda row: by_id("orders_order", row.order_id))
     subject_link = column(
-        "About", lambda row: link_to_subject(row.order_id or next(iter(_spending_ids(row)), ""))
+        "About", lambda row: brief_link(row.order_id or next(iter(_spending_ids(row)), ""))
     )
     spending_links = column(
         "Spending", lambda row: lines([link_to_subject(pk) for pk in _spending_ids(row)])

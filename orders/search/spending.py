@@ -46,8 +46,7 @@ def spending_matches(text: str, named: Named, *, merchants: list[str]) -> list[S
 
 def _subjects(named: Named) -> Iterable[str]:
     yield from (operation.subject_id for operation in named.operations)
-    for record in named.keys:
-        yield record.result_id if SPENDING_ID.fullmatch(record.result_id) else record.subject
+    yield from (key.result_id or key.subject for key in named.keys if not key.operation_id)
     yield from (getattr(row, "subject", "") for row in named.others)  # an event's
 
 

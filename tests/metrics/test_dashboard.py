@@ -11,6 +11,7 @@ import pytest
 import requests
 import yaml
 
+from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.cards import new_card
 from tests.mandates import purchase
@@ -78,13 +79,15 @@ def prometheus(
     ]
     with running(command, url=f"{url}/-/ready", log=folder / "prometheus.log"):
         found = Prometheus(url)
-        buy_until_seen(found, installation)
+        buy_until_seen(found, installation, SandboxControl(stripe_url))
         yield found
 
 
-def buy_until_seen(prometheus: Prometheus, installation: Installation) -> None:
+def buy_until_seen(
+    prometheus: Prometheus, installation: Installation, sandbox: SandboxControl
+) -> None:
     """Buy something now and then until a series that began with it shows in a rate, as all do."""
-    shop = open_shop("acme").at(installation.url)
+    shop = open_shop("acme", sandbox=sandbox).at(installation.url)
     card = new_card(shop, max_total=100)
     deadline = time.monotonic() + PATIENCE
     replayed = 'sarvex_http_request_duration_seconds_count{idempotency="replayed"}'

@@ -18,6 +18,7 @@ from orders.core.purchase_signs import Sign
 from orders.core.purchase_states import PurchaseState
 from orders.currencies import format_amount
 from orders.models import CheckoutSession
+from orders.people.spending.search_rows import spending_rows
 from orders.people.viewer import Viewer
 from orders.purchases.purchases import Purchase, purchases_of
 from orders.search.search import SearchResult, search
@@ -58,15 +59,19 @@ def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     with one_moment():
         result = search(text, merchants=merchants, time_zone=str(viewer.clock.zone), limit=most)
         rows = _rows(viewer, result.purchases)
+        spending = spending_rows(viewer, result.spending)
     others = _others(result) if viewer.is_staff else {}
-    if result.is_exact and not result.merchants:
+    if result.is_exact and not (result.merchants or spending):
         return HttpResponseRedirect(rows[0].address)
-    if not rows and len(others) == 1:
+    if not rows and len(spending) == 1 and (spending[0].id == result.text or not others):
+        return HttpResponseRedirect(spending[0].address)
+    if not (rows or spending) and len(others) == 1:
         return HttpResponseRedirect(next(iter(others.values())))
     context = {
         "text": text,
         "result": result,
         "rows": rows,
+        "spending": spending,
         "others": others,
         "is_cut": result.count.number > len(rows),
         "more": urlencode({"q": text, "most": most + MORE}) if most < MOST else "",

@@ -15,7 +15,10 @@ from django.urls import URLPattern, URLResolver
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.admin.office import back_office
 from orders.models import ApiKey, Member, Merchant, RefundRequest
+from orders.people.spending.urls import SPENDING
 from orders.sandbox.client import SandboxControl
+from tests.cards import new_card
+from tests.mandates import read_mandate
 from tests.orders.admin.conftest import order_of
 from tests.orders.models.findings import a_finding
 from tests.orders.models.orphan_charges import an_orphan_charge
@@ -118,10 +121,24 @@ class TestAGroup:
             else:
                 assert (looked, sent) == (403, 403), f"{group} may do {path}"
 
+    @pytest.mark.parametrize("group", GROUPS)
+    def test_stops_cards_and_mandates_unless_it_only_audits(self, acme, group):
+        card, person = new_card(acme), staff_of(group)
+        actions = (f"cards/{card.id}/freeze", f"mandates/{card.mandate}/revoke")
+
+        for path in (f"/admin/spending/{action}/" for action in actions):
+            if group == "auditor":
+                assert person.client.post(path, {"intent": "0" * 32}).status_code == 403
+            else:
+                person.do(path)
+
+        statuses = card.statuses[1], read_mandate(acme, card.mandate)["status"]
+        assert statuses == (("active", "active") if group == "auditor" else ("inactive", "revoked"))
+
     def test_is_asked_about_every_step_here(self) -> None:
         steps = {name for name, view in views() if hasattr(view, "step")}
 
-        assert steps == set(DEEDS)
+        assert steps - {name for _, name, _ in SPENDING} == set(DEEDS)
 
     @pytest.mark.parametrize("group", GROUPS)
     def test_sees_everything(self, rows: dict[str, str], group: str) -> None:

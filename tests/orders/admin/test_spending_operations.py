@@ -2,6 +2,7 @@
 
 import csv
 import io
+import re
 
 import pytest
 
@@ -39,7 +40,7 @@ class TestAnUnknownOperation:
 
         assert "Operations of unknown outcome" in finance.see(f"/admin/?merchant={acme.id}")
         assert subject in finance.see(f"/admin/orders/operation/?merchant={acme.id}&type={kind}")
-        assert subject in finance.see(page(operation))
+        assert re.search(f'href="/admin/spending/[a-z]+/{subject}/"', finance.see(page(operation)))
         assert subject in finance.see(f"/admin/audit/mutationattempt/?merchant={acme.id}")
         assert operation.id in finance.see("/admin/anomalies/?kind=indeterminate_for_long")
         (anomaly,) = acme.get("{m}/anomalies").json()["data"]

@@ -1,0 +1,58 @@
+"""Staff follow the runbook's spending entries in a browser."""
+
+import pytest
+
+from tests.cards import new_card
+from tests.mandates import read_mandate
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
+from tests.payouts import new_payee
+from tests.people import staff_of
+from tests.shop import new_key, open_shop
+
+
+def test_support_follows_an_overspent_mandate_and_suspends_it(acme, visitor):
+    card = new_card(acme, max_total=5000, description="Office supplies")
+    card.issuing.force_capture(card.reference, 6200)
+    reconciled(acme)
+    staff_of("support").enter(visitor)
+
+    visitor.go(f"/admin/?merchant={acme.id}")
+    visitor.examine()
+    visitor.follow("A mandate over its limit: 1")
+    visitor.see("62.00 USD in total (limit 50.00 USD)")
+    visitor.examine()
+    visitor.follow(card.mandate)
+    visitor.follow("Suspend")
+    visitor.page.locator("main form button").click()
+    visitor.see("Suspended")
+
+    assert read_mandate(acme, card.mandate)["status"] == "suspended"
+
+
+@pytest.mark.usefixtures("stripe")
+def test_finance_finds_a_lost_paypal_payout_and_repeats_it(visitor, phone):
+    shop, reference = open_shop("acme", handlers=("paypal",)), new_key("INV")
+    payee = new_payee(shop)
+    shop.provider().fault("drop_before", method="POST", path="/v1/payments/payouts")
+    operation = payee.pay(reference).json()["id"]
+    shop.let_time_pass(90)
+    finance = staff_of("finance")
+    finance.enter(phone)
+    phone.go(f"/admin/purchases/search/?q={operation}")
+    phone.examine()
+    finance.enter(visitor)
+
+    visitor.search(operation)
+    visitor.examine()
+    visitor.go(f"/admin/orders/operation/?merchant={shop.id}&outcome=unknown")
+    visitor.examine()
+    visitor.follow(operation)
+    visitor.follow("Repeat the payout")
+    visitor.see("Northwind Printing (ada@example.com)")
+    visitor.fill("Reason", "PayPal's dashboard has no payout today.")
+    visitor.examine()
+    visitor.press_twice("Send it again")
+    visitor.see("is processing it")
+
+    assert len(shop.provider().requests(method="POST", path="/v1/payments/payouts")) == 2
+    assert len(shop.provider().act("list_payouts")["payouts"]) == 1
