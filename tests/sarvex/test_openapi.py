@@ -23,6 +23,7 @@ from orders.models import ConfirmationIntent
 from orders.sandbox.client import SandboxControl
 from tests import proof
 from tests.described import validate
+from tests.mandates import new_mandate
 from tests.orders.api.test_roles import OPEN_TO_ALL, all_routes
 from tests.patience import PATIENCE
 from tests.shop import Shop
@@ -213,6 +214,9 @@ class TestAFuzzer:
             "order_id": "0" * 24,
             "operation_id": "op_" + "0" * 32,
             "handler": "stripe",
+            "mandate_id": new_mandate(shop),
+            "card_id": "crd_" + "0" * 32,
+            "beneficiary_id": "ben_" + "0" * 32,
         }
         schema: Any = schemathesis.openapi.from_dict(document())
         operations = [one.ok() for one in schema.get_all_operations()]
