@@ -25,7 +25,7 @@ class TestCreate:
         assert IssuedCard(acme, card.id, mandate).statuses == ("active", "active")
         assert len(issuing_of(acme).cards(cardholder=cardholder)) == 1
         assert f"Visa •••• {card.last4} Active" in text(page.text)
-        assert "nothing was done a second time" in page.text
+        assert "The card is created. This form had been sent before" in page.text
         assert manager.form(CREATE)["cardholder"] == cardholder
 
     def test_offers_only_mandates_that_allow_cards(self, acme, rival, manager):
