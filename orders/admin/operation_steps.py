@@ -249,6 +249,8 @@ class Settle(OperationStep):
         if not may_still_complete(self.row) or self.outcome.result is not Result.UNKNOWN:
             return ""
         cause = MAY_COMPLETE_LATE if self.row.may_complete_late else "The buyer may still pay it."
+        if self.row.payout_id and not self.row.may_complete_late:
+            cause = f"{label_of(self.row.handler)} may have this payout and may still pay it."
         if not self.row.amount:
             return f"{cause} That can happen hours later. Waiting is safe."
         return (

@@ -146,6 +146,7 @@ class TestRepeatingAPayout:
 
     def test_a_payout_made_after_staff_failed_it_names_its_duplicate(self, finance):
         payee, operation = lost_paypal_payout("drop_after")
+        assert "PayPal may have this payout" in finance.see(page(operation, "settle"))
         mark_failed(finance, operation.id)
         second = payee.pay().json()["payout_id"]
 
