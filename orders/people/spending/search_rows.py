@@ -9,7 +9,7 @@ from django.utils.safestring import SafeString
 
 from orders.core.mandate_usage import read_usages, status_of
 from orders.currencies import format_amount
-from orders.models import Beneficiary, Card, Mandate, Payout
+from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate, Payout
 from orders.people.spending.labels import card_name, mandate_name, reason_text, state_of
 from orders.people.spending.links import url_of
 from orders.people.states import State
@@ -38,16 +38,17 @@ def spending_rows(viewer: Viewer, matches: list[Spending]) -> list[SpendingRow]:
         status = str(match.status)
         if isinstance(match, Mandate):
             kind, name, status = "Mandate", mandate_name(match), status_of(match, usages[match.id])
+        elif isinstance(match, ConfirmationIntent):
+            kind, name = "Approval", reason_text(match.action).capitalize()
+            status = match.status_at(now)
         elif isinstance(match, Card):
             kind, name = "Card", card_name(match)
-        elif isinstance(match, Beneficiary):
-            kind, name = "Beneficiary", match.name
         elif isinstance(match, Payout):
             amount = format_amount(match.amount, match.currency)
             kind, name = "Payout", f"{match.reference}, {amount}"
         else:
-            kind, name = "Approval", reason_text(match.action).capitalize()
-            status = match.status_at(now)
+            assert isinstance(match, Beneficiary)
+            kind, name = "Beneficiary", match.name
         rows.append(
             SpendingRow(
                 id=match.id,

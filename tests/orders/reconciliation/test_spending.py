@@ -105,7 +105,8 @@ class TestReconciliation:
             "error_before", method="GET", path="/v1/payments/payouts/*", status=500
         )
         now, merchant = timezone.now(), Merchant.objects.get(id=shop.id)
-        period = {"begin": now - timedelta(hours=1), "end": now + timedelta(minutes=1)}
+        # A later period does not list the payout, so it is read on its own.
+        period = {"begin": now + timedelta(hours=3), "end": now + timedelta(hours=4)}
         list(
             record_comparison(
                 merchant=merchant,
