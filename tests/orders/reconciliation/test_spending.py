@@ -11,15 +11,17 @@ from django.utils import timezone
 
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import Card, MandateDay, Merchant, Operation, Payout, Reservation
+from orders.payments.reconcile import look_up
 from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.record_comparison import record_comparison
-from tests.cards import new_card, run_outbox
+from tests.cards import IssuedCard, new_card, run_outbox
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.payouts import connect, new_payee
 from tests.restores import after_restore, close_all
 from tests.shop import open_shop
+from tests.spending_operations import unknown_operation
 
 pytestmark = pytest.mark.usefixtures("alone")
 
@@ -167,15 +169,17 @@ class TestAfterARestore:
         assert purchase(acme, card.mandate).json()["code"] == "mandate_suspended"
         assert card.statuses == ("frozen", "inactive")
 
-    def test_still_sends_a_queued_freeze(self, acme):
-        card = new_card(acme)
-        card.post("freeze", headers={"Prefer": "respond-async"})
+    def test_still_sends_a_closure_that_waits_behind_an_unknown_write(self, acme, stripe):
+        freeze = unknown_operation(acme, stripe, "freeze")
+        card = IssuedCard(acme, freeze.card_id, freeze.card.mandate_id)
+        card.post("close")
+        assert Operation.objects.get(card=card.id, type="close").status == "accepted"
 
         restore(acme)
+        look_up(freeze.id, actor="system:test", now=timezone.now())
         run_outbox(acme)
 
-        assert card.statuses == ("frozen", "inactive")
-        assert Operation.objects.get(card=card.id, type="freeze").status == "succeeded"
+        assert card.statuses == ("closed", "canceled")
 
     def test_reopens_a_merchant_with_mandates_and_no_issuing(self, acme, stripe):
         new_mandate(acme)
