@@ -15,13 +15,16 @@ class Share(NamedTuple):
     spent: int
 
 
-def amount_held(seen: ProviderAuthorization, *, captured: int, is_overdue: bool) -> int:
+def amount_held(
+    seen: ProviderAuthorization, *, captured: int, released: int = 0, is_overdue: bool
+) -> int:
     """Return how much the provider still holds.
 
     A capture is what closes an approved authorisation, so one that is closed without a capture
-    keeps its hold until the capture appears or is overdue.
+    keeps its hold until the capture appears or is overdue. `released` was reversed earlier.
     """
     approved = sum(decision.amount for decision in seen.decisions if decision.approved)
+    approved = max(approved - released, 0)
     if not seen.decisions and seen.approved:
         approved = seen.amount
     if seen.status == "closed" and not (captured or is_overdue):

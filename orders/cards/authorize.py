@@ -121,7 +121,8 @@ def _record(
     locks.limit_waiting(LOCK_TIMEOUT)
     authorization = lock_authorization(card, request.reference, now=now)
     if earlier := authorization.entries.get(request.sequence):
-        return APPROVED if earlier.response and earlier.amount == request.amount else "duplicate"
+        stands = earlier.response and earlier.approved and card.status == Card.Status.ACTIVE
+        return APPROVED if stands and earlier.amount == request.amount else "duplicate"
     code, message = reason
     entry = RequestEntry(
         sequence=request.sequence,

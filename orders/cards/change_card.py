@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from idempotency.answers import Answer, Claim
@@ -141,7 +141,7 @@ class _Unfreeze:
         if card.status not in (Status.FROZEN, Status.FREEZE_PENDING) or card.is_expired(self.now):
             raise CardNotAllowed(card, "unfrozen")
         rows = use_confirmation(
-            self.confirmation,
+            self.confirmation and replace(self.confirmation, approved_after=card.frozen_at),
             claim,
             merchant=card.merchant,
             used_for=turn.operation_id,

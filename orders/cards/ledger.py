@@ -128,7 +128,10 @@ def _record(
     authorization.seller = seen.seller or authorization.seller
     authorization.captured = _captured(card, seen.reference)
     authorization.held = amounts.amount_held(
-        seen, captured=authorization.captured, is_overdue=is_overdue
+        seen,
+        captured=authorization.captured,
+        released=authorization.released,
+        is_overdue=is_overdue,
     )
     entries = authorization.entries.values()
     was_approved = seen.approved or any(entry.approved for entry in entries)

@@ -55,11 +55,11 @@ def restore(card: Card, refund: ProviderTransaction, *, now: datetime) -> None:
     purchases = card.authorizations.exclude(captured=0).order_by("id")
     rows = purchases.values_list("reference", "captured", "restored")
     current = {reference: (captured, restored) for reference, captured, restored in rows}
-    for reference, part in amounts.split_refund(
-        refund.amount, refund.authorization, current
-    ).items():
+    parts = amounts.split_refund(refund.amount, refund.authorization, current)
+    # Oldest first, so that concurrent commits lock the mandate's daily sums in one order.
+    for reference in filter(parts.__contains__, current):
         purchase = remembered(purchases.select_for_update(no_key=True).get(reference=reference))
-        purchase.restored, purchase.updated_at = purchase.restored + part, now
+        purchase.restored, purchase.updated_at = purchase.restored + parts[reference], now
         write([purchase, *_count(card, purchase, _approvals(purchase))])
 
 

@@ -15,7 +15,7 @@ from idempotency.rows import write
 from orders.cards import ledger
 from orders.cards.authorizations import next_read_at
 from orders.cards.internal_keys import ACTOR
-from orders.cards.system_writes import start_write
+from orders.cards.system_writes import freeze_if_unusable, start_write
 from orders.clock import database_now
 from orders.core import audit_lines
 from orders.handlers.base import ProviderUnreadable
@@ -124,6 +124,8 @@ def _lease_card() -> tuple[str, Callable[[], None]] | None:
 
 
 def _visit_card(card: Card) -> None:
+    freeze_if_unusable(card)
+    card.refresh_from_db()
     if card_status.open_writes(card.id):
         converge(card.id)
     elif needed := card_status.needed_write(card):

@@ -40,14 +40,15 @@ def start_write(
     try:
         return move_money(_Write(card.id, type_, mandate_id, now), claim, now=now)
     except MandateError:
-        _freeze_if_unusable(card)
+        freeze_if_unusable(card)
     except Refusal:
         pass  # The card stays due, so `sync` tries again if it still needs the write.
     return None
 
 
 @transaction.atomic(durable=True)
-def _freeze_if_unusable(card: Card) -> None:
+def freeze_if_unusable(card: Card) -> None:
+    """Freeze a card whose mandate allows nothing new, as after its expiry."""
     mandate = locks.mandate(merchant_id=card.merchant_id, mandate_id=card.mandate_id)
     locked, now = card_status.lock_card(card.id), database_now()
     if mandate and why_unusable(mandate, now=now) and locked.target == Card.Target.ACTIVE:

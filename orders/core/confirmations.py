@@ -81,18 +81,18 @@ def use_confirmation(
         raise ConfirmationInvalid(
             "The confirmation intent is for a different action, body or API key name."
         )
-    is_retry = intent.status == Status.USED and intent.idempotency_key == claim.key
-    # An old approval must not lift a stop that may be newer.
-    if is_retry and (now < intent.expires_at or not intent.subject):
+    stopped_at = confirmation.approved_after
+    if stopped_at and intent.decided_at and intent.decided_at < stopped_at:
+        raise ConfirmationInvalid(
+            "The approval is older than the latest suspension or freeze. Create a new intent."
+        )
+    if intent.status == Status.USED and intent.idempotency_key == claim.key:
         return []  # the first attempt was not sent, or this would be a replay
     status = intent.status_at(now)
     if status == Status.PENDING:
         raise ConfirmationPending("The confirmation intent has not been approved yet.")
     if status != Status.APPROVED:
         raise ConfirmationInvalid(f"The confirmation intent is {status}. Create a new one.")
-    stopped_at = confirmation.approved_after
-    if stopped_at and intent.decided_at and intent.decided_at < stopped_at:
-        raise ConfirmationInvalid("The approval is older than the suspension. Create a new intent.")
     remembered(intent).use()
     intent.idempotency_key, intent.used_for = claim.key, used_for
     facts = {"confirmation_intent": intent.id, "approved_by": intent.decided_by, "for": used_for}

@@ -89,6 +89,7 @@ class Migration(migrations.Migration):
                         max_length=20,
                     ),
                 ),
+                ("frozen_at", models.DateTimeField(null=True)),
                 ("provider_state", models.CharField(blank=True, default="", max_length=10)),
                 ("needs_activation", models.BooleanField(default=True)),
                 ("failures", models.PositiveIntegerField(default=0)),

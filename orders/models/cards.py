@@ -71,6 +71,8 @@ class Card(models.Model):
     status = models.CharField(max_length=20, choices=Status, default=Status.PENDING)
     target = models.CharField(max_length=10, choices=Target, default=Target.ACTIVE)
     frozen_reason = models.CharField(max_length=20, choices=FrozenReason, blank=True, default="")
+    # When it was last frozen. An older approval cannot unfreeze it.
+    frozen_at = models.DateTimeField(null=True)
     # The last `CardState` that the provider reported.
     provider_state = models.CharField(max_length=10, blank=True, default="")
     needs_activation = models.BooleanField(default=True)

@@ -101,6 +101,8 @@ def _doubt(
         return doubt
     if _events_about(operation).exists():
         return "event_seen"
+    if operation.type in (Operation.Type.FREEZE, Operation.Type.CLOSE):
+        return ""  # arriving late does no harm, and waiting would leave the card active
     is_key_expired = _has_passed(handler.key_window, operation, age=age, provider_now=absent_at)
     return PROVIDER_ERROR if untimed.may_complete_late(operation) and not is_key_expired else ""
 

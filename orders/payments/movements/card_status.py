@@ -21,6 +21,7 @@ Reason, Status, Target, Type = Card.FrozenReason, Card.Status, Card.Target, Oper
 # The longest that a change in the provider's dashboard goes unnoticed without a webhook.
 READ_INTERVAL = timedelta(hours=6)
 FIRST_RETRY, MAX_RETRY = timedelta(seconds=5), timedelta(minutes=15)
+MAX_QUICK_RETRIES = 100  # about a day
 
 
 def lock_card(card_id: str) -> Card:
@@ -69,11 +70,13 @@ def needed_write(card: Card) -> Operation.Type | None:
     return Type.ACTIVATE if card.needs_activation else Type.UNFREEZE
 
 
-def freeze(card: Card, reason: Card.FrozenReason) -> None:
+def freeze(card: Card, reason: Card.FrozenReason, *, is_new: bool = True) -> None:
     """Stop a card from spending. A mandate never replaces an earlier reason."""
     if card.target == Target.CLOSED or card.provider_state == CardState.CANCELED:
         return
     card.target = Target.FROZEN
+    if is_new:
+        card.frozen_at = later()
     if not (reason == Reason.MANDATE and card.frozen_reason):
         card.frozen_reason = reason
 
@@ -134,9 +137,10 @@ def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:
     if is_busy:
         card.next_sync_at = later(MAX_RETRY)
     elif needed_write(card):
-        card.next_sync_at = later(min(FIRST_RETRY * 2 ** min(card.failures, 10), MAX_RETRY))
+        backoff = min(FIRST_RETRY * 2 ** min(card.failures, 10), MAX_RETRY)
+        card.next_sync_at = later(backoff if card.failures < MAX_QUICK_RETRIES else READ_INTERVAL)
     elif card.status in (Status.CLOSED, Status.EXPIRED, Status.FAILED):
         card.next_sync_at = None
     else:
-        until_expiry = card.expires_at - now if card.expires_at else READ_INTERVAL
-        card.next_sync_at = later(min(READ_INTERVAL, until_expiry))
+        ends = [card.expires_at, card.mandate.expires_at if card.target == Target.ACTIVE else None]
+        card.next_sync_at = later(min([READ_INTERVAL, *(end - now for end in ends if end)]))

@@ -119,7 +119,7 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
         # Neither the mandate nor the dashboard may end this freeze: the write could arrive late.
         is_kept = card.frozen_reason in (Reason.REQUESTED, Reason.UNAPPROVED_SPENDING)
         card_status.freeze(
-            card, Reason(card.frozen_reason) if is_kept else Reason.ACTIVATION_FAILED
+            card, Reason(card.frozen_reason) if is_kept else Reason.ACTIVATION_FAILED, is_new=False
         )
     if outcome is not None:
         _observe(card, outcome, now=now)

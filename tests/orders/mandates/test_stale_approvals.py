@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from orders.clock import database_now
 from orders.models import ConfirmationIntent
-from tests.cards import issuing_of, post_card
+from tests.cards import issuing_of, new_card, post_card
 from tests.confirmations import approved, require_confirmations
 from tests.mandates import change_mandate, new_mandate
 from tests.shop import new_key
@@ -20,6 +20,16 @@ def test_an_unused_approval_cannot_undo_a_later_suspension(acme):
     response = change_mandate(acme, mandate, "resume", headers=header)
 
     assert response.json()["code"] == "confirmation_invalid"
+
+
+def test_an_approval_cannot_lift_a_later_freeze_for_unapproved_spending(acme, stripe):
+    card = new_card(acme)
+    card.post("freeze")
+    header = approved(acme, "unfreeze_card", subject=card.id)
+    card.issuing.force_capture(card.reference, 900)
+    acme.deliver_events()
+
+    assert card.post("unfreeze", headers=header).json()["code"] == "confirmation_invalid"
 
 
 def test_a_creation_that_was_not_sent_can_be_retried_after_expiry(acme, stripe):
