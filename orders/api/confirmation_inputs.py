@@ -12,7 +12,7 @@ from rest_framework import serializers
 from orders.api.card_inputs import CardInput
 from orders.api.inputs import Choice, Members, Messages, NothingInput, Text, validated
 from orders.api.mandate_inputs import terms_from
-from orders.api.payout_inputs import beneficiary_details
+from orders.api.payout_inputs import OnboardingLinkInput, beneficiary_details
 from orders.api.problems import flat_errors
 from orders.core.confirmations import Confirmation
 from orders.core.mandate_rules import MandateError, Spend, refuse_out_of_scope, usable_mandate
@@ -34,7 +34,7 @@ class RequestBody(Messages, serializers.Field[Any, Any, Any, Any]):
 
 
 class ConfirmationIntentInput(Members):
-    """The request to approve. `subject` is the id of the mandate to resume or card to unfreeze."""
+    """The request to approve. `subject` is the id of the mandate, card or beneficiary to act on."""
 
     action = Choice(Action.values)
     subject = Text(required=False, most=40)
@@ -50,6 +50,8 @@ def check_body(request: Confirmation, *, merchant_id: str, now: datetime) -> Non
             beneficiary_details(request.body)
         elif request.action == Action.CREATE_CARD:
             _check_card(validated(CardInput, request.body), merchant_id=merchant_id, now=now)
+        elif request.action == Action.CREATE_ONBOARDING_LINK:
+            validated(OnboardingLinkInput, request.body)
         else:
             validated(NothingInput, request.body)
     except serializers.ValidationError as error:

@@ -113,12 +113,17 @@ READ_BENEFICIARY: dict[str, Any] = {
 CREATE_ONBOARDING_LINK: dict[str, Any] = {
     "operation_id": "createOnboardingLink",
     "summary": "Create an onboarding link",
-    "parameters": [key_parameter(required=True)],
+    "parameters": [key_parameter(required=True), CONFIRMATION],
     "request": OnboardingLinkInput,
     "examples": sent({"return_url": "https://shop.example.com/suppliers"}),
     "responses": answers(
         ok("The beneficiary, with a new link.", BeneficiaryDocument, WITH_LINK),
-        codes=(*KEYED_POST, "beneficiary_not_ready", "payment_handler_unavailable"),
+        codes=(
+            *KEYED_POST,
+            *WITH_A_CONFIRMATION,
+            "beneficiary_not_ready",
+            "payment_handler_unavailable",
+        ),
     ),
 }
 EXECUTE_MANDATE: dict[str, Any] = {

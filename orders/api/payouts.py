@@ -82,15 +82,18 @@ class Beneficiaries(_KeyedEndpoint):
         body, key, route = self.body, required_key(request._request), create_beneficiary.ROUTE
         details = beneficiary_details(body)
         return_url = "" if details.destination else _return_url(request, body)
+        claim = self.claim(key, route, body)
         with slow_request(merchant_id):
             response = create_beneficiary.create_beneficiary(
-                claim=self.claim(key, route, body),
+                claim=claim,
                 details=details,
                 confirmation=confirmation_from(request._request, action=route, body=body),
                 now=timezone.now(),
             )
             if not details.destination:
-                response = onboarding_links.with_first_link(response, return_url=return_url)
+                response = onboarding_links.with_first_link(
+                    response, claim, return_url=return_url, now=timezone.now()
+                )
         return reply(response, key=key)
 
 
@@ -121,9 +124,12 @@ class CreateOnboardingLink(_KeyedEndpoint):
         validated(OnboardingLinkInput, body)
         return_url = _return_url(request, body)
         claim = self.claim(key, onboarding_links.ROUTE, body, beneficiary_id=beneficiary_id)
+        confirmation = confirmation_from(
+            request._request, action=onboarding_links.ROUTE, subject=beneficiary_id, body=body
+        )
         with slow_request(merchant_id):
             response = onboarding_links.create_onboarding_link(
-                claim=claim, return_url=return_url, now=timezone.now()
+                claim=claim, return_url=return_url, confirmation=confirmation, now=timezone.now()
             )
         return reply(response, key=key)
 

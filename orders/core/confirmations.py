@@ -34,7 +34,7 @@ class ConfirmationInvalid(Refusal):
 class Confirmation:
     """A request that widens spending, and the id in its header (empty if it has none).
 
-    `body` is the JSON body as it was sent. `subject` is the id of the mandate or card to act on.
+    `body` is the JSON body as it was sent. `subject` is the id of the object to act on.
     """
 
     action: str
@@ -47,6 +47,12 @@ class Confirmation:
         """Return the digest that an intent must have to cover this request."""
         path = {"id": self.subject}
         return fingerprint(method="POST", route=self.action, path=path, actor=actor, body=self.body)
+
+
+def needs_confirmation(merchant: Merchant, actor: str) -> bool:
+    """Whether this actor needs a person's approval to widen spending."""
+    is_api_key = actor.startswith("merchant:") and not actor.endswith(PEOPLE)
+    return merchant.requires_confirmation and is_api_key
 
 
 def use_confirmation(
@@ -66,8 +72,7 @@ def use_confirmation(
         ConfirmationRequired, ConfirmationPending, ConfirmationInvalid
     """
     if confirmation is None or not confirmation.intent_id:
-        is_api_key = claim.actor.startswith("merchant:") and not claim.actor.endswith(PEOPLE)
-        if merchant.requires_confirmation and is_api_key:
+        if needs_confirmation(merchant, claim.actor):
             raise ConfirmationRequired(
                 "A person must approve this request. Create a confirmation intent for it, and once"
                 f" that is approved, retry with its id in the {HEADER} header."

@@ -15,15 +15,16 @@ from orders.core.answers import done
 from orders.core.confirmations import Confirmation
 from orders.errors import Invalid, NotFound, Refusal
 from orders.mandates.confirmation_documents import confirmation_document
-from orders.models import Card, ConfirmationIntent, Mandate
+from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
 from orders.models.confirmations import EXPIRED, LIFETIME, new_confirmation_id
 from orders.payments import keys
 
 Action, Status = ConfirmationIntent.Action, ConfirmationIntent.Status
 # The actions on an existing object. The others create theirs.
-SUBJECTS: dict[str, type[Mandate | Card]] = {
+SUBJECTS: dict[str, type[Mandate | Card | Beneficiary]] = {
     Action.RESUME_MANDATE: Mandate,
     Action.UNFREEZE_CARD: Card,
+    Action.CREATE_ONBOARDING_LINK: Beneficiary,
 }
 
 

@@ -118,3 +118,5 @@ def _problems(terms: Terms, merchant_id: str, *, now: datetime) -> Iterator[tupl
     own = Mandate.objects.filter(merchant_id=merchant_id, agent=terms.agent)
     if terms.replaces_id and not own.filter(id=terms.replaces_id).exists():
         yield "replaces", "This agent has no such mandate."
+    elif terms.replaces_id and (newer := own.filter(replaces=terms.replaces_id).first()):
+        yield "replaces", f"That mandate has already been replaced by {newer.id}."

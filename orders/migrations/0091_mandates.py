@@ -157,6 +157,7 @@ class Migration(migrations.Migration):
                             ("create_beneficiary", "Create Beneficiary"),
                             ("create_card", "Create Card"),
                             ("unfreeze_card", "Unfreeze Card"),
+                            ("create_onboarding_link", "Create Onboarding Link"),
                         ],
                         max_length=30,
                     ),

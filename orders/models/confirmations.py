@@ -31,6 +31,7 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
         CREATE_BENEFICIARY = "create_beneficiary"
         CREATE_CARD = "create_card"
         UNFREEZE_CARD = "unfreeze_card"
+        CREATE_ONBOARDING_LINK = "create_onboarding_link"
 
     class Status(models.TextChoices):
         PENDING = "pending"
@@ -44,7 +45,7 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
     )
     actor = models.CharField(max_length=255)
     action = models.CharField(max_length=30, choices=Action)
-    # The id of the mandate or card to act on; empty if the request creates its object.
+    # The id of the object to act on; empty if the request creates its object.
     subject = models.CharField(max_length=40, blank=True, default="")
     body = models.JSONField()
     fingerprint = models.CharField(max_length=64)

@@ -21,12 +21,13 @@ from idempotency.claims import ClaimedKey
 from orders.base.json_documents import time_text
 from orders.core import audit_lines
 from orders.core.answers import done
+from orders.core.confirmations import Confirmation, needs_confirmation, use_confirmation
 from orders.core.payout_documents import beneficiary_document
 from orders.errors import Invalid
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import OnboardingLink, provider_class, provider_for
 from orders.handlers.registry import handler_for, label_of
-from orders.models import Beneficiary
+from orders.models import Beneficiary, ConfirmationIntent
 from orders.payments import keys
 from orders.payouts.access import lock_beneficiary
 from orders.payouts.execute_mandate import BeneficiaryNotReady
@@ -49,11 +50,14 @@ def default_return_url(request: HttpRequest) -> str:
         raise Invalid(message, errors={"return_url": [message]}) from error
 
 
-def create_onboarding_link(*, claim: Claim, return_url: str, now: datetime) -> Answer:
+def create_onboarding_link(
+    *, claim: Claim, return_url: str, confirmation: Confirmation | None = None, now: datetime
+) -> Answer:
     """Audit the request, and return the beneficiary `claim.subject` with a new link.
 
     Raises:
-        NotFound, BeneficiaryNotReady, ProviderUnavailable, KeyReused
+        NotFound, BeneficiaryNotReady, ProviderUnavailable, KeyReused, and the errors of
+        `use_confirmation`.
     """
 
     def audit(key: ClaimedKey | None) -> keys.Change:
@@ -62,28 +66,44 @@ def create_onboarding_link(*, claim: Claim, return_url: str, now: datetime) -> A
             raise BeneficiaryNotReady(f"{label_of(beneficiary.handler)} has no onboarding links.")
         if not beneficiary.destination:
             raise BeneficiaryNotReady("The beneficiary has no account at the provider.")
+        rows = use_confirmation(
+            confirmation, claim, merchant=beneficiary.merchant, used_for=beneficiary.id, now=now
+        )
         entry = audit_lines.decided(claim, ROUTE, facts={"beneficiary_id": beneficiary.id}, now=now)
         response = done(beneficiary_document(beneficiary))
-        return keys.Change(answer=response, result_id=beneficiary.id, rows=[entry])
+        return keys.Change(answer=response, result_id=beneficiary.id, rows=[*rows, entry])
 
     response = keys.finish(claim, keys.change_once(claim, audit, now=now), now=now)
     beneficiary = Beneficiary.objects.get(id=claim.subject)
+    if _is_stale_replay(response, beneficiary, claim, now=now):
+        return _with_link(response, None)
     try:
         return _with_link(response, _new_link(beneficiary, return_url))
     except ProviderUnreadable as error:
         raise ProviderUnavailable(f"The onboarding link could not be created. {error}") from error
 
 
-def with_first_link(response: Answer, *, return_url: str) -> Answer:
+def with_first_link(response: Answer, claim: Claim, *, return_url: str, now: datetime) -> Answer:
     """Add a link to the response for a new account. The account exists even if this fails."""
     if response.status != 201:
         return response
     beneficiary, link = Beneficiary.objects.get(id=orjson.loads(response.body)["id"]), None
     # A late replay must not hand out an unaudited link to an account that is in use.
-    if beneficiary.status == Beneficiary.Status.ONBOARDING:
+    is_stale = _is_stale_replay(response, beneficiary, claim, now=now)
+    if beneficiary.status == Beneficiary.Status.ONBOARDING and not is_stale:
         with suppress(ProviderUnreadable):
             link = _new_link(beneficiary, return_url)
     return _with_link(response, link)
+
+
+def _is_stale_replay(
+    response: Answer, beneficiary: Beneficiary, claim: Claim, *, now: datetime
+) -> bool:
+    """Whether a new link would need an approval, and the replayed request's own has expired."""
+    if not (response.replayed and needs_confirmation(beneficiary.merchant, claim.actor)):
+        return False
+    intents = ConfirmationIntent.objects.filter(merchant=claim.merchant, idempotency_key=claim.key)
+    return not intents.filter(expires_at__gt=now).exists()
 
 
 def _new_link(beneficiary: Beneficiary, return_url: str) -> OnboardingLink:

@@ -30,9 +30,9 @@ def reconcile_spending(
     Raises:
         ProviderUnreadable: a list could not be read to its end.
     """
-    # A restore can have lost the first beneficiary or card of a merchant who uses mandates.
-    may_be_lost = merchant.restored_since is not None and merchant.mandates.exists()
-    if may_be_lost or merchant.beneficiaries.filter(handler=handler).exists():
+    # A restore can have lost a merchant's first beneficiary, and with it every payout's reference.
+    is_restored = merchant.restored_since is not None
+    if is_restored or merchant.beneficiaries.filter(handler=handler).exists():
         for payout in payouts.reconcile_payouts(merchant, handler, begin, end, actor):
             yield Difference(
                 kind=PAYOUT_KINDS.get(payout.kind, payout.kind),
@@ -43,6 +43,7 @@ def reconcile_spending(
                 is_in_rows=payout.is_in_rows,
                 resource=PAYOUT,
             )
+    may_be_lost = is_restored and merchant.mandates.exists()
     has_cards = merchant.cards.filter(handler=handler).exclude(reference="").exists()
     if handler not in settings.CARD_ISSUERS or not (has_cards or may_be_lost):
         return

@@ -9,7 +9,7 @@ from django.utils.dateparse import parse_datetime
 from django.utils.html import format_html
 
 from orders.handlers.registry import label_of
-from orders.models import Card, ConfirmationIntent, Mandate
+from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
 from orders.models.mandates import LIMITS
 from orders.people.spending.labels import card_name, mandate_name
 from orders.people.spending.links import url_of
@@ -23,6 +23,7 @@ TITLES: dict[str, str] = {
     Action.CREATE_BENEFICIARY: "Save a beneficiary",
     Action.CREATE_CARD: "Create a card",
     Action.UNFREEZE_CARD: "Unfreeze a card",
+    Action.CREATE_ONBOARDING_LINK: "Create an onboarding link",
 }
 TERMS = (
     *LIMITS,
@@ -62,6 +63,12 @@ def request_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
             facts = [
                 ("Card", _link(viewer, card.id, card_name(card))),
                 *_stored_mandate(intent, card.mandate_id, viewer),
+            ]
+        case Action.CREATE_ONBOARDING_LINK:
+            payee = Beneficiary.objects.get(merchant=intent.merchant_id, id=intent.subject)
+            facts = [
+                ("Beneficiary", _link(viewer, payee.id, payee.name)),
+                ("Effect", "Whoever opens the link can change the bank account that is paid."),
             ]
     return facts + [(name, json.dumps(value, ensure_ascii=False)) for name, value in body.items()]
 

@@ -1,10 +1,13 @@
 """Create and read mandates."""
 
+from functools import partial
+
 import pytest
 
 from orders.models import Mandate
 from tests.mandates import change_mandate, new_mandate, post_mandate, purchase, read_mandate
 from tests.shop import new_key
+from tests.threads import at_once
 
 
 class TestCreate:
@@ -68,6 +71,11 @@ class TestCreate:
         new = post_mandate(acme, max_total=200, replaces=old).json()
 
         assert (new["replaces"], read_mandate(acme, old)["status"]) == (old, "revoked")
+
+    def test_replaces_a_mandate_only_once(self, acme):
+        replace = partial(post_mandate, acme, replaces=new_mandate(acme))
+
+        assert sorted(response.status for response in at_once(replace, replace)) == [201, 400]
 
     def test_is_audited_with_its_terms(self, acme):
         mandate = new_mandate(acme, max_total=100)

@@ -1,12 +1,16 @@
 """An approval does not outlive the stop that it was given for, but a creation's retry keeps it."""
 
 from datetime import timedelta
+from functools import partial
+
+import pytest
 
 from orders.clock import database_now
 from orders.models import ConfirmationIntent
 from tests.cards import issuing_of, new_card, post_card
 from tests.confirmations import approved, require_confirmations
 from tests.mandates import change_mandate, new_mandate
+from tests.payouts import new_beneficiary
 from tests.shop import new_key
 
 
@@ -32,13 +36,38 @@ def test_an_approval_cannot_lift_a_later_freeze_for_unapproved_spending(acme, st
     assert card.post("unfreeze", headers=header).json()["code"] == "confirmation_invalid"
 
 
+def expire_approvals(shop):
+    intents = ConfirmationIntent.objects.filter(merchant=shop.id)
+    intents.update(expires_at=database_now() - timedelta(days=1))
+
+
+@pytest.mark.parametrize("is_new_account", [True, False])
+def test_onboarding_links_are_issued_only_while_approved(acme, stripe, is_new_account):
+    beneficiary, key = new_beneficiary(acme), new_key()
+    require_confirmations(acme)
+    if is_new_account:
+        body = {"handler": "stripe", "name": "Northwind Printing"}
+        path, header = "beneficiaries", approved(acme, "create_beneficiary", body=body)
+    else:
+        body, path = {}, f"beneficiaries/{beneficiary}/onboarding-link"
+        header = approved(acme, "create_onboarding_link", subject=beneficiary)
+    post = partial(
+        acme.call, "POST", f"/merchants/{acme.id}/{path}", body, role="merchant", key=key
+    )
+    assert post().json()["code"] == "confirmation_required"
+    assert all(post(headers=header).json()["onboarding_url"] for _ in range(2))
+
+    expire_approvals(acme)
+
+    assert post(headers=header).json()["onboarding_url"] is None
+
+
 def test_a_creation_that_was_not_sent_can_be_retried_after_expiry(acme, stripe):
     mandate, cardholder, key = new_mandate(acme), issuing_of(acme).create_cardholder(), new_key()
     require_confirmations(acme)
     header = approved(acme, "create_card", body={"mandate": mandate, "cardholder": cardholder})
     stripe.fault("rate_limited", account=acme.account, method="POST")
     assert post_card(acme, mandate, cardholder, key=key, headers=header).status == 503
-    intents = ConfirmationIntent.objects.filter(merchant=acme.id)
-    intents.update(expires_at=database_now() - timedelta(days=1))
+    expire_approvals(acme)
 
     assert post_card(acme, mandate, cardholder, key=key, headers=header).status == 201

@@ -10,7 +10,16 @@ from django.db.models import F
 from django.utils import timezone
 
 from idempotency.models import IdempotencyRecord, OutboxEvent
-from orders.models import Card, MandateDay, Merchant, Operation, Payout, Reservation
+from orders.models import (
+    Beneficiary,
+    Card,
+    Mandate,
+    MandateDay,
+    Merchant,
+    Operation,
+    Payout,
+    Reservation,
+)
 from orders.payments.reconcile import look_up
 from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.differences import Comparison
@@ -190,6 +199,12 @@ class TestAfterARestore:
         output = restore(acme)
 
         assert ("cards_not_read" in output, kinds(acme)) == (True, [])
+
+    def test_finds_a_payout_that_was_lost_with_the_merchants_only_mandate(self, acme):
+        transfer = new_payee(acme).pay().json()["reference"]
+        forget(acme, Reservation, MandateDay, Operation, Payout, Mandate, Beneficiary, OutboxEvent)
+
+        assert f"LOOK orphan_payout {transfer}" in restore(acme)
 
     def test_finds_a_lost_payout_and_a_lost_card(self, acme):
         payee = new_payee(acme)

@@ -71,6 +71,11 @@ class TestRequest:
             ("resume_mandate", {"subject": card.mandate}, mandate),
             ("unfreeze_card", {"subject": card.id}, f"Card Visa .* {card.id} {mandate}"),
             (
+                "create_onboarding_link",
+                {"subject": new_beneficiary(acme)},
+                "Beneficiary Northwind Printing ben_.* can change the bank account .*",
+            ),
+            (
                 "create_card",
                 {"body": {"mandate": card.mandate, "cardholder": "ich_1"}},
                 f"Issuer Stripe Cardholder ich_1 {mandate}",
