@@ -114,6 +114,7 @@ class _Stop:
             raise CardNotAllowed(card, "frozen")
         else:
             card_status.freeze(card, Card.FrozenReason.REQUESTED)
+        card.failures = 0  # a new request does not wait out an earlier one's backoff
         queued = self.respond_async or bool(card_status.open_writes(card.id))
         starting = Operation.Status.ACCEPTED if queued else Operation.Status.SUBMITTING
         rows = card_status.updated(card, starting=starting, now=self.now)

@@ -91,7 +91,8 @@ def use_confirmation(
         raise ConfirmationInvalid(
             "The approval is older than the latest suspension or freeze. Create a new intent."
         )
-    if intent.status == Status.USED and intent.idempotency_key == claim.key:
+    attempts = merchant.operations.filter(idempotency_key=claim.key)
+    if intent.status == Status.USED and intent.idempotency_key == claim.key and attempts.exists():
         return []  # the first attempt was not sent, or this would be a replay
     status = intent.status_at(now)
     if status == Status.PENDING:

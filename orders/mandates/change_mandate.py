@@ -109,6 +109,7 @@ def apply_change(mandate: Mandate, action: str, claim: Claim, *, now: datetime) 
     cancelled: list[Operation] = []
     if is_changed:
         getattr(mandate, action)()
+    if is_changed or mandate.status == Mandate.Status.SUSPENDED:  # which voids older approvals
         mandate.updated_at = changed_at
         write([mandate])
     if action != RESUME:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import django.db.models.deletion
 import django.db.models.functions.comparison
 from django.contrib.postgres.operations import AddIndexConcurrently, ValidateConstraint
 from django.db import migrations, models
@@ -22,18 +21,6 @@ class Migration(migrations.Migration):
     atomic = False
     dependencies = [("orders", "0094_operation_subjects")]
     operations = [
-        # In a transaction of its own: locking orders and operations together could deadlock.
-        migrations.AddField(
-            model_name="order",
-            name="mandate",
-            field=models.ForeignKey(
-                db_index=False,
-                null=True,
-                on_delete=django.db.models.deletion.PROTECT,
-                related_name="orders",
-                to="orders.mandate",
-            ),
-        ),
         *(ValidateConstraint("operation", name) for name in CHECKS),
         AddIndexConcurrently(
             model_name="operation",

@@ -107,7 +107,6 @@ def _payouts(
     ).exclude(provider_reference="")
     orphans = OrphanPayout.held().filter(merchant=merchant, handler=handler)
     unlisted = set(paid.values_list("provider_reference", flat=True))
-    unlisted.update(failed_by_hand.values_list("provider_reference", flat=True))
     unlisted.update(orphans.values_list("provider_reference", flat=True))
     if provider.lists_returns:
         unlisted.update(provider.payouts_returned(begin, end))
@@ -117,6 +116,10 @@ def _payouts(
             yield listed.reference, listed
     for reference in sorted(unlisted):
         yield reference, provider.read_payout(reference)
+    # The provider did not know these when staff failed them, so that is no discrepancy.
+    for reference in failed_by_hand.values_list("provider_reference", flat=True):
+        if current := provider.read_payout(reference):
+            yield reference, current
 
 
 def _compare(

@@ -80,7 +80,9 @@ class Client:
         """Send a money request to an API that the SDK lacks, and never repeat it."""
 
         def send(token: str) -> RawResponse:
-            headers = {"Authorization": f"Bearer {token}", "PayPal-Request-Id": key}
+            headers = {"Authorization": f"Bearer {token}"}
+            if key:
+                headers["PayPal-Request-Id"] = key
             response = transport.session_at(self.address).post(
                 self.address + path, json=body, headers=headers
             )

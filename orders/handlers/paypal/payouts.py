@@ -87,7 +87,8 @@ class PayPalPayouts(PayoutProvider):
         return replace(PENDING, reference=batches.id_of(batch), response=evidence)
 
     def repeat_payout(self, request: PayoutRequest) -> Outcome:
-        outcome = self.send_payout(request)
+        # Under the same key PayPal could replay a stored error. The batch id prevents a duplicate.
+        outcome = self.send_payout(replace(request, handler_key=""))
         if outcome.reference:
             return outcome
         return Outcome(

@@ -30,12 +30,15 @@ def test_a_freeze_that_got_a_500_is_followed_by_another_within_minutes(acme):
 
 def test_a_freeze_that_fails_for_a_day_is_retried_rarely(acme):
     card = new_card(acme)
-    Card.objects.filter(id=card.id).update(failures=100)
-    card.issuing.fault("rate_limited", method="POST")
-
+    card.issuing.fault("rate_limited", method="POST", times=None)
     card.post("freeze")
+    Card.objects.filter(id=card.id).update(failures=100)
+
+    run_periodic_sync(acme)
 
     assert next_sync_in(card) > timedelta(hours=5)
+    card.post("close")
+    assert next_sync_in(card) < timedelta(minutes=1)
 
 
 def test_the_mandates_expiry_freezes_it(acme, monkeypatch):

@@ -5,21 +5,23 @@ from functools import partial
 
 import pytest
 
+from idempotency.models import IdempotencyRecord
 from orders.clock import database_now
 from orders.models import ConfirmationIntent
 from tests.cards import issuing_of, new_card, post_card
 from tests.confirmations import approved, require_confirmations
-from tests.mandates import change_mandate, new_mandate
+from tests.mandates import change_mandate, new_mandate, post_mandate
 from tests.payouts import new_beneficiary
 from tests.shop import new_key
 
 
-def test_an_unused_approval_cannot_undo_a_later_suspension(acme):
+@pytest.mark.parametrize("actions", [("resume", "suspend"), ("suspend",)])
+def test_an_unused_approval_cannot_undo_a_later_suspension(acme, actions):
     mandate = new_mandate(acme)
     change_mandate(acme, mandate, "suspend")
     header = approved(acme, "resume_mandate", subject=mandate)
-    change_mandate(acme, mandate, "resume")
-    change_mandate(acme, mandate, "suspend")
+    for action in actions:
+        change_mandate(acme, mandate, action)
 
     response = change_mandate(acme, mandate, "resume", headers=header)
 
@@ -34,6 +36,16 @@ def test_an_approval_cannot_lift_a_later_freeze_for_unapproved_spending(acme, st
     acme.deliver_events()
 
     assert card.post("unfreeze", headers=header).json()["code"] == "confirmation_invalid"
+
+
+def test_a_used_approval_is_not_revived_when_its_key_is_pruned(acme):
+    header = approved(acme, "create_mandate", body={"agent": "default", "currency": "usd"})
+    key = new_key()
+    assert post_mandate(acme, key=key, headers=header).status == 201
+
+    IdempotencyRecord.objects.filter(merchant=acme.id, key=key).delete()
+
+    assert post_mandate(acme, key=key, headers=header).json()["code"] == "confirmation_invalid"
 
 
 def expire_approvals(shop):

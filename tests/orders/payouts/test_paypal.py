@@ -40,10 +40,10 @@ def set_status(shop, status):
     shop.provider().act("set_payout_status", payout=batches(shop)[0]["id"], status=status)
 
 
-def unknown(payee, fault):
+def unknown(payee, fault, reference="INV-1"):
     """Return the id of an operation whose response was lost two minutes ago."""
     payee.shop.provider().fault(fault, **SEND)
-    operation_id = payee.pay().json()["id"]
+    operation_id = payee.pay(reference).json()["id"]
     payee.shop.let_time_pass(120)
     return operation_id
 
@@ -193,12 +193,14 @@ class TestFailingByHand:
     ):
         shop.provider().configure(payout_status=item)
         operation_id = payee.pay().json()["id"]
+        merchant = Merchant.objects.get(id=shop.id)
+        later = timezone.now() + timedelta(days=7)  # its webhooks are in another period
         with monkeypatch.context() as other_account:
             other_account.setattr(paypal_batches, "PATH", f"{paypal_batches.PATH}/gone")
             resolve(shop, operation_id, "failed")
-        later = timezone.now() + timedelta(days=7)  # its webhooks are in another period
+            assert reconcile_payouts(merchant, "paypal", later, later, "system:tests") == []
 
-        reconcile_payouts(Merchant.objects.get(id=shop.id), "paypal", later, later, "system:tests")
+        reconcile_payouts(merchant, "paypal", later, later, "system:tests")
         run_guardian(shop)
 
         assert payee.spent_and_held() == counted
@@ -218,6 +220,11 @@ class TestBatch:
         operation = payee.pay().json()
 
         assert sent[-1]["PayPal-Request-Id"] == operation["handler_key"]
+        lost = unknown(payee, "drop_before", "INV-2")
+        sent.clear()
+        repeat(shop, lost)
+        assert len(batches(shop)) == 2
+        assert [headers for headers in sent if "PayPal-Request-Id" in headers] == []
 
 
 class TestRepeat:
