@@ -5,11 +5,18 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 
 from orders.sandbox.client import SandboxControl
 from orders.webhooks.publish import publish_events
 from tests import described
+from tests.cards import issuing_of, new_card, post_card
+from tests.confirmations import post_intent
+from tests.mandates import change_mandate
+from tests.orders.payouts.test_beneficiaries import post_link
+from tests.payouts import new_payee, post_beneficiary
 from tests.shop import Shop, new_key, open_shop
 
 LATER = {"Prefer": "respond-async"}
@@ -66,6 +73,42 @@ def ask_webhooks(shop: Shop) -> None:
     shop.call("DELETE", f"{webhooks}/{endpoint}", role="merchant")
 
 
+def ask_spending(shop: Shop) -> None:
+    """Use every route of mandates, payouts, cards and confirmations; lose each write's response."""
+    payee, issuing = new_payee(shop), issuing_of(shop)
+    payout = payee.pay().json()["payout_id"]
+    payee.pay("INV-2", headers=LATER)
+    post_link(shop, payee.beneficiary)
+    card, other = new_card(shop, payee.mandate), new_card(shop)
+    card.pay(100)
+    card.post("ephemeral-key", {"nonce": "nonce_1"})
+    for action in ("freeze", "unfreeze", "close"):
+        card.post(action)
+    other.post("freeze")
+    for lost in (
+        partial(post_beneficiary, shop),
+        partial(post_card, shop, payee.mandate),
+        partial(other.post, "unfreeze"),
+    ):
+        issuing.fault("drop_after", method="POST")
+        lost()
+    for action in ("freeze", "close"):
+        other.post(action)
+    for action in ("suspend", "resume", "revoke"):
+        change_mandate(shop, payee.mandate, action)
+    intent = post_intent(shop, "resume_mandate", subject=payee.mandate).json()["id"]
+    for collection, path in {
+        "mandates": f"{payee.mandate}/reservations",
+        "beneficiaries": payee.beneficiary,
+        "payouts": payout,
+        "cards": f"{card.id}/authorizations",
+        "confirmation-intents": intent,
+    }.items():
+        assert shop.get(f"{{m}}/{collection}").json()["data"], collection
+        for tail in {path, path.partition("/")[0]}:
+            shop.get(f"{{m}}/{collection}/{tail}")
+
+
 class TestEverySuccess:
     def test_is_as_described(self, stripe: SandboxControl) -> None:
         described.answered.clear()
@@ -74,6 +117,7 @@ class TestEverySuccess:
         ask_checkouts_and_keys(shop)
         ask_orders(shop, stripe)
         ask_webhooks(shop)
+        ask_spending(shop)
 
         successes = {
             (operation["operationId"], int(status))

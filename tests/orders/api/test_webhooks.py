@@ -12,10 +12,12 @@ from orders.api.webhook_payloads import payload
 from orders.core.events import FOR_MERCHANTS
 from orders.sandbox.client import SandboxControl
 from orders.webhooks.publish import publish_events
+from tests.cards import new_card
 from tests.described import validate
 from tests.orders.api.problems import problem
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
+from tests.payouts import new_payee
 from tests.shop import Reply, Shop, new_key
 
 pytestmark = pytest.mark.usefixtures("alone")
@@ -168,6 +170,9 @@ class TestEvents:
         acme.hear_all(stripe)
         assert acme.complete(acme.checkout(), new_key(), "pm_sandbox_drop_before").status == 202
         assert acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined").status == 402
+        payee = new_payee(acme)
+        payee.pay()
+        new_card(acme, payee.mandate)
         while publish_events():
             pass
 
@@ -175,7 +180,15 @@ class TestEvents:
 
         assert {event["type"] for event in events} == set(FOR_MERCHANTS)
         kinds = {event["data"]["object"] for event in events}
-        assert kinds == {"order", "operation", "external_movement"}
+        assert kinds == {
+            "order",
+            "operation",
+            "external_movement",
+            "mandate",
+            "card",
+            "beneficiary",
+            "payout",
+        }
         for event in events:
             body = {name: event[name] for name in ("type", "timestamp", "data")}
             validate(body, payload(event["type"]), name=event["type"])
