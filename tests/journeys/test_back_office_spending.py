@@ -2,7 +2,9 @@
 
 import pytest
 
+from orders.models import Operation
 from tests.cards import new_card
+from tests.crashes.steps import wait_for
 from tests.mandates import read_mandate
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.payouts import new_payee
@@ -52,7 +54,11 @@ def test_finance_finds_a_lost_paypal_payout_and_repeats_it(visitor, phone):
     visitor.fill("Reason", "PayPal's dashboard has no payout today.")
     visitor.examine()
     visitor.press_twice("Send it again")
-    visitor.see("is processing it")
+    # The second press can be answered while the first is still being sent.
+    visitor.page.wait_for_url(f"**/{operation}/")
+    batch = wait_for(lambda: Operation.objects.get(id=operation).reference)
+    visitor.page.reload()
+    visitor.see(batch)
 
     assert len(shop.provider().requests(method="POST", path="/v1/payments/payouts")) == 2
     assert len(shop.provider().act("list_payouts")["payouts"]) == 1

@@ -6,6 +6,7 @@ import pytest
 
 from orders.clock import database_now
 from orders.handlers.base import Outcome, Result
+from orders.models import Operation
 from orders.payments import submit
 from orders.payments.settle import settle
 from orders.sandbox.client import SandboxControl
@@ -124,7 +125,7 @@ class TestMoneyThatWasGivenUp:
     ) -> None:
         """The first one's outcome comes while the second one is on its way."""
         checkout, key, first, again = accepted_again(acme, stripe)
-        submit._begin(again["id"])
+        submit._begin(Operation.objects.get(id=again["id"]))
         made = make_intent(stripe, acme, first["id"])
         came = Outcome(
             result=Result.SUCCEEDED, reference=made, amount=3500, captured_amount=3500,
