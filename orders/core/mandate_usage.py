@@ -29,8 +29,10 @@ SELECT mandate_id, sum(held), sum(spent), sum(purchases),
     sum(spent) FILTER (WHERE day >= %(max_per_week)s),
     sum(held) FILTER (WHERE day >= %(max_per_month)s),
     sum(spent) FILTER (WHERE day >= %(max_per_month)s)
-FROM orders_mandateday WHERE mandate_id = ANY(%(ids)s) GROUP BY mandate_id
+FROM orders_mandateday WHERE mandate_id = {} GROUP BY mandate_id
 """
+# Every spend runs the first. PostgreSQL would plan the second anew for each array.
+_USAGE_OF_ONE, _USAGE_OF_MANY = _USAGE.format("%(ids)s"), _USAGE.format("ANY(%(ids)s)")
 
 
 class Sums(NamedTuple):
@@ -92,9 +94,13 @@ def read_usages(mandate_ids: Iterable[str], *, now: datetime) -> dict[str, Usage
     To decide on a spend, call it after locking the mandate: a sum inside the locking statement
     would miss what the previous holder of the lock committed.
     """
+    ids = list(mandate_ids)
     starts = {name: start for name, (start, _) in periods(now).items()}
     with connection.cursor() as cursor:
-        cursor.execute(_USAGE, {"ids": list(mandate_ids), **starts})
+        if len(ids) == 1:
+            cursor.execute(_USAGE_OF_ONE, {"ids": ids[0], **starts})
+        else:
+            cursor.execute(_USAGE_OF_MANY, {"ids": ids, **starts})
         rows = cursor.fetchall()
     usages: dict[str, Usage] = defaultdict(lambda: Usage(at=now))
     for mandate_id, *values in rows:

@@ -321,6 +321,7 @@ class Migration(migrations.Migration):
                         db_index=False,
                         on_delete=django.db.models.deletion.PROTECT,
                         related_name="reservations",
+                        db_constraint=False,
                         to="orders.mandate",
                     ),
                 ),

@@ -13,6 +13,7 @@ class Migration(migrations.Migration):
             model_name="order",
             name="mandate",
             field=models.ForeignKey(
+                db_constraint=False,
                 db_index=False,
                 null=True,
                 on_delete=django.db.models.deletion.PROTECT,

@@ -143,9 +143,14 @@ class Order(ConcurrentTransitionMixin, models.Model):
     provider_seen_at = models.DateTimeField(null=True)
     # How the provider had the payment then, where that is not what we have and cannot become it.
     provider_differs = models.CharField(max_length=100, blank=True, default="", db_default="")
-    # The mandate that its charge used.
+    # Copied from its charge. A constraint would share the mandate's busy row lock for nothing.
     mandate = models.ForeignKey(
-        Mandate, on_delete=models.PROTECT, related_name="orders", null=True, db_index=False
+        Mandate,
+        on_delete=models.PROTECT,
+        related_name="orders",
+        null=True,
+        db_index=False,
+        db_constraint=False,
     )
     created_at = models.DateTimeField(db_default=Now())
     updated_at = models.DateTimeField(db_default=Now())

@@ -26,8 +26,13 @@ class Reservation(models.Model):
     operation = models.OneToOneField(
         Operation, on_delete=models.PROTECT, related_name="reservation", primary_key=True
     )
+    # Copied from the operation, whose constraint checks it.
     mandate = models.ForeignKey(
-        Mandate, on_delete=models.PROTECT, related_name="reservations", db_index=False
+        Mandate,
+        on_delete=models.PROTECT,
+        related_name="reservations",
+        db_index=False,
+        db_constraint=False,
     )
     # The UTC date on which it was accepted. Later changes count towards the same day.
     day = models.DateField()

@@ -29,9 +29,10 @@ LINES = (
     r"^outbox lag under the events alone of 200 completes/s: .* \(\d+/s reached\)$",
     r"^webhooks, 2 processes: \d+ deliveries/s to 50 shops",
     r"^webhooks' lag at \d+ events/s: .*; beside a dead shop: .* times\)$",
-    r"^purchase, new mandate: [\d.]+ ms CPU \([+-][\d.]+%\), \d+/s, 0 errors$",
-    r"^purchase, 100 reservations: .* 0 errors$",
-    r"^card authorisations, .* p99 [\d.]+ ms, [1-9]\d*/s, 0 not approved$",
+    r"^purchase, paced, new mandate: [\d.]+ ms CPU \([+-][\d.]+%\), \d+/s, 0 errors$",
+    r"^purchase, saturated, 100 reservations: .* 0 errors$",
+    r"^card authorisations on one card, paced: .* [1-9]\d*/s, 0 not approved$",
+    r"^card authorisations on one card, saturated: .* [1-9]\d*/s, 0 not approved$",
 )
 
 

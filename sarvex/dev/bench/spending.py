@@ -6,6 +6,7 @@ import json
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from itertools import product
 from typing import Any
 
 import urllib3
@@ -21,8 +22,10 @@ from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
 CONNECTIONS = 16
+# Requests a second. None sends as fast as they are answered, so they queue for the mandate.
+RATES = (50, None)
 MAX_PER_SECOND = 1_000
-SLICES = 4  # of each round; short turns spread the machine's drift evenly over the rows
+SLICES = 8  # of each round; short turns spread the machine's drift evenly over the rows
 # Every limit is set, and none is reached.
 LIMITS = {
     f"max_{name}": 1_000_000_000
@@ -55,10 +58,11 @@ APPROVED = "SELECT count(*) FROM orders_operation WHERE type = 'card_spend'"
 
 @dataclass
 class Purchases:
-    """Purchases under one mandate, or none. `cpu` is in seconds, without the sandbox's."""
+    """Purchases under one mandate, or none. `cpu` is the web server's and PostgreSQL's."""
 
     name: str
-    mandate: str = ""
+    rate: int | None
+    mandate: str
     result: Result = field(default_factory=Result)
     cpu: float = 0.0
 
@@ -68,12 +72,20 @@ class Purchases:
 
 
 @dataclass(frozen=True)
-class Spending:
-    """The purchases without a mandate come first."""
+class Authorizations:
+    """Authorisations on one card at one of `RATES`."""
 
-    purchases: list[Purchases]
-    authorizations: Result
+    rate: int | None
+    result: Result
     approved: int
+
+
+@dataclass(frozen=True)
+class Spending:
+    """For each rate, the purchases without a mandate come first."""
+
+    purchases: list[list[Purchases]]
+    authorizations: list[Authorizations]
 
 
 def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> Spending:
@@ -85,32 +97,36 @@ def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size
     say(f"adding {size.reservations:,} reservations to a mandate")
     goods.database.execute(COPY_OPERATIONS, [size.reservations])
     goods.database.execute(SETTLE_COPIES)
-    rows = [
-        Purchases("no mandate"),
-        Purchases("new mandate", new),
-        Purchases(f"{size.reservations:,} reservations", old),
-    ]
-    for row in rows:
+    mandates = {"no mandate": "", "new mandate": new, f"{size.reservations:,} reservations": old}
+    purchases = [[Purchases(name, rate, id_) for name, id_ in mandates.items()] for rate in RATES]
+    for mandate in mandates.values():
         goods.stock(int(MAX_PER_SECOND * size.warm_up))
-        pour(web.port, goods.fresh(row.mandate), seconds=size.warm_up)
-    for number in range(size.rounds):
+        pour(web.port, goods.fresh(mandate), seconds=size.warm_up)
+    for number, rows in product(range(size.rounds), purchases):
         _purchase(stack, goods, web, rows, size)
         say(f"mandates, round {number + 1}: {', '.join(f'{row.cpu_ms:.2f}' for row in rows)} ms")
     pour(web.port, requests, seconds=size.warm_up)
     goods.vacuum()
-    before = _approved(goods)
-    result = pour(web.port, requests, connections=CONNECTIONS, seconds=size.seconds * size.rounds)
-    return Spending(rows, result, _approved(goods) - before)
+    authorizations, seconds = [], size.seconds * size.rounds
+    for rate in RATES:
+        before = _approved(goods)
+        result = pour(web.port, requests, connections=CONNECTIONS, seconds=seconds, rate=rate)
+        authorizations.append(Authorizations(rate, result, _approved(goods) - before))
+    return Spending(purchases, authorizations)
 
 
 def _purchase(stack: Stack, goods: Goods, web: Server, rows: list[Purchases], size: Size) -> None:
-    processes = [web, *stack.processes.values()]
+    processes = [web, stack.processes["PostgreSQL"]]
     goods.stock(int(MAX_PER_SECOND * size.seconds * len(rows)))
     goods.vacuum()
     for turn in range(SLICES):
         for row in reversed(rows) if turn % 2 else rows:
             before = sum(process.cpu() for process in processes)
-            row.result.add(pour(web.port, goods.fresh(row.mandate), seconds=size.seconds / SLICES))
+            row.result.add(
+                pour(
+                    web.port, goods.fresh(row.mandate), seconds=size.seconds / SLICES, rate=row.rate
+                )
+            )
             row.cpu += sum(process.cpu() for process in processes) - before
 
 

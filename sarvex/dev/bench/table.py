@@ -133,18 +133,24 @@ def _webhooks(figures: webhooks.Webhooks) -> list[str]:
 
 def _spending(figures: spending.Spending) -> list[str]:
     """The CPU of purchases under mandates against those without, and authorisation latency."""
-    baseline, result = figures.purchases[0].cpu_ms or 1.0, figures.authorizations
     purchases = [
-        f"purchase, {row.name}: {row.cpu_ms:.2f} ms CPU ({row.cpu_ms / baseline - 1:+.1%}),"
+        f"purchase, {_load(row.rate)}, {row.name}: {row.cpu_ms:.2f} ms CPU"
+        f" ({row.cpu_ms / (rows[0].cpu_ms or 1.0) - 1:+.1%}),"
         f" {row.result.per_second():.0f}/s, {row.result.errors(replays=False)} errors"
-        for row in figures.purchases
+        for rows in figures.purchases
+        for row in rows
     ]
-    authorizations = (
-        f"card authorisations, {spending.CONNECTIONS} connections to one card:"
-        f" p50 {result.latency(0.5):.1f} ms, p99 {result.latency(0.99):.1f} ms,"
-        f" {result.per_second():.0f}/s, {result.answers - figures.approved} not approved"
-    )
-    return [*purchases, authorizations]
+    authorizations = [
+        f"card authorisations on one card, {_load(row.rate)}:"
+        f" p50 {row.result.latency(0.5):.1f} ms, p99 {row.result.latency(0.99):.1f} ms,"
+        f" {row.result.per_second():.0f}/s, {row.result.answers - row.approved} not approved"
+        for row in figures.authorizations
+    ]
+    return [*purchases, *authorizations]
+
+
+def _load(rate: int | None) -> str:
+    return "paced" if rate else "saturated"
 
 
 def _lag(lag: outbox.Lag | webhooks.Lag) -> str:

@@ -81,11 +81,19 @@ def restore(shop, *options):
 class TestReconciliation:
     def test_makes_no_spending_call_for_a_merchant_without_cards_or_payouts(self, acme, stripe):
         acme.bought()
-        restore(acme)
         purchase(acme, new_mandate(acme))
 
         assert reconciled(acme)[1] is False
         assert spending_calls(acme, stripe) == []
+
+    def test_after_a_restore_lists_only_transfers_for_a_merchant_without_mandates(
+        self, acme, stripe
+    ):
+        acme.bought()
+
+        restore(acme)
+
+        assert spending_calls(acme, stripe) == ["/v1/transfers"]
 
     @pytest.mark.parametrize("is_nightly", [False, True])
     def test_records_what_no_webhook_reported(self, acme, stripe, is_nightly):
