@@ -35,6 +35,10 @@ class CardPayment(Scenario):
     def made(self):
         return [item["id"] for item in self.issuing.authorizations() if item["approved"]]
 
+    def expected_replay(self, first):
+        """An approval is repeated only while its hold stands."""
+        return first | {"approved": bool(self.made())}
+
     def leave_for_look_up(self):
         self.send()
         age(self.stack, self.shop, cards=False)

@@ -50,7 +50,7 @@ def same_key(scenario):
     again = _send_until_final(scenario, scenario.key)
     assert again.status == scenario.status, again.content
     if first.status != 202:
-        assert _stored_part(again) == _stored_part(first)
+        assert _stored_part(again) == scenario.expected_replay(_stored_part(first))
     return str(again.status)
 
 

@@ -72,6 +72,10 @@ class Scenario:
         with suppress(requests.RequestException):
             return self.request(key or self.key, headers)
 
+    def expected_replay(self, first):
+        """Return the body that a retry must get after the recovery, given the first one's."""
+        return first
+
     def enqueue(self):
         """Leave the write to the paused worker."""
         assert self.send(headers={"Prefer": "respond-async"}).status == 202
