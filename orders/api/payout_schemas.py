@@ -8,7 +8,7 @@ from orders.api import examples
 from orders.api.document_schemas import schema_of
 from orders.api.mandate_schemas import CONFIRMATION, KEYED_POST, MANDATE_ID, WITH_A_CONFIRMATION
 from orders.api.payout_inputs import BeneficiaryInput, ExecutionInput, OnboardingLinkInput
-from orders.api.responses import answers, ok, page
+from orders.api.responses import WITH_A_MANDATE, answers, ok, page
 from orders.api.schemas import PAGE, PREFER, key_parameter, query, sent
 from orders.core.documents import OperationDocument, operation_document
 from orders.core.payout_documents import (
@@ -147,13 +147,7 @@ EXECUTE_MANDATE: dict[str, Any] = {
         ),
         codes=(
             *KEYED_POST,
-            "mandate_not_yours",
-            "mandate_revoked",
-            "mandate_suspended",
-            "mandate_expired",
-            "mandate_not_started",
-            "mandate_scope_mismatch",
-            "mandate_limit_exceeded",
+            *WITH_A_MANDATE,
             "payout_reference_used",
             "beneficiary_not_ready",
             "operation_in_progress",

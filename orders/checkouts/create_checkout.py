@@ -7,14 +7,13 @@ from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
-import orjson
-
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from orders.core import audit_lines
+from orders.core.answers import created
 from orders.core.documents import checkout_document
 from orders.currencies import refusal_for
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid
 from orders.handlers.registry import amounts_of, configured_handlers
 from orders.models import CheckoutSession
 from orders.models.checkouts import new_checkout_id
@@ -72,12 +71,7 @@ def create_checkout(*, claim: Claim, basket: Basket, now: datetime) -> Answer:
             f"The total cannot be charged. {refusal} The checkout's total is {basket.total}.",
             errors={"amount_total": [refusal]},
         )
-    try:
-        answer = keys.change_once(claim, partial(_open, claim, basket, now=now), now=now)
-    except Refusal as refused:
-        keys.note_refusal(claim, refused, None, now=now)
-        raise
-    return keys.finish(claim, answer, now=now)
+    return keys.respond_once(claim, partial(_open, claim, basket, now=now), now=now)
 
 
 def _open(claim: Claim, basket: Basket, key: ClaimedKey | None, *, now: datetime) -> Change:
@@ -105,11 +99,8 @@ def _open(claim: Claim, basket: Basket, key: ClaimedKey | None, *, now: datetime
     line = audit_lines.of_checkout(
         checkout_claim, mutation_type="create_checkout", to_status="open", now=now
     )
-    answer = Answer(
-        status=201,
-        body=orjson.dumps(checkout_document(checkout, now=now, for_merchant=True)),
-        headers={"Content-Type": "application/json", "Location": f"/checkout/{checkout.id}"},
-    )
+    document = checkout_document(checkout, now=now, for_merchant=True)
+    answer = created(document, location=f"/checkout/{checkout.id}")
     return Change(rows=[checkout, line], answer=answer, result_id=checkout.id)
 
 

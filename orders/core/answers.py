@@ -33,6 +33,12 @@ def done(document: dict[str, Any], *, status: int = 200) -> Answer:
     return Answer(status=status, body=orjson.dumps(document), headers={"Content-Type": JSON_TYPE})
 
 
+def created(document: dict[str, Any], *, location: str) -> Answer:
+    """Return the 201 for a new object."""
+    headers = {"Content-Type": JSON_TYPE, "Location": location}
+    return Answer(status=201, body=orjson.dumps(document), headers=headers)
+
+
 def answer_of(operation: Operation) -> Answer:
     """Return the answer to an equal request, for an operation in its present state."""
     record = operation.record

@@ -165,12 +165,12 @@ def _explain(limit: Limit, amount: int, currency: str) -> str:
     if limit.type == PURCHASES:
         noun = "purchase" if limit.limit == 1 else "purchases"
         return f"The mandate allows {limit.limit} {noun}, and none is left."
-    allowed, asked = format_amount(limit.limit, currency), format_amount(amount, currency)
+    allowed, requested = format_amount(limit.limit, currency), format_amount(amount, currency)
     if limit.type == PER_PURCHASE:
-        return f"The mandate allows {allowed} per purchase, and this one is {asked}."
+        return f"The mandate allows {allowed} per purchase, and this one is {requested}."
     reason = (
         f"The mandate allows {allowed} {PERIODS[limit.type]}, and"
-        f" {format_amount(limit.left, currency)} is left, which does not cover {asked}."
+        f" {format_amount(limit.left, currency)} is left, which does not cover {requested}."
     )
     if limit.held:
         reason += f" Unfinished payments hold {format_amount(limit.held, currency)}."

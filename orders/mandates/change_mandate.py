@@ -53,7 +53,8 @@ def change_mandate(
     """Suspend, resume or revoke the mandate `claim.subject`; 200 with a `MandateChangeDocument`.
 
     The status, the cancellations and the stored response are one transaction. Stopping a mandate
-    that is already stopped succeeds and changes nothing. Only resuming uses a confirmation.
+    that is already stopped succeeds; suspending it again voids earlier approvals to resume it.
+    Only resuming uses a confirmation.
 
     Raises:
         NotFound, CannotResume, KeyReused, and the errors of `use_confirmation`.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 from datetime import datetime
 
 from idempotency.answers import Answer, Claim
@@ -11,7 +10,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.rows import remembered
 from orders.base.actor_names import PEOPLE
 from orders.core import audit_lines
-from orders.core.answers import done
+from orders.core.answers import created, done
 from orders.core.confirmations import Confirmation
 from orders.errors import Invalid, NotFound, Refusal
 from orders.mandates.confirmation_documents import confirmation_document
@@ -73,15 +72,13 @@ def create_confirmation(
         entry = audit_lines.decided(
             claim, "create_confirmation", to_status=intent.status, facts=_facts(intent), now=now
         )
-        response = done(confirmation_document(intent, base_url=base_url, now=now), status=201)
-        location = {"Location": f"/merchants/{claim.merchant}/confirmation-intents/{intent.id}"}
-        return keys.Change(
-            answer=replace(response, headers=response.headers | location),
-            result_id=intent.id,
-            rows=[intent, entry],
+        response = created(
+            confirmation_document(intent, base_url=base_url, now=now),
+            location=f"/merchants/{claim.merchant}/confirmation-intents/{intent.id}",
         )
+        return keys.Change(answer=response, result_id=intent.id, rows=[intent, entry])
 
-    return _once(claim, create, now=now)
+    return keys.respond_once(claim, create, now=now)
 
 
 def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
@@ -105,7 +102,7 @@ def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
         intent.expires_at = now + LIFETIME
         return _decided(intent, claim, "approve_confirmation", from_status=status, now=now)
 
-    return _once(claim, approve, now=now)
+    return keys.respond_once(claim, approve, now=now)
 
 
 def reject_confirmation(*, claim: Claim, now: datetime) -> Answer:
@@ -127,18 +124,7 @@ def reject_confirmation(*, claim: Claim, now: datetime) -> Answer:
         remembered(intent).reject()
         return _decided(intent, claim, "reject_confirmation", from_status=status, now=now)
 
-    return _once(claim, reject, now=now)
-
-
-def _once(
-    claim: Claim, change: Callable[[ClaimedKey | None], keys.Change], *, now: datetime
-) -> Answer:
-    try:
-        response = keys.change_once(claim, change, now=now)
-    except Refusal as error:
-        keys.note_refusal(claim, error, None, now=now)
-        raise
-    return keys.finish(claim, response, now=now)
+    return keys.respond_once(claim, reject, now=now)
 
 
 def _check_subject(request: Confirmation, *, merchant_id: str) -> None:

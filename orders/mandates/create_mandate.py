@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass, field, replace
+from dataclasses import asdict, dataclass, field
 from datetime import datetime
 
 from idempotency.answers import Answer, Claim
@@ -11,11 +11,11 @@ from idempotency.claims import ClaimedKey
 from idempotency.rows import Rows, write
 from orders.base.actor_names import is_one_line
 from orders.core import audit_lines, events, locks
-from orders.core.answers import done
+from orders.core.answers import created
 from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.mandate_documents import mandate_document
 from orders.core.mandate_usage import Usage
-from orders.errors import Invalid, Refusal
+from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
 from orders.mandates.change_mandate import REVOKE, apply_change
 from orders.models import Beneficiary, Mandate, Merchant
@@ -79,18 +79,10 @@ def create_mandate(
         write([mandate, *rows, entry, event])
         if replaced is not None:
             apply_change(replaced, REVOKE, claim, now=now)
-        response = done(document, status=201)
-        location = {"Location": f"/merchants/{claim.merchant}/mandates/{mandate.id}"}
-        return keys.Change(
-            answer=replace(response, headers=response.headers | location), result_id=mandate.id
-        )
+        response = created(document, location=f"/merchants/{claim.merchant}/mandates/{mandate.id}")
+        return keys.Change(answer=response, result_id=mandate.id)
 
-    try:
-        response = keys.change_once(claim, create, mandate_id=terms.replaces_id or "", now=now)
-    except Refusal as error:
-        keys.note_refusal(claim, error, None, now=now)
-        raise
-    return keys.finish(claim, response, now=now)
+    return keys.respond_once(claim, create, mandate_id=terms.replaces_id or "", now=now)
 
 
 _FIELDS = [name.removesuffix("_id") for name in Terms.__dataclass_fields__]

@@ -137,6 +137,22 @@ def change_once(
         return replace(changed.answer, final=True, expires_at=row.expires_at)
 
 
+def respond_once(
+    claim: Claim,
+    change: Callable[[ClaimedKey | None], Change],
+    *,
+    mandate_id: str = "",
+    now: datetime,
+) -> Answer:
+    """Do `change_once` and `finish`, for a request whose errors need no audit entry."""
+    try:
+        response = change_once(claim, change, mandate_id=mandate_id, now=now)
+    except Refusal as error:
+        note_refusal(claim, error, None, now=now)
+        raise
+    return finish(claim, response, now=now)
+
+
 def finish(claim: Claim, answer: Answer, *, now: datetime) -> Answer:
     """Note a replay, cache the answer for the next equal request, and return it."""
     if not claim.key:

@@ -26,8 +26,8 @@ REFUNDED = Outcome(
 def made_meanwhile(operation: Operation) -> Outcome | None:
     """Return why it is not to be sent, where somebody may have made the same since it was accepted.
 
-    A charge by another request, which the database has lost; a refund at the provider's desk; a
-    payout with the same reference that was found late.
+    A charge by another request, which the database has lost; a refund in the provider's dashboard;
+    a payout with the same reference that was found late.
     """
     if operation.reference:
         return None

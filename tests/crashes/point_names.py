@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-# Somebody else holds the lock; at all others the process kills itself.
+# The test holds a lock at this point; at all others the process kills itself.
 WAITING = "web: waiting for a lock"
 WEB = (
     "web: accept not committed",
