@@ -1,12 +1,16 @@
 """Staff follow the runbook's spending entries in a browser."""
 
+import re
+
 import pytest
+from playwright.sync_api import expect
 
 from orders.models import Operation
 from tests.cards import new_card
 from tests.crashes.steps import wait_for
 from tests.mandates import read_mandate
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
+from tests.patience import PATIENCE
 from tests.payouts import new_payee
 from tests.people import staff_of
 from tests.shop import new_key, open_shop
@@ -55,7 +59,8 @@ def test_finance_finds_a_lost_paypal_payout_and_repeats_it(visitor, phone):
     visitor.examine()
     visitor.press_twice("Send it again")
     # The second press can be answered while the first is still being sent.
-    visitor.page.wait_for_url(f"**/{operation}/")
+    # It also aborts the first navigation, which `wait_for_url` would take for an error.
+    expect(visitor.page).to_have_url(re.compile(f"/{operation}/$"), timeout=PATIENCE * 1000)
     batch = wait_for(lambda: Operation.objects.get(id=operation).reference)
     visitor.page.reload()
     visitor.see(batch)
