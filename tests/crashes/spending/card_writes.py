@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from orders.models import Card
-from tests.cards import issuing_of, new_card, post_card
+from tests.cards import issuing_of, new_card, post_card, run_outbox
 from tests.crashes.spending.scenario import AMOUNT, Scenario
 from tests.crashes.steps import wait_until_dead
 from tests.mandates import change_mandate, new_mandate
@@ -112,6 +112,9 @@ class QueuedClose(Close):
         assert self.card.post("freeze", key=key).status == 202
         self.ignore_history()
         assert self.send().status == 202
+        # A running worker would deliver its first event now, in vain. Left pending, that event
+        # would let a second worker recover the crash before the cell has checked it.
+        run_outbox(self.shop)
         assert self.card.post("freeze", key=key).status == 200
 
 
