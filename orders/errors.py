@@ -53,6 +53,8 @@ REFUSALS: dict[str, Kind] = {
     "checkout_canceled": Kind(409, "The checkout was canceled"),
     "checkout_expired": Kind(409, "The checkout has expired"),
     "amount_changed": Kind(409, "The amount does not match the expected amount"),
+    "out_of_stock": Kind(409, "An item is out of stock"),
+    "checkout_not_ready": Kind(409, "The checkout must be changed before it can be completed"),
     "invalid_transition": Kind(409, "The order's status does not allow this action"),
     "refund_exceeds_captured": Kind(409, "The refund exceeds the refundable amount"),
     "mandate_limit_exceeded": Kind(409, "The payment exceeds a limit of the mandate"),
@@ -75,6 +77,7 @@ REFUSALS: dict[str, Kind] = {
     "payment_handler_unavailable": Kind(
         503, "The payment provider could not be reached; nothing was charged", True, 5
     ),
+    "store_unavailable": Kind(503, "The merchant's store could not be reached", True, 5),
     "service_unavailable": Kind(503, "The service is temporarily unavailable", True, 2),
 }
 

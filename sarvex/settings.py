@@ -257,6 +257,10 @@ PAYOUT_PROVIDERS = {
     "stripe": "orders.handlers.stripe.connect.StripePayouts",
     "paypal": "orders.handlers.paypal.payouts.PayPalPayouts",
 }
+STORE_CONNECTORS = {
+    "woocommerce": "orders.stores.woocommerce.connector.WooCommerce",
+    "http": "orders.stores.http.connector.HttpStore",
+}
 API_BASE_SETTINGS = {name: setting for name, (_, setting) in _PROVIDERS.items()}
 # Empty means the provider itself. Beside a running `make run`, the default is its sandbox.
 _API_BASES = {

@@ -11,9 +11,16 @@ def _raise(rule: str, what: str) -> str:
 
 
 def forward(
-    rule: str, table: str, first: list[str], edges: list[tuple[str, str]], fixed: list[str]
+    rule: str,
+    table: str,
+    first: list[str],
+    edges: list[tuple[str, str]],
+    fixed: list[str],
+    *,
+    also_forbidden: str = "",
 ) -> str:
-    """Return the SQL of one lifecycle's triggers."""
+    """Return the SQL of one lifecycle's triggers. `also_forbidden` is a condition on an update."""
+    other_changes = f" OR ({also_forbidden})" if also_forbidden else ""
     begins = ", ".join(f"'{status}'" for status in first)
     allowed = ", ".join(f"('{old}', '{new}')" for old, new in edges)
     new, old = (", ".join(f"{row}.{column}" for column in fixed) for row in ("NEW", "OLD"))
@@ -34,7 +41,7 @@ BEGIN
         RAISE EXCEPTION '{rule}: % to %', OLD.status, NEW.status USING
             ERRCODE = 'integrity_constraint_violation', CONSTRAINT = '{rule}';
     END IF;
-    IF ({new}) IS DISTINCT FROM ({old}) THEN
+    IF ({new}) IS DISTINCT FROM ({old}){other_changes} THEN
         {_raise(rule, "what was agreed does not change")}
     END IF;
     RETURN NEW;

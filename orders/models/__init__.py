@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from orders.models.balance_transactions import BalanceReading, BalanceTransaction
 from orders.models.cards import Card, CardAuthorization, CardTransaction
+from orders.models.catalogue import Product
 from orders.models.checkouts import CheckoutSession
 from orders.models.comments import Comment
 from orders.models.comparison_runs import ComparisonRun
@@ -28,6 +29,8 @@ from orders.models.reservations import MandateDay, Reservation
 from orders.models.saved_views import SavedView
 from orders.models.search import NameWord
 from orders.models.shipments import ShipmentBatch, ShipmentLine
+from orders.models.stock import StockHold
+from orders.models.stores import Store, StoreOrder
 from orders.models.webhooks import WebhookAttempt, WebhookDelivery, WebhookEndpoint
 
 __all__ = [
@@ -59,6 +62,7 @@ __all__ = [
     "OrphanCharge",
     "OrphanPayout",
     "Payout",
+    "Product",
     "ProviderAccount",
     "ProviderComparison",
     "ProviderCredential",
@@ -68,6 +72,9 @@ __all__ = [
     "SavedView",
     "ShipmentBatch",
     "ShipmentLine",
+    "StockHold",
+    "Store",
+    "StoreOrder",
     "WebhookAttempt",
     "WebhookDelivery",
     "WebhookEndpoint",

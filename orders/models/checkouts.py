@@ -32,10 +32,11 @@ def new_checkout_id() -> str:
 
 
 class CheckoutSession(ConcurrentTransitionMixin, models.Model):
-    """A basket with a price that no longer changes, and how far its purchase has come.
+    """A priced basket, and how far its purchase has come.
 
-    Amounts are integers in minor units of `currency`. `expired` follows from the clock as long as
-    nobody completes the session; a session that is being completed does not expire.
+    The price changes only if the store sets it, and only while the session is open. Amounts are
+    integers in minor units of `currency`. `expired` follows from the clock as long as nobody
+    completes the session; a session that is being completed does not expire.
     """
 
     class Status(models.TextChoices):
@@ -74,6 +75,10 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
     metadata = models.JSONField(default=dict)
     # The buyer's customer id at each handler's provider, for saved payment methods.
     provider_customers = models.JSONField(default=dict, db_default={})
+    # Set if the store prices it: the cart and its last quote (`orders.checkouts.pricing`).
+    pricing = models.JSONField(null=True)
+    # Counts the changes to a store-priced checkout.
+    version = models.IntegerField(default=0, db_default=0)
     # The search vector (`orders.search.searchable_fields`), kept until there is an order.
     search = SearchVectorField(null=True)
     # The merchant's own order that money of this checkout is, or may be, there for; empty where

@@ -77,6 +77,15 @@ class Merchant(models.Model):
     )
     # Whether an API request that widens spending needs a person's confirmation.
     requires_confirmation = models.BooleanField(default=False, db_default=False)
+    # The shop system that sets prices and receives orders; null for the built-in catalogue.
+    store = models.ForeignKey(
+        "Store",
+        on_delete=models.PROTECT,
+        related_name="+",
+        null=True,
+        editable=False,
+        db_index=False,
+    )
     # Where the merchant's days begin and end, for its people; the API uses UTC.
     time_zone = models.CharField(max_length=64, default="UTC", validators=[known_time_zone])
     # What support may refund of one order without a second person: currency → minor units. Nothing

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from orders.webhooks import guarded_http
 from orders.webhooks import post as posting
 from orders.webhooks.post import post
 from tests.orders.webhooks.receivers import certificate_for, receiver
@@ -127,9 +128,9 @@ class TestAnEndpointWithTls:
             return look_up(host, *rest, **options)
 
         monkeypatch.setattr(socket, "getaddrinfo", here)
-        posting._tls.cache_clear()
+        guarded_http._tls.cache_clear()
         yield names
-        posting._tls.cache_clear()
+        guarded_http._tls.cache_clear()
 
     def test_is_looked_up_once_and_known_by_its_name(
         self, look_ups: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch

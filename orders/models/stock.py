@@ -1,0 +1,66 @@
+"""Stock that a purchase holds."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from django.db import models
+from django.db.models import Q, Sum
+
+from orders.models.checkouts import CheckoutSession
+from orders.models.merchants import Merchant
+from orders.models.stores import Store
+
+
+class StockHold(models.Model):
+    """Items of a checkout that is being paid for, or whose store has not deducted them yet.
+
+    `store` is null for the built-in catalogue. `taken_at` is when the store's own count went down.
+    """
+
+    id = models.BigAutoField(primary_key=True)
+    checkout = models.ForeignKey(
+        CheckoutSession, on_delete=models.PROTECT, related_name="stock_holds", db_index=False
+    )
+    # Constraints would lock the merchant's and the store's row for every purchase.
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="+", db_index=False, db_constraint=False
+    )
+    store = models.ForeignKey(
+        Store,
+        on_delete=models.PROTECT,
+        related_name="stock_holds",
+        null=True,
+        db_index=False,
+        db_constraint=False,
+    )
+    sku = models.CharField(max_length=100)
+    quantity = models.PositiveIntegerField()
+    taken_at = models.DateTimeField(null=True)
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(
+                fields=["checkout", "sku"], name="one_hold_per_checkout_and_sku"
+            )
+        ]
+        indexes = [models.Index(fields=["merchant", "sku", "taken_at"], name="holds_by_sku")]
+
+    def __str__(self) -> str:
+        return f"{self.quantity} of {self.sku}"
+
+    @classmethod
+    def held(
+        cls, merchant: Merchant, skus: list[str], *, counted_at: datetime | None = None
+    ) -> dict[str, int]:
+        """Return how many of each SKU are sold but still in the count of the merchant's store.
+
+        `counted_at` is when a remote store was asked for its count, by the database's clock.
+        """
+        in_count = (
+            Q(taken_at=None) | Q(taken_at__gte=counted_at) if counted_at else Q(taken_at=None)
+        )
+        holds = cls.objects.filter(
+            in_count, merchant_id=merchant.id, store_id=merchant.store_id, sku__in=skus
+        )
+        return dict(holds.values_list("sku").annotate(Sum("quantity")))

@@ -1,0 +1,139 @@
+"""Remote stores, and the sync state of each order that is written to one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from django.db import models
+from django.db.models import F, Q
+from django.db.models.functions import Now
+
+from orders.models.merchants import Merchant
+from orders.models.orders import Order
+from orders.models.secrets import decrypt
+
+
+class Store(models.Model):
+    """A connection to a merchant's shop system.
+
+    `Merchant.store` is the current one. Earlier ones remain, because an order stays with the store
+    that it was first written to.
+    """
+
+    id = models.BigAutoField(primary_key=True)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="stores", db_index=False
+    )
+    kind = models.CharField(max_length=40)
+    url = models.CharField(max_length=2000)
+    # Setting name → ciphertext.
+    sealed = models.JSONField(default=dict)
+    # Consecutive failed calls. From the third on, only one call is made at a time, after a pause.
+    failures = models.PositiveIntegerField(default=0)
+    failing_since = models.DateTimeField(null=True)
+    paused_until = models.DateTimeField(null=True)
+    last_error = models.TextField(blank=True, default="")
+    poll_cursor = models.TextField(blank=True, default="")
+    poll_due_at = models.DateTimeField(db_default=Now())
+    # When the last complete reconciliation started, and when the next may start.
+    reconciled_at = models.DateTimeField(null=True)
+    reconcile_due_at = models.DateTimeField(db_default=Now())
+    created_at = models.DateTimeField(db_default=Now())
+
+    def __str__(self) -> str:
+        return f"{self.merchant_id} at {self.url}"
+
+    def secrets(self) -> dict[str, str]:
+        """Return the decrypted settings. Raises `SecretUnreadable`."""
+        return {name: decrypt(value) for name, value in self.sealed.items()}
+
+
+class StoreOrder(models.Model):
+    """The promise to keep a store's copy of an order up to date. It is written with the order.
+
+    The row is due when `due_at` has passed. `claims` is the fencing token of the lease.
+    """
+
+    class State(models.TextChoices):
+        PENDING = "pending"  # something is still to be written; `detail` has the last error
+        SYNCED = "synced"
+        DIFFERS = "differs"  # everything is written, and the store's copy disagrees
+        MISSING = "missing"  # the copy was deleted in the store
+        REJECTED = "rejected"  # the store refused a write
+
+    order = models.OneToOneField(
+        Order, primary_key=True, on_delete=models.PROTECT, related_name="store_order"
+    )
+    store = models.ForeignKey(
+        Store, on_delete=models.PROTECT, related_name="orders", db_index=False
+    )
+    state = models.CharField(max_length=10, choices=State, default=State.PENDING)
+    detail = models.TextField(blank=True, default="")
+    # The store's key for its copy. The number that people see is `Order.merchant_order_id`.
+    stored_id = models.CharField(max_length=255, blank=True, default="")
+    # A digest of the copy as last read, so that a poll can skip Sarvex's own writes.
+    stored_digest = models.CharField(max_length=32, blank=True, default="")
+    # The `Order.event_sequence` that the last finished sync saw.
+    synced_sequence = models.PositiveIntegerField(default=0)
+    synced_at = models.DateTimeField(null=True)
+    # Set once the store may have a copy that is not known here: search before creating one.
+    may_exist_since = models.DateTimeField(null=True)
+    # A write without a known outcome. It may still take effect until `unconfirmed_until`.
+    unconfirmed_write = models.CharField(max_length=300, blank=True, default="")
+    unconfirmed_until = models.DateTimeField(null=True)
+    due_at = models.DateTimeField(null=True, db_default=Now())
+    # Counts the requests for a sync, so that one made during a sync is not lost.
+    wakeups = models.PositiveIntegerField(default=0)
+    lease_until = models.DateTimeField(null=True)
+    claims = models.PositiveIntegerField(default=0)
+    failures = models.PositiveIntegerField(default=0)
+    # When the oldest change that is still unwritten was made.
+    pending_since = models.DateTimeField(null=True, db_default=Now())
+    created_at = models.DateTimeField(db_default=Now())
+
+    class Meta:
+        permissions = [("retry_store_order", "Can retry writing an order to its store")]
+        constraints = [
+            models.CheckConstraint(
+                condition=~Q(state__in=["pending", "rejected"]) | Q(due_at__isnull=False),
+                name="unwritten_store_orders_stay_due",
+            ),
+        ]
+        indexes = [
+            models.Index(
+                fields=["store", "due_at"],
+                condition=Q(due_at__isnull=False),
+                name="store_orders_due",
+            ),
+            models.Index(
+                fields=["store"],
+                condition=Q(lease_until__isnull=False),
+                name="store_orders_leased",
+            ),
+            models.Index(
+                fields=["store", "state"],
+                condition=~Q(state="synced"),
+                name="store_orders_not_synced",
+            ),
+            models.Index(fields=["store", "created_at"], name="store_orders_by_time"),
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.order_id} {self.state}"
+
+    @classmethod
+    def follow_changes(cls, order_ids: Iterable[str]) -> None:
+        """Schedule a sync for those of these orders that changed since their last one.
+
+        A row that is already due needs nothing: a sync ends under the order's lock, and stays due
+        if the order changed meanwhile.
+        """
+        changed = cls.objects.filter(
+            order_id__in=order_ids, due_at=None, synced_sequence__lt=F("order__event_sequence")
+        )
+        changed.update(state=cls.State.PENDING, detail="", due_at=Now(), pending_since=Now())
+
+    @classmethod
+    def wake(cls, rows: models.QuerySet[StoreOrder]) -> int:
+        """Have these orders compared with their store now, and return how many there are."""
+        return rows.update(due_at=Now(), wakeups=F("wakeups") + 1)

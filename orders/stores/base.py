@@ -1,0 +1,124 @@
+"""The store interface. No call to a remote store happens inside a database transaction."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import timedelta
+from typing import ClassVar, Protocol
+
+from orders.stores.quotes import Cart, ProductPage, Quote
+from orders.stores.records import Changes, OrderSnapshot, Refund, StoredOrder
+
+
+class StoreError(Exception):
+    """A store call failed. The message is for the merchant, and contains no secret."""
+
+
+class StoreUnavailable(StoreError):
+    """A read failed, or a write certainly did nothing. The same call may work later."""
+
+
+class WriteUnconfirmed(StoreError):
+    """A write may have taken effect, or may still do so."""
+
+
+class WriteRejected(StoreError):
+    """The store refused a write and changed nothing. It will refuse again until someone acts."""
+
+
+class UnknownProducts(Exception):
+    """The store does not sell these SKUs."""
+
+    def __init__(self, skus: Sequence[str]) -> None:
+        super().__init__(", ".join(skus))
+        self.skus = tuple(skus)
+
+
+class Storefront(Protocol):
+    """Products and prices. Every store provides them."""
+
+    def find_products(
+        self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
+    ) -> ProductPage:
+        """Return purchasable products that match the words in `query`, or the one with `sku`.
+
+        Raises:
+            StoreUnavailable
+            Invalid: the cursor is not one that this store returned.
+        """
+        ...
+
+    def quote(self, cart: Cart) -> Quote:
+        """Price a cart without reserving anything. Low stock is reported in the line's `stock`.
+
+        Raises:
+            UnknownProducts, StoreUnavailable
+        """
+        ...
+
+
+class Connector(Storefront, Protocol):
+    """A remote store, which also keeps a copy of each order.
+
+    Reads raise `StoreUnavailable`. A write sends at most one request that cannot safely be
+    repeated, never retries it, and raises one of the three `StoreError` subclasses. Instances use
+    no database and may be called from any thread.
+    """
+
+    label: ClassVar[str]
+    # The names of its secret settings, besides `url`. All are required.
+    secret_names: ClassVar[tuple[str, ...]]
+    # Whether the store ignores a repeated write, so that one can be sent again without waiting.
+    deduplicates: ClassVar[bool]
+
+    def __init__(self, *, merchant_id: str, url: str, secrets: Mapping[str, str]) -> None: ...
+
+    def check(self) -> list[str]:
+        """Verify the URL and credentials without changing an order, and return any warnings."""
+        ...
+
+    def find_orders(self, order_id: str, *, within: timedelta) -> list[StoredOrder]:
+        """Return the store's copies of an order, oldest first and including deleted ones.
+
+        No copy is older than `within`. The result is empty only if the search was complete and
+        does not depend on the store's clock agreeing with ours.
+        """
+        ...
+
+    def read_order(self, order_id: str, stored_id: str) -> StoredOrder | None:
+        """Return the copy with the store's key `stored_id`, with all of its refunds.
+
+        None means that the store itself says it has no such order, or that the order with that key
+        is not a copy of `order_id`. A web server's 404 page is `StoreUnavailable`.
+        """
+        ...
+
+    def create_order(self, order: OrderSnapshot) -> StoredOrder:
+        """Create an unpaid order."""
+        ...
+
+    def record_payment(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        """Mark the order as paid. Repeating this is harmless."""
+        ...
+
+    def record_cancellation(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        """Cancel an order whose authorisation was released. Repeating this is harmless."""
+        ...
+
+    def record_refund(self, order: OrderSnapshot, stored: StoredOrder, refund: Refund) -> None:
+        """Record a refund under its reference. The store must not move money."""
+        ...
+
+    def list_changes(self, cursor: str, *, within: timedelta) -> Changes:
+        """Return Sarvex's orders that changed since `cursor`. Repeats are allowed, gaps are not.
+
+        With an empty cursor, start no later than `within` ago.
+        """
+        ...
+
+    def list_orders(self, *, within: timedelta) -> Iterator[StoredOrder]:
+        """Yield every copy of a Sarvex order created within that time, including deleted ones.
+
+        Older ones may be among them. Ending without an error means that the list was complete.
+        """
+        ...

@@ -1,0 +1,1 @@
+"""The built-in catalogue: the store of a merchant that has not connected another."""

@@ -1,0 +1,90 @@
+"""An order as Sarvex has it, and as a store has it. Amounts are in Sarvex's minor units."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import datetime
+from enum import StrEnum
+from typing import Any
+
+from orders.stores.quotes import Quote
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Refund:
+    """Money that has already gone back. `reference` is empty if the store's staff recorded it."""
+
+    reference: str
+    amount: int
+    reason: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderSnapshot:
+    """The order that a store should have.
+
+    `line_items`, `buyer` and `shipping_address` have the API's fields. `quote` is the store's own
+    price, or None if the merchant set the prices; then a line may lack `sku` or `name`.
+    """
+
+    order_id: str
+    currency: str
+    total: int
+    line_items: list[dict[str, Any]]
+    shipping_amount: int = 0
+    tax_amount: int = 0
+    discount_amount: int = 0
+    quote: Quote | None = None
+    buyer: dict[str, str] = field(default_factory=dict)
+    shipping_address: dict[str, str] | None = None
+    metadata: dict[str, str] = field(default_factory=dict)
+    payment_handler: str = ""
+    payment_reference: str = ""
+    created_at: datetime
+    is_paid: bool = True
+    is_cancelled: bool = False
+    refunds: tuple[Refund, ...] = ()
+    # The captured amount less refunds, and their sum with any amount that was never captured.
+    kept: int = 0
+    refunded: int = 0
+
+
+class StoredStatus(StrEnum):
+    OPEN = "open"  # not shipped yet, whether paid or not
+    SHIPPED = "shipped"
+    CANCELLED = "cancelled"
+    REFUNDED = "refunded"
+    DELETED = "deleted"  # in the store's trash
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class StoredOrder:
+    """A store's copy of the Sarvex order `order_id`.
+
+    `id` is the store's key, and `number` is what its staff and buyers see. `total` is before
+    refunds, and None if it is not a whole number of minor units.
+    """
+
+    id: str
+    number: str
+    order_id: str
+    status: StoredStatus
+    is_paid: bool
+    currency: str
+    total: int | None
+    refunds: tuple[Refund, ...] = ()
+    carrier: str | None = None
+    tracking_number: str | None = None
+
+    @property
+    def refunded(self) -> int:
+        return sum(refund.amount for refund in self.refunds)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Changes:
+    """Orders that changed in the store, and the cursor for the next call."""
+
+    orders: tuple[StoredOrder, ...]
+    cursor: str
+    has_more: bool = False
