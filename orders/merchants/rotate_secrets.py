@@ -18,7 +18,7 @@ from audit.record import record
 from audit.verify import needs_former_secret
 from orders.core import locks
 from orders.core.audit_lines import noted
-from orders.models import Merchant, ProviderCredential, WebhookEndpoint
+from orders.models import Merchant, ProviderCredential, Store, WebhookEndpoint
 from orders.models.secrets import SecretUnreadable, needs_former_key, rotate
 
 SEALED = "_sealed"  # how the columns end that hold secrets
@@ -60,18 +60,20 @@ def rotate_secrets(*, actor: str, now: datetime) -> Rotation:
 
 @transaction.atomic(durable=True)
 def _seal_anew(merchant_id: str, rotation: Rotation) -> None:
-    """Seal a merchant's secrets anew, those of its webhook endpoints too."""
+    """Seal a merchant's secrets anew, those of its stores and webhook endpoints too."""
     merchant = locks.merchant(merchant_id)
     if merchant is None:
         return
     endpoints = WebhookEndpoint.objects.select_for_update().filter(merchant=merchant)
-    changed = [_seal_credentials(row, rotation) for row in merchant.provider_credentials.all()]
+    credentials = merchant.provider_credentials.all()
+    changed = [_seal_credentials(row, row.handler, rotation) for row in credentials]
+    changed += [_seal_credentials(row, row.kind, rotation) for row in merchant.stores.all()]
     changed += [_seal_row(row, merchant_id, rotation) for row in endpoints]
     rotation.merchants += any(changed)
 
 
-def _seal_credentials(row: ProviderCredential, rotation: Rotation) -> bool:
-    """Re-encrypt one handler's values; whether any needed it.
+def _seal_credentials(row: ProviderCredential | Store, prefix: str, rotation: Rotation) -> bool:
+    """Re-encrypt one handler's or store's values; whether any needed it.
 
     A trigger copies Stripe's to the merchant's columns. `updated_at` stays: no value changes.
     """
@@ -80,7 +82,7 @@ def _seal_credentials(row: ProviderCredential, rotation: Rotation) -> bool:
         try:
             row.sealed[name] = rotate(row.sealed[name])
         except SecretUnreadable:
-            rotation.unreadable.append(f"{row.merchant_id} ({row.handler}_{name})")
+            rotation.unreadable.append(f"{row.merchant_id} ({prefix}_{name})")
     if former:
         row.save(update_fields=["sealed"])
     return bool(former)

@@ -18,7 +18,7 @@ from django.utils import timezone
 
 from audit.prune import prune_trail
 from audit.verify import findings
-from orders.models import ApiKey, Merchant, ProviderCredential
+from orders.models import ApiKey, Merchant, ProviderCredential, Store
 from orders.models.secrets import SecretUnreadable, _derived
 from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
@@ -167,3 +167,17 @@ def test_credential_rows_are_encrypted_again_and_keep_their_age(acme, settings):
     assert [Fernet(current).decrypt(sealed) for sealed in ciphertexts] == [b"secret"] * 3
     assert {Fernet(current).extract_timestamp(sealed) for sealed in ciphertexts} == {1_000_000}
     assert set(rows.values_list("updated_at")) == changed
+
+
+def test_store_credentials_are_encrypted_again_or_reported_as_unreadable(acme, settings):
+    old = Fernet(_derived("former")).encrypt(b"secret").decode()
+    store = Store.objects.create(
+        merchant_id=acme.id, kind="http", url="http://127.0.0.1:9", sealed={"secret": old}
+    )
+    assert f"UNREADABLE {acme.id} (http_secret)" in rotated()
+
+    settings.SECRET_KEY_FALLBACKS = ["former"]
+    rotated()
+
+    store.refresh_from_db()
+    assert Fernet(_derived(settings.SECRET_KEY)).decrypt(store.sealed["secret"]) == b"secret"
