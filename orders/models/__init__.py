@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.models.balance_transactions import BalanceReading, BalanceTransaction
 from orders.models.cards import Card, CardAuthorization, CardTransaction
-from orders.models.catalogue import Product
+from orders.models.catalogue import DiscountCode, Product, ShippingOption, TaxRate
 from orders.models.checkouts import CheckoutSession
 from orders.models.comments import Comment
 from orders.models.comparison_runs import ComparisonRun
@@ -46,6 +46,7 @@ __all__ = [
     "Comment",
     "ComparisonRun",
     "ConfirmationIntent",
+    "DiscountCode",
     "ExternalMovement",
     "Finding",
     "IntendedRepeat",
@@ -72,9 +73,11 @@ __all__ = [
     "SavedView",
     "ShipmentBatch",
     "ShipmentLine",
+    "ShippingOption",
     "StockHold",
     "Store",
     "StoreOrder",
+    "TaxRate",
     "WebhookAttempt",
     "WebhookDelivery",
     "WebhookEndpoint",

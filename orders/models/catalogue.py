@@ -2,9 +2,33 @@
 
 from __future__ import annotations
 
-from django.db import models
+from typing import Any
 
+import uuid6
+from django.contrib.postgres.indexes import GinIndex
+from django.contrib.postgres.search import SearchVectorField
+from django.db import models
+from django.db.models import Q
+
+from orders import search_words
 from orders.models.merchants import Merchant
+
+
+def new_shipping_option_id() -> str:
+    return f"shp_{uuid6.uuid7().hex}"
+
+
+def new_tax_rate_id() -> str:
+    return f"txr_{uuid6.uuid7().hex}"
+
+
+def new_discount_code_id() -> str:
+    return f"dsc_{uuid6.uuid7().hex}"
+
+
+def product_words(merchant_id: str, sku: str, name: str) -> str:
+    """Return the value of `Product.search`."""
+    return search_words.vector(merchant=merchant_id, texts=(sku, name), ids=(), marks=())
 
 
 class Product(models.Model):
@@ -17,16 +41,112 @@ class Product(models.Model):
     # Byte order, which is also the order of Python's `sorted`.
     sku = models.CharField(max_length=100, db_collation="C")
     name = models.CharField(max_length=200)
+    description = models.TextField(blank=True, default="")
+    image_url = models.CharField(max_length=2000, blank=True, default="")
     unit_amount = models.BigIntegerField()
     # Unsold items, including those under a `StockHold`; null if stock is not tracked. It is
     # negative if a payment succeeded for items that were gone by then.
     stock = models.BigIntegerField(null=True)
     is_active = models.BooleanField(default=True)
+    search = SearchVectorField(null=True, editable=False)
 
     class Meta:
         constraints = [
             models.UniqueConstraint(fields=["merchant", "sku"], name="one_product_per_sku"),
+            models.CheckConstraint(
+                condition=Q(unit_amount__gte=0), name="product_prices_are_not_negative"
+            ),
         ]
+        indexes = [GinIndex(fields=["search"], name="products_by_words")]
 
     def __str__(self) -> str:
         return self.sku
+
+    def save(self, **options: Any) -> None:  # type: ignore[override]
+        """Keep `search` current. With `update_fields`, list it whenever `name` is listed."""
+        self.search = product_words(self.merchant_id, self.sku, self.name)
+        super().save(**options)
+
+
+class ShippingOption(models.Model):
+    """A flat shipping price. Empty `countries` means every country."""
+
+    id = models.CharField(primary_key=True, max_length=40, default=new_shipping_option_id)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="shipping_options"
+    )
+    name = models.CharField(max_length=200)
+    description = models.TextField(blank=True, default="")
+    amount = models.BigIntegerField()
+    countries = models.JSONField(default=list)
+    # The subtotal, after discounts, from which this option costs nothing.
+    free_from = models.BigIntegerField(null=True)
+
+    class Meta:
+        constraints = [
+            models.CheckConstraint(
+                condition=Q(amount__gte=0, free_from__gte=0),
+                name="shipping_amounts_are_not_negative",
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return self.name
+
+
+class TaxRate(models.Model):
+    """The whole tax for a shipping address. A state's rate replaces its country's."""
+
+    id = models.CharField(primary_key=True, max_length=40, default=new_tax_rate_id)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="tax_rates", db_index=False
+    )
+    country = models.CharField(max_length=2)
+    state = models.CharField(max_length=3, blank=True, default="")
+    percentage = models.DecimalField(max_digits=7, decimal_places=4)
+    applies_to_shipping = models.BooleanField(default=False)
+    included_in_prices = models.BooleanField(default=False)
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(
+                fields=["merchant", "country", "state"], name="one_tax_rate_per_region"
+            ),
+            models.CheckConstraint(
+                condition=Q(percentage__range=(0, 100)), name="tax_rates_are_percentages"
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.country}-{self.state}" if self.state else self.country
+
+
+class DiscountCode(models.Model):
+    """A percentage or an amount off the subtotal. `code` is stored in upper case."""
+
+    id = models.CharField(primary_key=True, max_length=40, default=new_discount_code_id)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="discount_codes", db_index=False
+    )
+    code = models.CharField(max_length=50)
+    percent_off = models.DecimalField(max_digits=7, decimal_places=4, null=True)
+    amount_off = models.BigIntegerField(null=True)
+    minimum_subtotal = models.BigIntegerField(null=True)
+    expires_at = models.DateTimeField(null=True)
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(fields=["merchant", "code"], name="one_discount_per_code"),
+            models.CheckConstraint(
+                condition=Q(percent_off__isnull=True, amount_off__isnull=False)
+                | Q(percent_off__isnull=False, amount_off__isnull=True),
+                name="discounts_are_a_percentage_or_an_amount",
+            ),
+            models.CheckConstraint(
+                condition=Q(percent_off__gt=0, percent_off__lte=100, amount_off__gt=0),
+                name="discounts_are_in_range",
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return self.code

@@ -14,6 +14,7 @@ from tests.audit.rules import Violation
 from tests.orders.models import (
     balances,
     cards,
+    catalogue,
     comments,
     findings,
     intended_repeats,
@@ -300,6 +301,7 @@ VIOLATIONS = [
     *mails.VIOLATIONS,
     *mandates.VIOLATIONS,
     *cards.VIOLATIONS,
+    *catalogue.VIOLATIONS,
     *payouts.VIOLATIONS,
     *balances.VIOLATIONS,
 ]

@@ -1,0 +1,158 @@
+"""Create, change and delete catalogue entries. Each write is validated and audited."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from datetime import datetime
+from decimal import Decimal
+from typing import Any, TypeVar
+
+from django.db import IntegrityError, transaction
+
+from audit.record import record
+from idempotency.answers import Claim
+from orders.base.constraints import violated_rule
+from orders.base.json_documents import time_text
+from orders.core import audit_lines
+from orders.errors import Invalid, NotFound
+from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRate
+from orders.stores.catalogue.fields import clean
+
+Entry = Product | ShippingOption | TaxRate | DiscountCode
+E = TypeVar("E", bound=Entry)
+
+_ONE_DISCOUNT = "Set either a percentage or an amount, but not both."
+# Constraint name → the field to report, and the message.
+_VIOLATIONS = {
+    "one_product_per_sku": ("sku", "A product with this SKU already exists."),
+    "one_tax_rate_per_region": ("country", "This country and state already have a tax rate."),
+    "one_discount_per_code": ("code", "This discount code already exists."),
+    "discounts_are_a_percentage_or_an_amount": ("percent_off", _ONE_DISCOUNT),
+    "discounts_are_in_range": ("percent_off", "The discount must be more than zero."),
+}
+
+
+def create_entry(
+    kind: type[E],
+    *,
+    merchant: Merchant,
+    values: Mapping[str, Any],
+    actor: str,
+    now: datetime,
+    claim: Claim | None = None,
+) -> E:
+    """Create an entry from model field values. `claim` links the audit entry to a request.
+
+    Raises:
+        Invalid: its `errors` member maps field names to messages.
+    """
+    entry: Any = kind(merchant=merchant, **_cleaned(values, merchant))
+    with _constraints_as_errors(), transaction.atomic():
+        entry.save(force_insert=True)
+        _audit("create", entry, {"after": _facts(entry, values)}, actor, now, claim)
+    created: E = entry
+    return created
+
+
+def update_entry(
+    entry: E, *, changes: Mapping[str, Any], actor: str, now: datetime, claim: Claim | None = None
+) -> E:
+    """Write only the fields in `changes`, and return the entry as it is now.
+
+    Purchases deduct stock concurrently, so pass `stock` only if the merchant entered a new count.
+
+    Raises:
+        Invalid, NotFound
+    """
+    values = _cleaned(changes, entry.merchant)
+    if isinstance(entry, Product) and values.get("sku", entry.sku) != entry.sku:
+        raise _invalid({"sku": "A SKU cannot be changed. Create a new product instead."})
+    with _constraints_as_errors(), transaction.atomic():
+        current = _locked(entry)
+        changed = [name for name, value in values.items() if getattr(current, name) != value]
+        if changed:
+            before = _facts(current, changed)
+            for name in changed:
+                setattr(current, name, values[name])
+            derived = ["search"] if isinstance(current, Product) else []
+            current.save(update_fields=[*changed, *derived])
+            facts = {"before": before, "after": _facts(current, changed)}
+            _audit("update", current, facts, actor, now, claim)
+    return current
+
+
+def delete_entry(entry: Entry, *, actor: str, now: datetime) -> None:
+    """Delete an entry. Orders keep their own copy of names and prices. Raises `NotFound`."""
+    with transaction.atomic():
+        current = _locked(entry)
+        fields = [field.name for field in current._meta.fields]
+        names = [name for name in fields if name not in {"id", "merchant", "search"}]
+        _audit("delete", current, {"before": _facts(current, names)}, actor, now, None)
+        current.delete()
+
+
+def entry_type(kind: type[Entry]) -> str:
+    """Return the name that the API and the audit log use, such as `tax_rate`."""
+    return str(kind._meta.verbose_name).replace(" ", "_")
+
+
+def _locked(entry: E) -> E:
+    rows: Any = type(entry)._default_manager.select_for_update(no_key=True)
+    current: E | None = rows.filter(pk=entry.pk).first()
+    if current is None:
+        raise NotFound(f"The {entry._meta.verbose_name} does not exist.")
+    return current
+
+
+def _cleaned(values: Mapping[str, Any], merchant: Merchant) -> dict[str, Any]:
+    cleaned, errors = {}, {}
+    for name, value in values.items():
+        try:
+            cleaned[name] = clean(name, value, merchant.currency)
+        except ValueError as error:
+            errors[name] = str(error)
+    if cleaned.get("amount_off") == 0:
+        errors["amount_off"] = "The discount must be more than zero."
+    if errors:
+        raise _invalid(errors)
+    return cleaned
+
+
+def _invalid(errors: Mapping[str, str]) -> Invalid:
+    detail = " ".join(f"{name}: {message}" for name, message in errors.items())
+    return Invalid(detail, errors={name: [message] for name, message in errors.items()})
+
+
+@contextmanager
+def _constraints_as_errors() -> Iterator[None]:
+    try:
+        yield
+    except IntegrityError as error:
+        if (constraint := violated_rule(error)) not in _VIOLATIONS:
+            raise
+        name, message = _VIOLATIONS[constraint]
+        raise _invalid({name: message}) from error
+
+
+def _facts(entry: Entry, names: Iterable[str]) -> dict[str, Any]:
+    return {name: _as_json(getattr(entry, name)) for name in names}
+
+
+def _as_json(value: Any) -> Any:
+    if isinstance(value, datetime):
+        return time_text(value)
+    return f"{value.normalize():f}" if isinstance(value, Decimal) else value
+
+
+def _audit(
+    action: str, entry: Entry, facts: dict[str, Any], actor: str, now: datetime, claim: Claim | None
+) -> None:
+    mutation_type = f"{action}_{entry_type(type(entry))}"
+    facts = ({"sku": entry.sku} if isinstance(entry, Product) else {"id": entry.id}) | facts
+    if claim:
+        record([audit_lines.decided(claim, mutation_type, facts=facts, now=now)])
+    else:
+        merchant_id = entry.merchant_id
+        noted = audit_lines.noted
+        record([noted(mutation_type, actor=actor, now=now, facts=facts, merchant_id=merchant_id)])

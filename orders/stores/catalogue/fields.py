@@ -1,0 +1,123 @@
+"""Validate and normalise catalogue fields, for the API, the pages and the import."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable
+from decimal import Decimal
+from functools import partial
+from typing import Any
+
+from orders import currencies
+
+MAX_STOCK = 1_000_000_000
+MAX_DESCRIPTION_LENGTH = 5000
+AMOUNTS = frozenset({"unit_amount", "amount", "free_from", "amount_off", "minimum_subtotal"})
+# Common mistakes that would match no address.
+NOT_COUNTRIES = {"UK": "Use GB for the United Kingdom.", "EU": "List each EU country separately."}
+
+_CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f\ud800-\udfff]")
+_URL = re.compile(r"https?://[^\s/?#]+\S*", re.IGNORECASE)
+
+
+def clean(field: str, value: Any, currency: str) -> Any:
+    """Return the value to store. Raises `ValueError` with a message for the merchant."""
+    if value is None:
+        return None
+    if field in AMOUNTS:
+        return _amount(value, currency)
+    return _CLEANERS[field](value) if field in _CLEANERS else value
+
+
+def normal_code(code: str) -> str:
+    """Return a discount code as it is stored."""
+    return code.strip().upper()
+
+
+def _amount(amount: int, currency: str) -> int:
+    step = currencies.row_of(currency).step
+    if amount < 0:
+        raise ValueError("Must not be negative.")
+    if amount > currencies.MAX_AMOUNT:
+        limit = currencies.MAX_AMOUNT - currencies.MAX_AMOUNT % step
+        raise ValueError(f"Must be at most {currencies.format_amount(limit, currency)}.")
+    if amount % step:
+        raise ValueError(f"Must be a multiple of {currencies.format_amount(step, currency)}.")
+    return amount
+
+
+def _text(text: str, *, max_length: int) -> str:
+    text = text.strip()
+    if len(text) > max_length:
+        raise ValueError(f"Must be at most {max_length:,} characters, not {len(text):,}.")
+    if _CONTROL.search(text):
+        raise ValueError("Must not contain control characters.")
+    return text
+
+
+def _identifier(text: str, *, max_length: int) -> str:
+    text = _text(text, max_length=max_length)
+    if not text:
+        raise ValueError("Must not be empty.")
+    if not text.isprintable():
+        raise ValueError("Must be one line, without tabs or invisible characters.")
+    return text
+
+
+def _name(text: str) -> str:
+    if name := _text(" ".join(text.split()), max_length=200):
+        return name
+    raise ValueError("Must not be empty.")
+
+
+def _url(text: str) -> str:
+    url = _text(text, max_length=2000)
+    if url and not _URL.fullmatch(url):
+        raise ValueError("Must be an https:// or http:// URL without spaces.")
+    return url
+
+
+def _stock(count: int) -> int:
+    if not 0 <= count <= MAX_STOCK:
+        raise ValueError(f"Must be from 0 to {MAX_STOCK:,}.")
+    return count
+
+
+def _country(text: str) -> str:
+    code = text.strip().upper()
+    if code in NOT_COUNTRIES or not re.fullmatch("[A-Z]{2}", code):
+        raise ValueError(NOT_COUNTRIES.get(code, "Use ISO 3166-1 alpha-2 codes, such as US."))
+    return code
+
+
+def _countries(codes: Iterable[str]) -> list[str]:
+    return sorted(set(map(_country, codes)))
+
+
+def _state(text: str) -> str:
+    code = text.strip().upper()
+    if not re.fullmatch("[A-Z0-9]{0,3}", code):
+        raise ValueError("Must be a state's code without the country, such as NY.")
+    return code
+
+
+def _percentage(value: Decimal | int | str) -> Decimal:
+    text = f"{value:f}" if isinstance(value, Decimal) else str(value)
+    if not re.fullmatch(r"[0-9]{1,3}(\.[0-9]{1,4})?", text) or Decimal(text) > 100:
+        raise ValueError("Must be from 0 to 100 with at most four decimals, such as 8.875.")
+    return Decimal(text)
+
+
+_CLEANERS: dict[str, Callable[[Any], Any]] = {
+    "sku": partial(_identifier, max_length=100),
+    "name": _name,
+    "description": partial(_text, max_length=MAX_DESCRIPTION_LENGTH),
+    "image_url": _url,
+    "stock": _stock,
+    "countries": _countries,
+    "country": _country,
+    "state": _state,
+    "percentage": _percentage,
+    "percent_off": _percentage,
+    "code": lambda code: _identifier(normal_code(code), max_length=50),
+}
