@@ -312,6 +312,8 @@ OUTBOX_SUBSCRIBERS = {
 OUTBOX_APART = ["mail.queued"] if SENDS_MAIL else []
 # What tells the workers that something is due; empty where nobody is to be told.
 OUTBOX_NUDGE = "idempotency.tasks.nudge"
+# What `deliver_outbox --once` also runs. In service, `deliver_webhooks` does this work.
+OUTBOX_STORE_SYNC = "orders.stores.sender.sync_due"
 
 # --- Webhooks to merchants ----------------------------------------------------------------------
 
@@ -497,6 +499,7 @@ SPECTACULAR_SETTINGS = {
         " or order."
     ),
     "OAS_VERSION": "3.1.1",
+    "COMPONENT_NO_READ_ONLY_REQUIRED": True,
     "SERVE_INCLUDE_SCHEMA": False,
     "SERVE_PUBLIC": True,
     "SERVE_PERMISSIONS": [],

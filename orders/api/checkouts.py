@@ -1,4 +1,4 @@
-"""POST /checkout, GET /checkout/{id}, POST /checkout/{id}/complete, POST /checkout/{id}/cancel."""
+"""Create, read, change, complete and cancel checkout sessions."""
 
 from __future__ import annotations
 
@@ -15,12 +15,20 @@ from rest_framework.response import Response
 from idempotency import arrivals
 from orders.api import schemas
 from orders.api.capacity import slow_request
-from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
+from orders.api.cart_inputs import (
+    CheckoutUpdateInput,
+    StoreCheckoutInput,
+    is_cart,
+    merchant_only_fields,
+    sets_prices,
+)
+from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint, Forbidden
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
 from orders.api.inputs import CheckoutInput, CompleteInput, NothingInput, validated
 from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.complete_checkout import Payment, complete_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
+from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core.checkouts import checkout_as_seen_by
 from orders.core.key_aliases import resolve_alias
 from orders.errors import Invalid
@@ -31,13 +39,22 @@ from orders.payments import keys
 class CreateCheckout(Endpoint):
     """Open a checkout session."""
 
-    roles = {"POST": frozenset({MERCHANT})}
+    roles = {"POST": frozenset({AGENT, MERCHANT})}
 
     @extend_schema(**schemas.CREATE_CHECKOUT)
     def post(self, request: Request) -> HttpResponse:
-        """Creates a checkout session with fixed line items and prices."""
+        """Creates a checkout session with the merchant's prices, or with its store's."""
         body, now, key = self.body, timezone.now(), key_of(request._request)
-        fields = validated(CheckoutInput, body)
+        is_agent = self.principal.is_agent
+        if is_agent and sets_prices(body):
+            raise Forbidden(
+                "Setting prices requires an API key with the merchant role. With the agent role,"
+                " send only `sku` and `quantity` for each line item."
+            )
+        is_store_priced = is_agent or is_cart(body)
+        fields = validated(StoreCheckoutInput if is_store_priced else CheckoutInput, body)
+        if is_agent and (names := merchant_only_fields(fields)):
+            raise Forbidden(f"Only an API key with the merchant role can set {', '.join(names)}.")
         claim = claim_from(
             request._request,
             self.principal,
@@ -47,15 +64,18 @@ class CreateCheckout(Endpoint):
             path={},
             body=body,
         )
+        if is_store_priced:
+            with slow_request(claim.merchant):
+                return reply(create_store_checkout(claim=claim, fields=fields, now=now), key=key)
         expires_in = timedelta(seconds=fields.pop("expires_in"))
         basket = Basket(expires_in=expires_in, **fields)
         return reply(create_checkout(claim=claim, basket=basket, now=now), key=key)
 
 
 class ReadCheckout(Endpoint):
-    """Read a checkout session."""
+    """Read or change a checkout session."""
 
-    roles = {"GET": frozenset({AGENT, MERCHANT, OPERATOR})}
+    roles = {"GET": frozenset({AGENT, MERCHANT, OPERATOR}), "POST": frozenset({AGENT, MERCHANT})}
 
     @extend_schema(**schemas.READ_CHECKOUT)
     def get(self, request: Request, checkout_id: str) -> Response:
@@ -63,6 +83,23 @@ class ReadCheckout(Endpoint):
         if not self.principal.is_agent:
             arrivals.flush_and_wait()
         return Response(checkout_as_seen_by(self.principal, checkout_id, now=timezone.now()))
+
+    @extend_schema(**schemas.UPDATE_CHECKOUT)
+    def post(self, request: Request, checkout_id: str) -> HttpResponse:
+        """Changes an open checkout session that the store prices, and prices it again."""
+        body, now, key = self.body, timezone.now(), key_of(request._request)
+        changes = validated(CheckoutUpdateInput, body)
+        claim = claim_from(
+            request._request,
+            self.principal,
+            key=key,
+            route="update_checkout",
+            subject=checkout_id,
+            path={"checkout_id": checkout_id},
+            body=body,
+        )
+        with slow_request(claim.merchant):
+            return reply(update_checkout(claim=claim, changes=changes, now=now), key=key)
 
 
 class CompleteCheckout(Endpoint):

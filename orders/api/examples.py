@@ -61,6 +61,7 @@ _BASKET: dict[str, Any] = {
 # --- What is sent -------------------------------------------------------------------------------
 
 CREATE_CHECKOUT = _BASKET
+UPDATE_CHECKOUT = {"line_items": [{"sku": "TEE-M", "quantity": 2}], "shipping_option": "standard"}
 COMPLETE = {
     "payment": {"handler": "stripe", "token": "pm_card_visa"},
     "expected_amount_total": 3500,
@@ -149,6 +150,17 @@ _refunded_order = _order(amount_refunded=500, payment_status=Order.Payment.PARTI
 # --- What is answered ---------------------------------------------------------------------------
 
 OPEN_CHECKOUT = checkout_document(_checkout, now=AT)
+STORE_CHECKOUT = {
+    **OPEN_CHECKOUT,
+    "shipping_address": {"line1": "12 Mill Lane", "city": "Portland", "country": "US"},
+    "metadata": {},
+    "version": 2,
+    "shipping_option": "standard",
+    "shipping_options": [{"id": "standard", "name": "Standard", "amount": 500, "description": ""}],
+    "discount_codes": [],
+    "discounts": [],
+    "messages": [],
+}
 CANCELED_CHECKOUT = {**OPEN_CHECKOUT, "status": CheckoutSession.Status.CANCELED}
 _first_request = Arrival(
     arrived_at=AT + 4 * _SECOND,
@@ -320,6 +332,14 @@ _PROBLEMS: dict[str, tuple[str, dict[str, Any]]] = {
                 "The order's status must be confirmed to change to shipped, but it is cancelled."
             ],
         },
+    ),
+    "out_of_stock": (
+        "Only 1 of TEE-M left. Nothing was charged.",
+        {"errors": {"line_items[0].quantity": ["Only 1 of TEE-M left."]}},
+    ),
+    "checkout_not_ready": (
+        "The store does not ship to this address. Nothing was charged.",
+        {"errors": {"shipping_address": ["The store does not ship to this address."]}},
     ),
     "payment_not_settled": (
         "Braintree allows a partial refund only after settlement. Nothing was refunded.",

@@ -196,7 +196,7 @@ class Members(Messages, serializers.Serializer[Any]):
         """Return the validated members, refusing those that nobody knows."""
         if not isinstance(data, dict):
             raise serializers.ValidationError(NO_OBJECT)
-        unknown = [name for name in data if name not in self.fields]
+        unknown = [name for name in data if name not in self.fields or self.fields[name].read_only]
         if unknown:
             raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
         return super().to_internal_value(data)
@@ -230,6 +230,10 @@ class LineItem(Members):
     name = Text(required=False, most=200)
     quantity = Integer(least=1, most=1_000_000)
     unit_amount = Amount()
+    amount_subtotal = Amount(
+        read_only=True,
+        help_text="Present if a store's rounding makes it differ from quantity times unit_amount.",
+    )
 
 
 class CheckoutInput(Members):

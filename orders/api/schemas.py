@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 from drf_spectacular.types import OpenApiTypes
-from drf_spectacular.utils import OpenApiExample, OpenApiParameter
+from drf_spectacular.utils import OpenApiExample, OpenApiParameter, PolymorphicProxySerializer
 
 from orders.anomalies.anomaly_kinds import KINDS
 from orders.anomalies.anomaly_page import AnomalyDocument
 from orders.api import examples
+from orders.api.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
 from orders.api.document_schemas import schema_of
 from orders.api.idempotent import KEY_DESCRIPTION, KEY_SCHEMA
 from orders.api.inputs import (
@@ -117,11 +118,38 @@ CREATE_CHECKOUT: dict[str, Any] = {
     "operation_id": "createCheckout",
     "summary": "Create a checkout session",
     "parameters": [key_parameter(required=False)],
-    "request": CheckoutInput,
+    "description": (
+        "With `unit_amount` on each line item, the merchant sets the prices. With only `sku` and"
+        " `quantity`, the merchant's store does, and an agent may create the session."
+    ),
+    "request": PolymorphicProxySerializer(
+        "CreateCheckoutInput",
+        serializers=[CheckoutInput, StoreCheckoutInput],
+        resource_type_field_name=None,
+    ),
     "examples": sent(examples.CREATE_CHECKOUT),
     "responses": answers(
         ok("The checkout session.", CheckoutSessionDocument, examples.OPEN_CHECKOUT, status=201),
-        codes=WITH_A_BODY + WITH_A_KEY,
+        codes=(*WITH_A_BODY, *WITH_A_KEY, "store_unavailable"),
+    ),
+}
+UPDATE_CHECKOUT: dict[str, Any] = {
+    "operation_id": "updateCheckout",
+    "summary": "Change a checkout session",
+    "parameters": [key_parameter(required=False)],
+    "request": CheckoutUpdateInput,
+    "examples": sent(examples.UPDATE_CHECKOUT),
+    "responses": answers(
+        ok("The checkout session.", CheckoutSessionDocument, examples.STORE_CHECKOUT),
+        codes=(
+            *WITH_A_BODY,
+            *WITH_A_KEY,
+            "checkout_already_completed",
+            "checkout_in_progress",
+            "checkout_canceled",
+            "checkout_expired",
+            "store_unavailable",
+        ),
     ),
 }
 READ_CHECKOUT: dict[str, Any] = {
@@ -170,6 +198,9 @@ COMPLETE_CHECKOUT: dict[str, Any] = {
             "checkout_canceled",
             "checkout_expired",
             "amount_changed",
+            "out_of_stock",
+            "checkout_not_ready",
+            "store_unavailable",
             "checkout_in_progress",
             "payment_handler_unavailable",
             "mandate_required",

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
 from idempotency.answers import Claim
+from idempotency.rows import Rows
+from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer
+from orders.checkouts.quoter import Quoter
 from orders.core import locks
 from orders.core.charge_details import Payment, describe
 from orders.core.checkout_rules import (
     PASSED,
     CheckoutSeen,
+    paid_before_change,
     refuse_other_amount,
     refuse_second_payment,
     refuse_unless_open,
@@ -56,6 +60,7 @@ class ChargeSnapshot:
     hand_off_url: str = ""
     needs_recovery: bool = False
     mandate: Mandate | None = None
+    offer: Offer | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -69,12 +74,13 @@ class Charge:
     base_url: str = ""
     mandate_id: str = ""
     requires_mandate: bool = False
+    quoter: Quoter = field(default_factory=new_quoter)
 
     def read(self, turn: Turn) -> ChargeSnapshot:
         """Lock the checkout and read its state.
 
         Raises:
-            NotFound, NothingToCharge
+            NotFound, NothingToCharge, StoreNotReached, CheckoutNotReady
             CheckoutInProgress: the checkout was paid for and then lost in a restore.
         """
         claim, earlier = turn.claim, turn.earlier
@@ -94,6 +100,8 @@ class Charge:
             planned_order_id = _free_order_id(turn)
         is_open = checkout.status == CheckoutSession.Status.OPEN
         paid_by = paid_by_another(checkout) if is_open else None
+        needs_recovery = may_be_paid_already(turn, locked)
+        needs_offer = checkout.pricing is not None and not needs_recovery
         return ChargeSnapshot(
             actor=claim.actor,
             checkout=read_checkout(checkout),
@@ -101,8 +109,9 @@ class Charge:
             earlier=earlier,
             paid_by=read_checkout(paid_by) if paid_by else None,
             hand_off_url=new_link(claim, base_url=self.base_url) if self.payment.return_url else "",
-            needs_recovery=may_be_paid_already(turn, locked),
+            needs_recovery=needs_recovery,
             mandate=turn.mandate,
+            offer=read_offer(checkout, self.quoter, now=self.now) if needs_offer else None,
         )
 
     def decide(self, seen: ChargeSnapshot) -> Plan:
@@ -111,7 +120,7 @@ class Charge:
         Raises:
             NeedsRecovery, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
             CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid,
-            MandateRequired, MandateNotYours
+            MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady, KeyReused
         """
         if seen.needs_recovery:
             raise NeedsRecovery
@@ -121,18 +130,22 @@ class Charge:
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
         refuse_without_mandate(self.mandate_id, seen.mandate, is_required=self.requires_mandate)
+        holds = take_offer(checkout, seen.offer) if seen.offer else []
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
-        return self._plan(seen)
+        return self._plan(seen, holds)
 
-    def _plan(self, seen: ChargeSnapshot) -> Plan:
+    def _plan(self, seen: ChargeSnapshot, holds: Rows) -> Plan:
         checkout = seen.checkout.checkout
+        if seen.earlier:
+            _refuse_if_changed_since(seen.earlier, checkout)
         details = {
             "buyer": self.buyer,
             "method": self.payment.method,
             "return_url": self.payment.return_url,
             "hand_off_url": seen.hand_off_url,
             "description": describe(checkout, seen.planned_order_id),
+            "checkout_version": checkout.version,
         }
         request: dict[str, Any] = {"token": self.payment.token}
         request |= {name: value for name, value in details.items() if value}
@@ -148,7 +161,7 @@ class Charge:
             checkout=checkout,
             planned_order_id=seen.planned_order_id,
             preconditions=PASSED,
-            changed=[checkout],
+            changed=[checkout, *holds],
             earlier=seen.earlier,
             mandate=seen.mandate,
             spend=Spend(skus=checkout.skus) if seen.mandate else None,
@@ -163,6 +176,18 @@ class Charge:
             order_id=refusal.members.get("order_id") or "",
             now=self.now,
         )
+
+
+def _refuse_if_changed_since(earlier: Operation, checkout: CheckoutSession) -> None:
+    """Keep a key, and any payment made under it, with the cart that it was first used for."""
+    if earlier.handler_request.get("checkout_version", checkout.version) == checkout.version:
+        return
+    if earlier.contradicted_by:
+        raise paid_before_change(earlier.contradicted_by)
+    raise keys.KeyReused(
+        "This idempotency key was used before the checkout was changed. Nothing was charged. Use a"
+        " new key to pay for the changed checkout."
+    )
 
 
 def _planned_order_id(turn: Turn, *, salt: int = 0) -> str:

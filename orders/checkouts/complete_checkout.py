@@ -40,8 +40,8 @@ def complete_checkout(
     Raises:
         KeyReused, RequestInProgress: the key belongs to a different or unfinished request.
         NotFound, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
-        CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid, MandateError: nothing
-            was begun, and the key is free.
+        CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid, MandateError,
+        OutOfStock, CheckoutNotReady, StoreNotReached: nothing was begun, and the key is free.
     """
     if payment is not None:
         request = charge.Charge(

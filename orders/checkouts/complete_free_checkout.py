@@ -12,6 +12,7 @@ from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from idempotency.rows import write
 from orders.base.constraints import violated_rule
+from orders.checkouts.offers import new_quoter, read_offer, take_offer
 from orders.core import audit_lines, locks
 from orders.core.answers import done
 from orders.core.checkout_rules import (
@@ -54,6 +55,7 @@ def complete_free_checkout(
         Invalid: the total is not zero, so the request needs a payment.
         The errors of `complete_checkout`.
     """
+    quoter = new_quoter()
 
     def complete(key: ClaimedKey | None) -> keys.Change:
         assert key is not None, "a completion always has a key"
@@ -75,9 +77,11 @@ def complete_free_checkout(
             spend = Spend(skus=checkout.skus)
             refuse_out_of_scope(mandate, spend, currency=checkout.currency, handler="")
         refuse_after_restore(checkout.merchant)
+        offer = read_offer(checkout, quoter, now=now)
+        holds = take_offer(checkout, offer) if offer else []
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
-        write([checkout])  # the lifecycle trigger allows one transition per statement
+        write([checkout, *holds])  # the lifecycle trigger allows one transition per statement
         origin = keys.origin(claim, key, now=now)
         order_id = derive_order_id(
             claimed_at=key.first_seen_at,

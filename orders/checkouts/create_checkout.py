@@ -65,18 +65,12 @@ def create_checkout(*, claim: Claim, basket: Basket, now: datetime) -> Answer:
         AmountNotChargeable: the total is too large, or no whole step of the currency.
         KeyReused: the key stands for something else.
     """
-    refusal = _why_unchargeable(claim.merchant, basket) if basket.total else None
-    if refusal:
-        raise AmountNotChargeable(
-            f"The total cannot be charged. {refusal} The checkout's total is {basket.total}.",
-            errors={"amount_total": [refusal]},
-        )
+    refuse_unchargeable(claim.merchant, basket.total, basket.currency)
     return keys.respond_once(claim, partial(_open, claim, basket, now=now), now=now)
 
 
 def _open(claim: Claim, basket: Basket, key: ClaimedKey | None, *, now: datetime) -> Change:
     checkout = CheckoutSession(
-        id=new_checkout_id(),
         merchant_id=claim.merchant,
         currency=basket.currency,
         capture=basket.capture,
@@ -91,10 +85,15 @@ def _open(claim: Claim, basket: Basket, key: ClaimedKey | None, *, now: datetime
         metadata=basket.metadata,
         provider_customers=basket.provider_customers,
         expires_at=now + basket.expires_in,
-        created_at=now,
     )
+    return open_checkout(claim, checkout, now=now)
+
+
+def open_checkout(claim: Claim, checkout: CheckoutSession, *, now: datetime) -> Change:
+    """Give a new, priced checkout its id, search terms, audit entry and response."""
+    checkout.id, checkout.created_at = new_checkout_id(), now
     checkout.search = checkout_search(checkout)
-    note_names([basket.buyer.get("name")])
+    note_names([checkout.buyer.get("name")])
     checkout_claim = replace(claim, subject=checkout.id)
     line = audit_lines.of_checkout(
         checkout_claim, mutation_type="create_checkout", to_status="open", now=now
@@ -104,8 +103,12 @@ def _open(claim: Claim, basket: Basket, key: ClaimedKey | None, *, now: datetime
     return Change(rows=[checkout, line], answer=answer, result_id=checkout.id)
 
 
-def _why_unchargeable(merchant_id: str, basket: Basket) -> str | None:
-    """Return why a total is outside the default limits, unless a configured handler accepts it."""
-    reason = refusal_for(basket.total, basket.currency)
+def refuse_unchargeable(merchant_id: str, total: int, currency: str) -> None:
+    """Raise `AmountNotChargeable` for a total outside the default and every handler's limits."""
+    reason = refusal_for(total, currency) if total else None
     rules = map(amounts_of, configured_handlers(merchant_id) if reason else ())
-    return reason if all(rule.refusal(basket.total, basket.currency) for rule in rules) else None
+    if reason and all(rule.refusal(total, currency) for rule in rules):
+        raise AmountNotChargeable(
+            f"The total cannot be charged. {reason} The checkout's total is {total}.",
+            errors={"amount_total": [reason]},
+        )

@@ -14,6 +14,7 @@ from idempotency.answers import Answer, Claim
 from idempotency.claims import State
 from idempotency.fingerprints import fingerprint
 from orders.checkouts.charge import Charge, ChargeSnapshot
+from orders.checkouts.offers import read_offer
 from orders.core.charge_details import Payment
 from orders.core.checkout_rules import refuse_other_amount
 from orders.core.mandate_rules import may_use
@@ -63,6 +64,9 @@ class RecoveringCharge(Charge):
             earlier = lost_charge(turn, earlier, checkout, orphan=self.orphan)
         order_id = lost_order_id(earlier) or seen.planned_order_id
         seen = replace(seen, earlier=earlier, planned_order_id=order_id, needs_recovery=False)
+        has_paid = earlier is not None and bool(earlier.contradicted_by)
+        offer = None if has_paid else read_offer(checkout, self.quoter, now=self.now)
+        seen = replace(seen, offer=offer)
         return RecoverySnapshot(**vars(seen), takes_up=is_paid_by(earlier, checkout))
 
     def decide(self, seen: ChargeSnapshot) -> Plan:
@@ -73,7 +77,7 @@ class RecoveringCharge(Charge):
         refuse_other_amount(checkout, self.expected_amount_total)
         # No mandate can stop money that has moved, but only the caller's own can count it.
         counts = mandate and may_use(mandate, seen.actor) and mandate.currency == checkout.currency
-        return self._plan(replace(seen, mandate=mandate if counts else None))
+        return self._plan(replace(seen, mandate=mandate if counts else None), [])
 
 
 def recover_charge(charge: Charge, claim: Claim, *, respond_async: bool) -> Answer:

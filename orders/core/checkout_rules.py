@@ -27,7 +27,7 @@ class CheckoutCanceled(Refusal):
 
 
 class PaidAndCanceled(CheckoutCanceled):
-    """The checkout was canceled, and money came for it after all."""
+    """The checkout was canceled or changed, and money came for it after all."""
 
     code = "checkout_in_progress"
 
@@ -56,6 +56,18 @@ class AmountChanged(Refusal):
     code = "amount_changed"
 
 
+class OutOfStock(Refusal):
+    """The store has fewer items than the checkout buys; `errors` names the lines."""
+
+    code = "out_of_stock"
+
+
+class CheckoutNotReady(Refusal):
+    """The store will not sell the checkout as it is; `errors` names the fields to change."""
+
+    code = "checkout_not_ready"
+
+
 PRECONDITIONS = (
     "checkout_open",
     "not_expired",
@@ -72,6 +84,7 @@ BROKEN_BY: dict[str, str] = {
     "checkout_canceled": "checkout_open",
     "checkout_expired": "not_expired",
     "amount_changed": "amount_as_expected",
+    "out_of_stock": "stock",
     "merchant_order_already_paid": "merchant_order_unpaid",
 }
 
@@ -138,6 +151,15 @@ def paid_and_canceled(payment: str) -> PaidAndCanceled:
     """Return the refusal about a checkout that was canceled, and that money came for after all."""
     return PaidAndCanceled(
         f"The checkout was canceled, but the provider still created payment {payment} for it. Do"
+        " not pay again in another checkout. The merchant must review this payment.",
+        operation=None,
+    )
+
+
+def paid_before_change(payment: str) -> PaidAndCanceled:
+    """Return the error for a late payment whose cart has been replaced, so it can have no order."""
+    return PaidAndCanceled(
+        f"The provider created payment {payment} for this checkout as it was before a change. Do"
         " not pay again in another checkout. The merchant must review this payment.",
         operation=None,
     )

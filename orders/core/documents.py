@@ -264,8 +264,37 @@ class CompleteAttemptDocument(Document):
     request_id: str
 
 
+class ShippingRateDocument(Document):
+    """A shipping option that the store offers for a checkout. `amount` excludes tax."""
+
+    id: str
+    name: str
+    amount: Amount
+    description: str
+
+
+class AppliedDiscountDocument(Document):
+    """A discount code that the store applied, and the amount that it saves."""
+
+    code: str
+    amount: Amount
+
+
+class CheckoutMessageDocument(Document):
+    """A problem that the store found when it priced a checkout."""
+
+    type: Annotated[str, "An `error` prevents completion, and a `warning` does not."]
+    code: Annotated[
+        str,
+        "One of out_of_stock, item_unavailable, address_required, address_undeliverable,"
+        " shipping_option_unavailable, discount_code_invalid. New values may be added.",
+    ]
+    field: Annotated[str, "The request field to change."]
+    message: str
+
+
 class CheckoutSessionDocument(Document):
-    """A set of line items with a fixed total, and the status of its payment."""
+    """A set of line items with their total, and the status of its payment."""
 
     object: Literal["checkout_session"]
     id: str
@@ -292,6 +321,14 @@ class CheckoutSessionDocument(Document):
     complete_attempts: Annotated[
         list[CompleteAttemptDocument], "Oldest first. Not returned to agents."
     ] = OPTIONAL
+    version: Annotated[
+        int, "Counts the changes. This and the fields below are present if the store sets prices."
+    ] = OPTIONAL
+    shipping_option: Annotated[str | None, "The id of the option in the total."] = OPTIONAL
+    shipping_options: list[ShippingRateDocument] = OPTIONAL
+    discount_codes: Annotated[list[str], "The codes that were submitted."] = OPTIONAL
+    discounts: list[AppliedDiscountDocument] = OPTIONAL
+    messages: list[CheckoutMessageDocument] = OPTIONAL
 
 
 def checkout_document(
@@ -311,6 +348,16 @@ def checkout_document(
     )
     if for_merchant and checkout.provider_customers:
         document["provider_customers"] = checkout.provider_customers
+    if checkout.pricing is not None:
+        quote = checkout.pricing["quote"]
+        document |= {
+            "version": checkout.version,
+            "shipping_option": quote["shipping_option"] or None,
+            "shipping_options": quote["shipping_options"],
+            "discount_codes": checkout.pricing["discount_codes"],
+            "discounts": quote["discounts"],
+            "messages": checkout.pricing["messages"],
+        }
     return document
 
 

@@ -180,6 +180,11 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
         return sha256(spelt.encode()).hexdigest()[:16]
 
     @property
+    def pricing_store_id(self) -> int | None:
+        """The remote store that priced it; None if the catalogue or the merchant did."""
+        return self.pricing["store_id"] if self.pricing else None
+
+    @property
     def skus(self) -> list[str]:
         """Each line item's SKU; empty for an item without one."""
         return [item.get("sku", "") for item in self.line_items]

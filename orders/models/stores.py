@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from django.db import models
-from django.db.models import F, Q
+from django.db.models import Case, F, Q, Value, When
 from django.db.models.functions import Now
 
 from orders.models.merchants import Merchant
@@ -131,7 +131,8 @@ class StoreOrder(models.Model):
         changed = cls.objects.filter(
             order_id__in=order_ids, due_at=None, synced_sequence__lt=F("order__event_sequence")
         )
-        changed.update(state=cls.State.PENDING, detail="", due_at=Now(), pending_since=Now())
+        state = Case(When(state=cls.State.SYNCED, then=Value(cls.State.PENDING)), default="state")
+        changed.update(state=state, due_at=Now(), pending_since=Now())
 
     @classmethod
     def wake(cls, rows: models.QuerySet[StoreOrder]) -> int:

@@ -19,6 +19,7 @@ from orders.core.events import order_updated
 from orders.core.transitions import ends_refunded, preconditions, step
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order, OrphanCharge
 from orders.models.orders import all_money_is_back, is_in_stock
+from orders.payments import stock
 from orders.payments.reservations import follow_order
 from orders.search.searchable_fields import shipping_search
 
@@ -96,6 +97,8 @@ def voided(order: Order, *, origin: Origin) -> Rows:
     )
     charge.released_at = origin.now
     charge.save(update_fields=["released_at"])
+    if order.checkout.pricing is not None:
+        stock.release(order.checkout)
     if order.mandate_id:
         follow_order(order)
     return [line, *order_updated(order, origin=origin)]
@@ -132,6 +135,8 @@ def reopen_unless_held(checkout: CheckoutSession, *, ended_charge: Operation | N
         checkout, ended_charge
     ):
         checkout.reopen()
+        if checkout.pricing is not None:
+            stock.release(checkout)
 
 
 def give_up_lost_charges(checkout: CheckoutSession) -> None:

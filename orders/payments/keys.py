@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from django.conf import settings
-from django.db import transaction
+from django.db import connection, transaction
 
 from audit.models import MutationAttempt
 from audit.record import record
@@ -21,6 +21,7 @@ from orders.core.audit_lines import Origin
 from orders.core.checkout_rules import BROKEN_BY
 from orders.core.mandate_rules import MandateError
 from orders.errors import Refusal
+from orders.payments.plans import AskFirst
 from orders.payments.repeats import repeated_answer
 
 
@@ -112,10 +113,22 @@ def change_once(
 
     `change` is called with the key, or None for a claim without one. It locks, decides, and returns
     what is to be written. A mandate that it locks must be named, to be locked before the key.
+    It is called again after it raises `AskFirst`.
 
     Raises:
         KeyReused, and what `change` raises: then the key is free.
     """
+    while True:
+        try:
+            return _change_once(claim, change, mandate_id=mandate_id, now=now)
+        except AskFirst as missing:
+            connection.close()
+            missing.ask()
+
+
+def _change_once(
+    claim: Claim, change: Callable[[ClaimedKey | None], Change], *, mandate_id: str, now: datetime
+) -> Answer:
     with transaction.atomic(durable=True):
         locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
         key = claim_key(claim, operation_id="") if claim.key else None

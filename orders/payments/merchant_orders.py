@@ -9,6 +9,7 @@ from __future__ import annotations
 from itertools import chain
 
 from django.db import IntegrityError, transaction
+from django.db.models import Q
 
 from idempotency.rows import Rows, write
 from orders.base.constraints import violated_rule
@@ -37,6 +38,8 @@ def paid_by_another(checkout: CheckoutSession) -> CheckoutSession | None:
     )
     under_way = list(being_paid)
     orders = Order.objects.filter(merchant=merchant, merchant_order_id=merchant_order_id)
+    # A former store's numbers name other orders.
+    orders = orders.filter(Q(store_order=None) | Q(store_order__store=merchant.store_id))
     other_orders = (
         orders.exclude(checkout=checkout).select_related("checkout").order_by("created_at")
     )

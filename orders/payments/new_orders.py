@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import datetime
 from typing import Any
+
+from django.conf import settings
 
 from idempotency.rows import Rows
 from orders.core import events
 from orders.core.audit_lines import Origin
 from orders.core.transitions import step
-from orders.models import CheckoutSession, Operation, Order
+from orders.models import CheckoutSession, Operation, Order, StoreOrder
 from orders.models.orders import is_captured
+from orders.payments import stock
 from orders.search.searchable_fields import order_search
 from orders.search.similar_names import note_names
 
@@ -44,8 +48,24 @@ def create_order(
     note_names([order.buyer.get("name")])
     checkout.complete()
     rows: Rows = [order, checkout]
-    if is_paid and order.merchant.confirms_at_once:
+    if checkout.pricing is not None:
+        order.stock_available = stock.deduct(checkout, is_captured=is_paid)
+        store_id = checkout.pricing_store_id
+    else:  # A merchant that names its own order number has that order in its shop already.
+        store_id = None if order.merchant_order_id else order.merchant.store_id
+    if store_id is not None:
+        since = _may_have_had_order_since(charge, now=origin.now) if charge else None
+        rows.append(StoreOrder(order=order, store_id=store_id, may_exist_since=since))
+    if is_paid and order.stock_available and order.merchant.confirms_at_once:
         system = replace(origin, actor="system:auto-confirm")
         rows.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=system))
     rows.append(events.order_event(events.ORDER_CREATED, order, traceparent=origin.traceparent))
     return order, rows
+
+
+def _may_have_had_order_since(charge: Operation, *, now: datetime) -> datetime | None:
+    """A late charge may have had its order, and a store a copy of it, before a restore."""
+    if charge.root_id != charge.id:
+        return charge.purchase.created_at
+    is_late = charge.looks or now - charge.created_at > settings.SARVEX_STALE_AFTER
+    return charge.created_at if is_late else None

@@ -19,7 +19,7 @@ Seen = TypeVar("Seen")
 
 
 class AskFirst(Exception):
-    """A provider has to be asked before the decision, which no transaction waits for.
+    """A provider or store must be asked before the decision, which no transaction waits for.
 
     The transaction is rolled back, `ask` called, and everything begun again.
     """

@@ -15,6 +15,9 @@ from orders.search_words import vector
 
 log = structlog.get_logger(__name__)
 
+# Every attempt and change adds terms to its checkout, and PostgreSQL limits a vector to 1 MB.
+MAX_SEARCH_LENGTH = 100_000
+
 
 def _falls_back_to_id(build: Callable[..., str]) -> Callable[..., str]:
     """Index a row by its id alone if building its terms fails: search must not fail a payment."""
@@ -79,6 +82,13 @@ def checkout_search(checkout: CheckoutSession, charge: Operation | None = None) 
     )
 
 
+def add_checkout_search(checkout: CheckoutSession, charge: Operation | None = None) -> None:
+    """Add the checkout's current terms, and a charge's, to those that it already has."""
+    known = checkout.search or ""
+    if len(known) < MAX_SEARCH_LENGTH:
+        checkout.search = f"{known} {checkout_search(checkout, charge)}"
+
+
 def shipping_search(order: Order) -> str | None:
     """Return an order's words with those of its parcel; None while it has none at all."""
     if order.search is None:
@@ -87,6 +97,16 @@ def shipping_search(order: Order) -> str | None:
         merchant=order.merchant_id, texts=[order.carrier], ids=[order.tracking_number], marks=[]
     )
     return f"{order.search} {parcel}"
+
+
+def order_number_search(order: Order) -> str | None:
+    """Return an order's terms with its store's number; None while it has no terms at all."""
+    if order.search is None:
+        return None
+    number = [order.merchant_order_id]
+    return (
+        f"{order.search} {vector(merchant=order.merchant_id, texts=number, ids=number, marks=[])}"
+    )
 
 
 def total_mark(amount: int) -> str:

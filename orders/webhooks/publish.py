@@ -24,6 +24,7 @@ from orders.models import (
     Merchant,
     MerchantEvent,
     MerchantEventStream,
+    StoreOrder,
     WebhookDelivery,
     WebhookEndpoint,
 )
@@ -90,6 +91,7 @@ def _publish_next(merchant_ids: list[str]) -> int:
         events.append(_numbered(event, last[event.merchant]))
     MerchantEvent.objects.bulk_create(events)
     WebhookDelivery.objects.bulk_create(_deliveries(events))
+    StoreOrder.follow_changes({event.subject for event in waiting})
     OutboxEvent.objects.filter(id__in=[event.id for event in waiting]).update(delivered_at=Now())
     return len(events)
 

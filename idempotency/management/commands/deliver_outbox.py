@@ -6,7 +6,9 @@ import time
 from datetime import timedelta
 from typing import Any
 
+from django.conf import settings
 from django.core.management.base import BaseCommand, CommandParser
+from django.utils.module_loading import import_string
 
 from idempotency.delivery import deliver_due
 
@@ -33,5 +35,7 @@ class Command(BaseCommand):
                     f"{totals.delivered} delivered, {totals.failed} put off or parked"
                 )
             if options["once"]:
+                if count := import_string(settings.OUTBOX_STORE_SYNC)():
+                    self.stdout.write(f"{count} store syncs run")
                 return
             time.sleep(PAUSE)

@@ -18,11 +18,8 @@ from orders.payments.merchant_orders import follow_money
 from orders.payments.movements.base import Effect, origin_of
 from orders.payments.new_orders import create_order
 from orders.payments.prepared_charges import prepare_and_charge
-from orders.search.searchable_fields import checkout_search
+from orders.search.searchable_fields import add_checkout_search
 from orders.search.similar_names import note_names
-
-# Every attempt adds terms to its checkout, and PostgreSQL limits a vector to 1 MB.
-MAX_SEARCH_LENGTH = 100_000
 
 
 def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> Outcome:
@@ -123,10 +120,7 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
 def keep_findable(operation: Operation) -> None:
     """Have a checkout without an order found by what its charge was tried with."""
     note_names([operation.buyer.get("name")])
-    words = checkout_search(operation.purchase, operation)
-    known = operation.purchase.search or ""
-    if len(known) < MAX_SEARCH_LENGTH:
-        operation.purchase.search = f"{known} {words}"
+    add_checkout_search(operation.purchase, operation)
 
 
 def hold_stray(operation: Operation) -> None:

@@ -1,0 +1,117 @@
+"""Keep a cart and its store's quote in a checkout."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, replace
+from typing import Any
+
+import orjson
+
+from orders.checkouts.quoter import DatedQuote
+from orders.models import CheckoutSession
+from orders.stores.quotes import Cart, CartItem, Message, Quote, QuotedLine
+
+
+def cart_of(checkout: CheckoutSession) -> Cart:
+    """Return the buyer's current choices in a store-priced checkout."""
+    assert checkout.pricing is not None, "only a store-priced checkout has a cart"
+    return Cart(
+        items=_items(checkout.line_items),
+        address=checkout.shipping_address,
+        shipping_option=checkout.pricing["shipping_option"],
+        discount_codes=tuple(checkout.pricing["discount_codes"]),
+        email=checkout.buyer.get("email", ""),
+    )
+
+
+def changed_cart(cart: Cart, changes: Mapping[str, Any]) -> Cart:
+    """Return the cart with a request's fields in place of its own."""
+    if "line_items" in changes:
+        cart = replace(cart, items=_items(changes["line_items"]))
+    if "shipping_address" in changes:
+        cart = replace(cart, address=changes["shipping_address"])
+    if "shipping_option" in changes:
+        cart = replace(cart, shipping_option=changes["shipping_option"] or "")
+    if "discount_codes" in changes:
+        codes = {code.strip().casefold(): code.strip() for code in changes["discount_codes"]}
+        cart = replace(cart, discount_codes=tuple(filter(None, codes.values())))
+    if "buyer" in changes:
+        cart = replace(cart, email=changes["buyer"].get("email", ""))
+    return cart
+
+
+def priced_fields(quote: Quote) -> dict[str, Any]:
+    """Return the checkout's fields that a quote determines."""
+    return {
+        "line_items": [_line_item(line) for line in quote.lines],
+        "amount_subtotal": quote.subtotal,
+        "shipping_amount": quote.shipping_amount,
+        "tax_amount": quote.tax_amount,
+        "discount_amount": quote.discount_amount,
+        "amount_total": quote.total,
+    }
+
+
+def pricing_of(
+    cart: Cart,
+    dated: DatedQuote,
+    *,
+    store_id: int | None,
+    created_by: str,
+    available: Mapping[str, int],
+) -> dict[str, Any]:
+    """Return the value of `CheckoutSession.pricing`."""
+    messages = [*dated.quote.messages, *shortages(dated.quote, available)]
+    pricing = {
+        "store_id": store_id,
+        "created_by": created_by,
+        "shipping_option": cart.shipping_option,
+        "discount_codes": cart.discount_codes,
+        "quote": asdict(dated.quote),
+        "quoted_at": dated.quoted_at,
+        "messages": messages,
+    }
+    as_stored: dict[str, Any] = orjson.loads(orjson.dumps(pricing))
+    return as_stored
+
+
+def stock_counts(quote: Quote) -> dict[str, int]:
+    """Return the store's count of each SKU whose stock it tracks."""
+    return {line.sku: line.stock for line in quote.lines if line.stock is not None}
+
+
+def shortages(quote: Quote, available: Mapping[str, int]) -> list[Message]:
+    """Return an error for each line that needs more than is `available`."""
+    wanted: Counter[str] = Counter()
+    messages = []
+    for index, line in enumerate(quote.lines):
+        wanted[line.sku] += line.quantity
+        left = available.get(line.sku)
+        if left is not None and left < wanted[line.sku]:
+            text = (
+                f"Only {left} of {line.sku} left." if left > 0 else f"{line.sku} is out of stock."
+            )
+            field = f"line_items[{index}].quantity"
+            messages.append(Message(type="error", code="out_of_stock", field=field, message=text))
+    return messages
+
+
+def _items(line_items: Sequence[Mapping[str, Any]]) -> tuple[CartItem, ...]:
+    """Merge the lines that name the same SKU."""
+    quantities: Counter[str] = Counter()
+    for item in line_items:
+        quantities[item["sku"]] += item["quantity"]
+    return tuple(CartItem(sku=sku, quantity=quantity) for sku, quantity in quantities.items())
+
+
+def _line_item(line: QuotedLine) -> dict[str, Any]:
+    item = {
+        "sku": line.sku,
+        "name": line.name[:200] or line.sku,
+        "quantity": line.quantity,
+        "unit_amount": line.unit_amount,
+    }
+    is_rounded = line.subtotal != line.quantity * line.unit_amount
+    return item | {"amount_subtotal": line.subtotal} if is_rounded else item

@@ -1,0 +1,91 @@
+"""Get a store's quote for a cart from inside a transaction that must not wait for the store."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+
+import structlog
+
+from orders.clock import database_now
+from orders.core.checkout_rules import CheckoutInProgress
+from orders.errors import Refusal
+from orders.models import Merchant, Store
+from orders.payments.plans import AskFirst
+from orders.stores.base import StoreUnavailable, UnknownProducts
+from orders.stores.quotes import Cart, Quote
+from orders.stores.registry import connector_for, storefront_for
+from orders.stores.transport import time_limit
+
+log = structlog.get_logger(__name__)
+
+# Each further quote means that another request changed the checkout meanwhile.
+MAX_QUOTES = 3
+
+
+class StoreNotReached(Refusal):
+    """The store gave no price. The cause is logged, since it is not for an agent to see."""
+
+    code = "store_unavailable"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DatedQuote:
+    """A quote, and the database's time before the store was asked."""
+
+    quote: Quote
+    quoted_at: datetime
+
+
+class Quoter:
+    """The quotes of one request. A remote store has `timeout` seconds for each."""
+
+    def __init__(self, *, timeout: float) -> None:
+        self._timeout = timeout
+        self._results: list[tuple[int, Cart, DatedQuote | Exception]] = []
+
+    def quote(self, merchant: Merchant, cart: Cart) -> DatedQuote:
+        """Return the price at the merchant's current store.
+
+        Raises:
+            AskFirst: the transaction must end, and start again once the store has been asked.
+            UnknownProducts, StoreNotReached, CheckoutInProgress
+        """
+        if merchant.store_id is None:
+            return DatedQuote(quoted_at=database_now(), quote=storefront_for(merchant).quote(cart))
+        for store_id, quoted_cart, result in self._results:
+            if (store_id, quoted_cart) == (merchant.store_id, cart):
+                if isinstance(result, Exception):
+                    raise result
+                return result
+        if len(self._results) == MAX_QUOTES:
+            raise CheckoutInProgress(
+                "Other requests keep changing the checkout. This request was not processed.",
+                operation=None,
+            )
+        raise _QuoteNeeded(self, Store.objects.get(id=merchant.store_id), cart, database_now())
+
+    def fetch(self, store: Store, cart: Cart, now: datetime) -> None:
+        """Ask the store, outside any transaction, and keep its quote or error."""
+        result: DatedQuote | Exception
+        try:
+            with time_limit(self._timeout):
+                result = DatedQuote(quoted_at=now, quote=connector_for(store).quote(cart))
+        except UnknownProducts as error:
+            result = error
+        except StoreUnavailable as error:
+            log.warning("store_quote_failed", merchant=store.merchant_id, error=str(error))
+            result = StoreNotReached(
+                "The merchant's store could not price the checkout. Nothing was changed or"
+                " charged. Retry the request."
+            )
+        self._results.append((store.id, cart, result))
+
+
+class _QuoteNeeded(AskFirst):
+    def __init__(self, quoter: Quoter, store: Store, cart: Cart, now: datetime) -> None:
+        super().__init__()
+        self._quoter, self._arguments = quoter, (store, cart, now)
+
+    def ask(self) -> None:
+        self._quoter.fetch(*self._arguments)

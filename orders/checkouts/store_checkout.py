@@ -1,0 +1,185 @@
+"""Create and change checkouts that the merchant's store prices."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime, timedelta
+from typing import Any
+
+from django.conf import settings
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from idempotency.rows import Rows
+from orders.checkouts import pricing
+from orders.checkouts.create_checkout import open_checkout, refuse_unchargeable
+from orders.checkouts.quoter import Quoter
+from orders.core import audit_lines, locks
+from orders.core.answers import done
+from orders.core.checkout_rules import refuse_unless_open
+from orders.core.checkouts import checkout_as_it_stands, read_checkout
+from orders.core.restore_rules import refuse_after_restore
+from orders.errors import Invalid, NotFound, Refusal
+from orders.models import CheckoutSession, Merchant, StockHold
+from orders.payments import keys
+from orders.payments.keys import Change
+from orders.search.searchable_fields import add_checkout_search
+from orders.search.similar_names import note_names
+from orders.stores.base import UnknownProducts
+from orders.stores.quotes import Cart
+
+# A change to one of these makes a new version of the checkout.
+VERSIONED = (
+    "line_items",
+    "amount_total",
+    "shipping_amount",
+    "tax_amount",
+    "discount_amount",
+    "shipping_address",
+    "buyer",
+)
+
+
+def create_store_checkout(*, claim: Claim, fields: Mapping[str, Any], now: datetime) -> Answer:
+    """Open a checkout at the store's prices; 201 with the session. `fields` are the API's.
+
+    A retry under the same key gets the first response without another call to the store.
+
+    Raises:
+        Invalid: an unknown SKU, another currency than the store's, or an unchargeable total.
+        StoreNotReached, KeyReused
+    """
+    quoter = _quoter()
+
+    def create(key: ClaimedKey | None) -> Change:
+        merchant = Merchant.objects.get(id=claim.merchant)
+        checkout = CheckoutSession(
+            merchant=merchant,
+            currency=fields.get("currency", ""),
+            capture=fields.get("capture", CheckoutSession.Capture.AUTOMATIC),
+            metadata=fields.get("metadata", {}),
+            provider_customers=fields.get("provider_customers", {}),
+            expires_at=now + timedelta(seconds=fields.get("expires_in", 86_400)),
+            version=1,
+        )
+        if merchant.store_id and checkout.merchant_order_id:
+            message = "The store assigns the order number, so merchant_order_id cannot be set."
+            raise Invalid(message, errors={"metadata": [message]})
+        _price(checkout, Cart(items=()), fields, quoter=quoter, created_by=claim.actor)
+        return open_checkout(claim, checkout, now=now)
+
+    return keys.respond_once(claim, create, now=now)
+
+
+def update_checkout(*, claim: Claim, changes: Mapping[str, Any], now: datetime) -> Answer:
+    """Replace the given fields of an open checkout and price it again; 200 with the session.
+
+    Without changes it only takes over the store's current prices. Nothing else changes a price.
+
+    Raises:
+        NotFound: also for another agent's checkout.
+        Invalid: the merchant set the prices, or as for `create_store_checkout`.
+        CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutCanceled, CheckoutExpired,
+        ClosedAfterRestore, StoreNotReached, KeyReused
+    """
+    quoter = _quoter()
+
+    def update(key: ClaimedKey | None) -> Change:
+        checkout, created_by = _lock_changeable(claim, now=now)
+        before = _terms(checkout)
+        _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter, created_by=created_by)
+        rows: Rows = [checkout]
+        if _terms(checkout) != before:
+            checkout.version += 1
+            add_checkout_search(checkout)
+            note_names([checkout.buyer.get("name")])
+            entry = audit_lines.of_checkout(
+                claim, mutation_type="update_checkout", to_status="open", now=now
+            )
+            entry.handler_response = {
+                "version": checkout.version,
+                "amount_total": checkout.amount_total,
+                "currency": checkout.currency,
+            }
+            rows.append(entry)
+        document = checkout_as_it_stands(checkout, actor=claim.actor, now=now)
+        return Change(rows=rows, answer=done(document), result_id=checkout.id)
+
+    try:
+        response = keys.change_once(claim, update, now=now)
+    except Refusal as error:
+        keys.note_checkout_refusal(claim, error, mutation_type="update_checkout", now=now)
+        raise
+    return keys.finish(claim, response, now=now)
+
+
+def _quoter() -> Quoter:
+    return Quoter(timeout=settings.SARVEX_PROVIDER_TIMEOUT.total_seconds())
+
+
+def _lock_changeable(claim: Claim, *, now: datetime) -> tuple[CheckoutSession, str]:
+    """Return the locked checkout and its creator, if the claim's actor may change it now."""
+    checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
+    if checkout is None:
+        raise NotFound("No such checkout.")
+    if checkout.pricing is None:
+        raise Invalid(
+            "The merchant set this checkout's prices, so it cannot be changed. Create a new one."
+        )
+    created_by: str = checkout.pricing["created_by"]
+    are_agents = created_by.startswith("agent:") and claim.actor.startswith("agent:")
+    if are_agents and created_by != claim.actor:
+        raise NotFound("No such checkout.")
+    refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
+    refuse_after_restore(checkout.merchant)
+    return checkout, created_by
+
+
+def _terms(checkout: CheckoutSession) -> list[Any]:
+    assert checkout.pricing is not None
+    choices = checkout.pricing["quote"]["shipping_option"], checkout.pricing["discount_codes"]
+    return [*choices, *(getattr(checkout, name) for name in VERSIONED)]
+
+
+def _price(
+    checkout: CheckoutSession,
+    cart: Cart,
+    changes: Mapping[str, Any],
+    *,
+    quoter: Quoter,
+    created_by: str,
+) -> None:
+    """Set the checkout's cart and amounts from the store's quote for the changed cart."""
+    merchant, cart = checkout.merchant, pricing.changed_cart(cart, changes)
+    try:
+        dated = quoter.quote(merchant, cart)
+    except UnknownProducts as error:
+        raise _unknown_products(error, changes.get("line_items") or checkout.line_items) from error
+    quote = dated.quote
+    if checkout.currency not in ("", quote.currency):
+        message = f"The store's prices are in {quote.currency}, not in {checkout.currency}."
+        raise Invalid(message, errors={"currency": [message]})
+    refuse_unchargeable(merchant.id, quote.total, quote.currency)
+    counts = pricing.stock_counts(quote)
+    since = dated.quoted_at if merchant.store_id else None
+    held = StockHold.held(merchant, list(counts), counted_at=since)
+    for name, value in pricing.priced_fields(quote).items():
+        setattr(checkout, name, value)
+    checkout.currency, checkout.shipping_address = quote.currency, cart.address
+    checkout.buyer = changes.get("buyer", checkout.buyer)
+    checkout.pricing = pricing.pricing_of(
+        cart,
+        dated,
+        store_id=merchant.store_id,
+        created_by=created_by,
+        available={sku: count - held.get(sku, 0) for sku, count in counts.items()},
+    )
+
+
+def _unknown_products(error: UnknownProducts, line_items: list[dict[str, Any]]) -> Invalid:
+    errors = {
+        f"line_items[{index}].sku": ["The store has no product for sale with this SKU."]
+        for index, item in enumerate(line_items)
+        if item["sku"] in error.skus
+    }
+    return Invalid(f"The store does not sell {error}.", errors=errors)

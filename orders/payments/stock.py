@@ -1,0 +1,102 @@
+"""Hold a store-priced checkout's stock at accept, then deduct or release it.
+
+Every function runs under the checkout's lock. Stock is locked after the order and before a
+mandate's daily sums, always in SKU order.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping
+from datetime import datetime
+
+from django.db import connection
+from django.db.models import F
+from django.db.models.functions import Now
+
+from idempotency.rows import Rows
+from orders.models import CheckoutSession, Product, StockHold
+
+
+def quantities(checkout: CheckoutSession) -> Counter[str]:
+    """Return how many of each SKU a store-priced checkout buys."""
+    counts: Counter[str] = Counter()
+    for item in checkout.line_items:
+        counts[item["sku"]] += item["quantity"]
+    return counts
+
+
+def lock_available(
+    checkout: CheckoutSession, *, counts: Mapping[str, int], counted_at: datetime
+) -> dict[str, int]:
+    """Lock the checkout's tracked SKUs and return how many of each are not held by others.
+
+    `counts` are a remote store's stock levels at `counted_at`. The catalogue's are read here.
+    """
+    merchant = checkout.merchant
+    if merchant.store_id is None:
+        counts = _lock_products(checkout)
+    else:
+        with connection.cursor() as cursor:
+            for sku in sorted(counts):
+                name = f"stock:{merchant.store_id}:{sku}"
+                cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])
+    if not counts:
+        return {}
+    # A separate statement, so that it sees the holds of whoever had the lock before.
+    since = counted_at if merchant.store_id else None
+    held = StockHold.held(merchant, list(counts), counted_at=since)
+    return {sku: count - held.get(sku, 0) for sku, count in counts.items()}
+
+
+def holds(checkout: CheckoutSession, tracked: Mapping[str, int]) -> Rows:
+    """Return a new hold for each of the checkout's SKUs that is in `tracked`."""
+    return [
+        StockHold(
+            checkout=checkout,
+            merchant_id=checkout.merchant_id,
+            store_id=checkout.pricing_store_id,
+            sku=sku,
+            quantity=quantity,
+        )
+        for sku, quantity in quantities(checkout).items()
+        if sku in tracked
+    ]
+
+
+def deduct(checkout: CheckoutSession, *, is_captured: bool) -> bool:
+    """Take a paid checkout's items from the catalogue, and return whether there were enough.
+
+    A late charge has no hold, and is deducted all the same. A remote store deducts its own stock.
+    """
+    if checkout.pricing_store_id is not None:
+        return True
+    counts, wanted = _lock_products(checkout), quantities(checkout)
+    for sku in counts:
+        _add(checkout, sku, -wanted[sku])
+    checkout.stock_holds.all().delete()
+    if not is_captured:  # a void must know what to put back
+        StockHold.objects.bulk_create(holds(checkout, counts))  # type: ignore[arg-type]
+        checkout.stock_holds.update(taken_at=Now())
+    return all(count >= wanted[sku] for sku, count in counts.items())
+
+
+def release(checkout: CheckoutSession) -> None:
+    """End the holds of a checkout that was not paid, and put back what the catalogue deducted."""
+    deducted = checkout.stock_holds.filter(store=None, taken_at__isnull=False)
+    for sku, quantity in sorted(deducted.values_list("sku", "quantity")):
+        _add(checkout, sku, quantity)
+    checkout.stock_holds.all().delete()
+
+
+def _lock_products(checkout: CheckoutSession) -> dict[str, int]:
+    products = Product.objects.select_for_update(no_key=True).filter(
+        merchant_id=checkout.merchant_id, sku__in=quantities(checkout), stock__isnull=False
+    )
+    counts = products.order_by("sku").values_list("sku", "stock")
+    return {sku: count for sku, count in counts if count is not None}
+
+
+def _add(checkout: CheckoutSession, sku: str, quantity: int) -> None:
+    product = Product.objects.filter(merchant_id=checkout.merchant_id, sku=sku)
+    product.update(stock=F("stock") + quantity)

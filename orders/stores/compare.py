@@ -1,0 +1,76 @@
+"""Compare an order with a store's copy. Pure functions."""
+
+from __future__ import annotations
+
+from hashlib import sha256
+
+from orders.currencies import format_amount, is_currency
+from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
+
+
+def is_closed(order: OrderSnapshot) -> bool:
+    """Whether the order was voided or fully refunded, so the store may as well delete its copy."""
+    return order.is_cancelled or (order.refunded > 0 and order.kept <= 0)
+
+
+def differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
+    """Return one sentence for each way in which the store's copy is wrong."""
+    if stored.status == StoredStatus.DELETED:
+        return [] if is_closed(order) else ["The order is in the store's trash."]
+    return [*_amount_differences(order, stored), *filter(None, [_status_difference(order, stored)])]
+
+
+def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
+    """Return the refunds to write, oldest first.
+
+    They never take the store's sum above the real one: its staff may have entered a refund by
+    hand, and a refund that the bank returned stays recorded.
+    """
+    recorded = {refund.reference for refund in stored.refunds}
+    room, missing = order.refunded - stored.refunded, []
+    for refund in order.refunds:
+        if refund.reference not in recorded and refund.amount <= room:
+            missing.append(refund)
+            room -= refund.amount
+    return missing
+
+
+def digest(stored: StoredOrder) -> str:
+    """Return a value that changes whenever a sync could come to another result."""
+    facts = (stored.number, stored.status.value, stored.is_paid, stored.currency, stored.total)
+    return sha256(repr((*facts, stored.refunded)).encode()).hexdigest()[:32]
+
+
+def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
+    def money(amount: int) -> str:
+        return format_amount(amount, order.currency)
+
+    charged = order.kept + order.refunded if order.is_paid else order.total
+    if stored.total is None or not is_currency(stored.currency):
+        return [f"The store's total cannot be read as an amount. It should be {money(charged)}."]
+    sentences = []
+    if (stored.total, stored.currency) != (charged, order.currency):
+        total = format_amount(stored.total, stored.currency)
+        sentences.append(f"The store's total is {total}, but the payment is {money(charged)}.")
+    if stored.refunded != order.refunded and stored.currency == order.currency:
+        sentences.append(
+            f"The store shows {money(stored.refunded)} as refunded, but it should be"
+            f" {money(order.refunded)}."
+        )
+    return sentences
+
+
+def _status_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
+    if stored.status == StoredStatus.CANCELLED:
+        if is_closed(order) or not order.total:
+            return ""
+        undone = "refunded" if order.is_paid else "voided"
+        return f"The order is cancelled in the store, but the payment has not been {undone}."
+    if order.is_cancelled:
+        return f"The payment was voided, but the order is {stored.status} in the store."
+    if not order.is_paid and (stored.is_paid or stored.status == StoredStatus.SHIPPED):
+        state = "shipped" if stored.status == StoredStatus.SHIPPED else "paid"
+        return f"The order is {state} in the store, but the payment has not been captured."
+    if order.is_paid and not stored.is_paid and stored.status == StoredStatus.OPEN:
+        return "The store has not marked the order as paid."
+    return ""

@@ -1,0 +1,81 @@
+"""Ask each store which orders changed, and schedule a sync for those."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from functools import partial
+
+import structlog
+from django.db import transaction
+from django.db.models import Exists, OuterRef
+from django.db.models.functions import Now
+
+from orders.base import storable
+from orders.clock import database_now
+from orders.models import Store, StoreOrder
+from orders.stores import health
+from orders.stores.base import StoreError
+from orders.stores.compare import digest
+from orders.stores.records import Changes
+from orders.stores.registry import connector_for
+from orders.stores.sync import Database
+from orders.stores.transport import time_limit
+
+log = structlog.get_logger(__name__)
+
+INTERVAL = timedelta(seconds=30)
+# Less than the interval, so that two polls of one store do not overlap.
+TIME_LIMIT = 25.0  # seconds
+# A store is polled for so long after its last order.
+ACTIVE_FOR = timedelta(days=180)
+# A deducted hold matters only to older quotes, and none is used for as long as this.
+HOLDS_KEPT_FOR = timedelta(hours=1)
+
+
+@transaction.atomic(durable=True)
+def claim_due(*, limit: int) -> list[tuple[Store, datetime]]:
+    """Return the stores to poll now, each with the database's time."""
+    recent = StoreOrder.objects.filter(store=OuterRef("id"), created_at__gte=Now() - ACTIVE_FOR)
+    due = Store.objects.select_for_update(skip_locked=True, no_key=True).filter(
+        Exists(recent), poll_due_at__lte=Now()
+    )
+    stores = list(due.order_by("poll_due_at")[:limit])
+    if not stores:
+        return []
+    now = database_now()
+    Store.objects.filter(id__in=[store.id for store in stores]).update(poll_due_at=now + INTERVAL)
+    return [(store, now) for store in stores]
+
+
+def poll(store: Store, now: datetime, database: Database) -> None:
+    """Read one batch of a store's changes. After a failure the next poll reads it again."""
+    try:
+        with time_limit(TIME_LIMIT):
+            connector = connector_for(store)
+            changes = connector.list_changes(store.poll_cursor, within=now - store.created_at)
+    except StoreError as error:
+        log.warning("store_poll_failed", merchant=store.merchant_id, error=str(error))
+        database(partial(health.record_failure, store, storable.text(error, most=1000)))
+    else:
+        database(partial(_record, store, changes))
+
+
+def _record(store: Store, changes: Changes) -> None:
+    """Wake the changed orders before the cursor moves, so that a crash loses none."""
+    digests = {(copy.order_id, copy.id): digest(copy) for copy in changes.orders}
+    rows = store.orders.filter(order_id__in={order_id for order_id, _ in digests})
+    changed = [
+        order_id
+        for order_id, stored_id, known in rows.values_list("order", "stored_id", "stored_digest")
+        if not stored_id or digests.get((order_id, stored_id), known) != known
+    ]
+    if changed:
+        StoreOrder.wake(store.orders.filter(order_id__in=changed))
+    has_more = changes.has_more and changes.cursor != store.poll_cursor
+    Store.objects.filter(id=store.id).update(
+        poll_cursor=changes.cursor, **({"poll_due_at": Now()} if has_more else {})
+    )
+    health.record_success(store)
+    store.stock_holds.filter(
+        merchant_id=store.merchant_id, taken_at__lt=Now() - HOLDS_KEPT_FOR
+    ).delete()

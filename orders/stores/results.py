@@ -1,0 +1,151 @@
+"""Record how a sync ended, and what the store's copy means for the order."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from random import SystemRandom
+
+from django.db import transaction
+from django.db.models import F
+from django.db.models.functions import Coalesce, Least, Now
+from django.utils import timezone
+
+from idempotency.rows import write
+from orders.base import storable
+from orders.core import audit_lines, events, locks
+from orders.core.audit_lines import Origin
+from orders.models import Order, StockHold, StoreOrder
+from orders.models.orders import is_captured
+from orders.payments import balance
+from orders.search.searchable_fields import order_number_search
+from orders.stores import health
+from orders.stores.compare import differences, digest, is_closed
+from orders.stores.leases import Lease
+from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
+
+State = StoreOrder.State
+
+ACTOR = "system:store"
+MAX_BACKOFF = 30  # seconds
+AFTER_REJECTION = timedelta(minutes=15)
+MAX_DETAIL = 1000
+WAITING = "The store did not confirm a write. Sarvex is checking for it before it tries again."
+
+_random = SystemRandom()
+
+
+@transaction.atomic(durable=True)
+def record_copy(lease: Lease, snapshot: OrderSnapshot, stored: StoredOrder | None) -> None:
+    """End a sync that wrote everything. If the order changed meanwhile, it stays due."""
+    order = locks.order(lease.row.order_id)
+    row = lease.own_row.select_for_update(no_key=True).first()
+    if row is None:
+        return
+    is_current = order.event_sequence == lease.row.order.event_sequence
+    if stored is not None and stored.status != StoredStatus.DELETED:
+        _take_number(order, stored)
+        _take_shipment(order, stored)
+        if stored.is_paid or stored.status != StoredStatus.OPEN:
+            holds = StockHold.objects.filter(checkout_id=order.checkout_id, taken_at=None)
+            holds.filter(store_id=row.store_id).update(taken_at=Now())
+    if stored is not None:
+        row.stored_id, row.stored_digest = stored.id, digest(stored)
+    now = timezone.now()
+    if is_current:
+        row.state, row.detail = _verdict(snapshot, stored)
+        row.synced_sequence, row.synced_at, row.pending_since = order.event_sequence, now, None
+    elif row.state in (State.SYNCED, State.PENDING):
+        row.state, row.detail, row.pending_since = State.PENDING, "", now
+    if is_current and row.wakeups == lease.row.wakeups:
+        row.due_at = None
+    row.lease_until, row.failures = None, 0
+    if not lease.row.unconfirmed_write:  # this sync's own writes were all confirmed
+        row.unconfirmed_write, row.unconfirmed_until = "", None
+    row.save()
+    health.record_success(lease.row.store)
+
+
+def record_failure(lease: Lease, error: str) -> None:
+    """End a sync that the store did not complete, and try again soon."""
+    error = storable.text(error, most=MAX_DETAIL)
+    _postpone(lease, Now() + _backoff(lease), error)
+    health.record_failure(lease.row.store, error)
+
+
+def record_waiting(lease: Lease) -> None:
+    """Look again soon, and at the latest when the write may be repeated."""
+    _postpone(lease, Least(Now() + _backoff(lease), F("unconfirmed_until")), WAITING)
+    health.record_success(lease.row.store)
+
+
+@transaction.atomic(durable=True)
+def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> None:
+    """End a sync with a write that the store refused. It is retried, but rarely."""
+    order = locks.order(lease.row.order_id)
+    is_own = lease.own_row.update(
+        state=State.REJECTED,
+        detail=storable.text(error, most=MAX_DETAIL),
+        due_at=Now() + AFTER_REJECTION,
+        lease_until=None,
+        pending_since=Coalesce("pending_since", Now()),
+    )
+    if is_own and stored is not None:
+        _take_number(order, stored)
+        _take_shipment(order, stored)
+    health.record_success(lease.row.store)
+
+
+def _postpone(lease: Lease, due_at: object, detail: str) -> None:
+    """Keep a state that a person must look at: a failed call says nothing new about it."""
+    is_open = lease.row.state in (State.PENDING, State.SYNCED)
+    lease.own_row.update(
+        due_at=due_at,
+        lease_until=None,
+        failures=F("failures") + 1,
+        pending_since=Coalesce("pending_since", Now()),
+        **({"state": State.PENDING, "detail": detail} if is_open else {}),
+    )
+
+
+def _backoff(lease: Lease) -> timedelta:
+    longest = min(2 ** min(lease.row.failures, 10), MAX_BACKOFF)
+    return timedelta(seconds=longest * _random.uniform(0.5, 1))
+
+
+def _verdict(snapshot: OrderSnapshot, stored: StoredOrder | None) -> tuple[str, str]:
+    if stored is None or stored.status == StoredStatus.DELETED:
+        if is_closed(snapshot):
+            return State.SYNCED, ""
+        where = "is in the store's trash" if stored else "was deleted in the store"
+        return State.MISSING, f"The order {where}."
+    sentences = differences(snapshot, stored)
+    return (State.DIFFERS, " ".join(sentences)) if sentences else (State.SYNCED, "")
+
+
+def _origin() -> Origin:
+    return Origin(actor=ACTOR, request_id="", traceparent="", now=timezone.now())
+
+
+def _take_number(order: Order, stored: StoredOrder) -> None:
+    number = storable.text(stored.number, most=500) or stored.id
+    if order.merchant_order_id == number:
+        return
+    order.merchant_order_id, origin = number, _origin()
+    order.search = order_number_search(order)
+    facts = {"stored_id": stored.id, "number": number}
+    entry = audit_lines.of_order(order, "store_order", origin=origin, handler_response=facts)
+    write([entry, *events.order_updated(order, origin=origin)])
+
+
+def _take_shipment(order: Order, stored: StoredOrder) -> None:
+    """Ship the order if the store has. That is a fact, so no warning stands in its way."""
+    if stored.status != StoredStatus.SHIPPED or not is_captured(order):
+        return
+    origin = _origin()
+    if order.status == Order.Status.CREATED:
+        order.stock_available = True
+        write(balance.confirm(order, origin=origin))
+    if order.status == Order.Status.CONFIRMED:
+        carrier = storable.text(stored.carrier, most=100) or None
+        tracking_number = storable.text(stored.tracking_number, most=200) or None
+        write(balance.ship(order, carrier, tracking_number, origin=origin))

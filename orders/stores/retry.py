@@ -1,0 +1,49 @@
+"""Retry an order's sync at a person's request."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from django.db import transaction
+from django.db.models import F
+from django.db.models.functions import Now
+
+from audit.record import record
+from orders.core import audit_lines, locks
+from orders.core.audit_lines import Origin
+from orders.errors import NotFound
+from orders.models import Store, StoreOrder
+
+
+@transaction.atomic(durable=True)
+def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
+    """Sync an order now. A `missing` one is searched for, and written again if it is not there.
+
+    This never shortens the wait after an unconfirmed write.
+
+    Raises:
+        NotFound: the order has no store.
+    """
+    order = locks.order(order_id)
+    rows = StoreOrder.objects.filter(order=order)
+    row = rows.select_for_update(no_key=True).first()
+    if row is None:
+        raise NotFound("The order is not written to a store.")
+    if row.state == StoreOrder.State.MISSING:
+        rows.update(
+            state=StoreOrder.State.PENDING,
+            detail="",
+            stored_id="",
+            may_exist_since=order.checkout.created_at,
+            due_at=Now(),
+            pending_since=Now(),
+            claims=F("claims") + 1,  # a running sync still reads the deleted copy
+            lease_until=None,
+        )
+    StoreOrder.wake(rows)
+    Store.objects.filter(id=row.store_id).update(paused_until=None)
+    origin = Origin(actor=actor, request_id="", traceparent="", now=now)
+    facts = {"state": row.state}
+    record(
+        [audit_lines.of_order(order, "retry_store_order", origin=origin, handler_response=facts)]
+    )

@@ -1,0 +1,124 @@
+"""Sync and poll stores in threads. One more thread does all of their database work."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
+from functools import partial
+from threading import Event
+from typing import TypeVar
+
+import structlog
+from django.db import Error, connection
+
+from orders.models import Store
+from orders.stores import leases, poll
+from orders.stores.health import FAILURES_BEFORE_PAUSE
+from orders.stores.leases import Lease
+from orders.stores.sync import sync_order
+from orders.webhooks.publish import publish_events
+
+log = structlog.get_logger(__name__)
+
+Result = TypeVar("Result")
+
+SYNC_THREADS, FAILING_THREADS, POLL_THREADS = 128, 32, 32
+BATCH_SIZE = 32
+# Seconds between two looks at what is due, and between two renewals and rounds of polls.
+IDLE, TICK = 0.25, 1.0
+# Seconds for running work when the process is asked to stop. The rest is taken over later.
+GRACE = 2.0
+
+
+class StoreSender:
+    """One process's store work. Any number of processes may run at once, anywhere."""
+
+    def __init__(self) -> None:
+        self._syncs: dict[Future[None], Lease] = {}
+        self._polls: set[Future[None]] = set()
+        self._threads = ThreadPoolExecutor(SYNC_THREADS + POLL_THREADS, "stores")
+        self._database_thread = ThreadPoolExecutor(1, "stores-database")
+        self._has_stores = False
+
+    def run(self, stop: Event, *, once: bool = False) -> int:
+        """Work until told to stop, or with `once` until nothing is due; return how many syncs."""
+        count, next_tick = 0, 0.0
+        while not stop.is_set():
+            try:
+                if once or time.monotonic() >= next_tick:
+                    next_tick = time.monotonic() + TICK
+                    self._tick()
+                count += self._start_syncs() if self._has_stores else 0
+            except Error:
+                if once:
+                    raise
+                log.exception("store_work_not_claimed")  # it is still due when the database is back
+            if self._syncs or self._polls:
+                wait([*self._syncs, *self._polls], IDLE, FIRST_COMPLETED)
+                self._forget_finished()
+            elif once:
+                break
+            else:
+                stop.wait(IDLE)
+        wait([*self._syncs, *self._polls], GRACE)
+        self._threads.shutdown(wait=False)
+        self._database(lambda: connection.close())  # resolved in that thread
+        self._database_thread.shutdown(wait=False)
+        return count
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether a thread still waits for a store, and would keep the process alive."""
+        return not all(future.done() for future in [*self._syncs, *self._polls])
+
+    def _tick(self) -> None:
+        self._has_stores = self._has_stores or self._database(Store.objects.exists)
+        if not self._has_stores:
+            return
+        self._database(partial(leases.renew, list(self._syncs.values())))
+        room = POLL_THREADS - len(self._polls)
+        for store, now in self._database(partial(poll.claim_due, limit=room)):
+            self._polls.add(self._threads.submit(poll.poll, store, now, self._database))
+
+    def _start_syncs(self) -> int:
+        failing = sum(
+            lease.row.store.failures >= FAILURES_BEFORE_PAUSE for lease in self._syncs.values()
+        )
+        claimed = self._database(
+            partial(
+                leases.claim_due,
+                limit=min(BATCH_SIZE, SYNC_THREADS - len(self._syncs)),
+                with_failing=failing < FAILING_THREADS,
+            )
+        )
+        for lease in claimed:
+            self._syncs[self._threads.submit(sync_order, lease, self._database)] = lease
+        return len(claimed)
+
+    def _forget_finished(self) -> None:
+        for future in [future for future in (*self._syncs, *self._polls) if future.done()]:
+            self._syncs.pop(future, None)
+            self._polls.discard(future)
+            if error := future.exception():  # an order is claimed again when its lease ends
+                log.error("store_work_failed", exc_info=error)
+
+    def _database(self, work: Callable[[], Result], /) -> Result:
+        return self._database_thread.submit(_reconnecting, work).result()
+
+
+def _reconnecting(work: Callable[[], Result]) -> Result:
+    try:
+        return work()
+    except Error:
+        connection.close()
+        raise
+
+
+def sync_due() -> int:
+    """Do all store work that is due now, and return the number of syncs."""
+    if not Store.objects.exists():
+        return 0
+    while publish_events():
+        pass
+    return StoreSender().run(Event(), once=True)

@@ -1,0 +1,140 @@
+"""Bring a store's copy of one order up to date, writing nothing twice.
+
+A sync reads the copy and writes only what it lacks: the order, then its payment or cancellation,
+then its refunds. Each write is announced in the database first. If its outcome stays unknown, the
+next sync looks for it, and does not take its absence as proof while it could still be running.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import Protocol, TypeVar
+
+import structlog
+
+from audit.masking import error_line
+from orders.stores import results, writes
+from orders.stores.base import (
+    Connector,
+    StoreError,
+    StoreUnavailable,
+    WriteRejected,
+    WriteUnconfirmed,
+)
+from orders.stores.compare import unrecorded_refunds
+from orders.stores.leases import Lease
+from orders.stores.records import StoredOrder, StoredStatus
+from orders.stores.registry import connector_for
+from orders.stores.transport import time_limit
+
+log = structlog.get_logger(__name__)
+
+Result = TypeVar("Result")
+
+
+class Database(Protocol):
+    """Runs a function that needs the database, so that a slow store holds no connection."""
+
+    def __call__(self, work: Callable[[], Result], /) -> Result: ...
+
+
+class WriteMayBeRunning(Exception):
+    """An unconfirmed write is not visible in the store, and it is too early to repeat it."""
+
+
+def sync_order(lease: Lease, database: Database) -> None:
+    """Sync a leased order and record the result. A failure leaves the order due."""
+    sync = _Sync(lease, database)
+    try:
+        stored = sync.run(connector_for(lease.row.store))
+        database(partial(results.record_copy, lease, sync.order, stored))
+    except writes.LeaseLost:
+        log.warning("store_lease_lost", order=lease.row.order_id)
+    except WriteMayBeRunning:
+        database(partial(results.record_waiting, lease))
+    except WriteRejected as error:
+        log.warning("store_write_rejected", order=lease.row.order_id, error=str(error))
+        database(partial(results.record_rejection, lease, str(error), sync.stored))
+    except StoreError as error:
+        log.warning("store_sync_failed", order=lease.row.order_id, error=str(error))
+        database(partial(results.record_failure, lease, str(error)))
+    except Exception as error:
+        log.exception("store_sync_crashed", order=lease.row.order_id)
+        database(partial(results.record_failure, lease, error_line(error)))
+
+
+class _Sync:
+    def __init__(self, lease: Lease, database: Database) -> None:
+        self._lease, self._database = lease, database
+        self.order = database(lease.snapshot)
+        self.stored: StoredOrder | None = None
+
+    def run(self, connector: Connector) -> StoredOrder | None:
+        """Return the copy as it is in the end, or None if the store has deleted it for good."""
+        self._connector, order = connector, self.order
+        stored = self.stored = self._find_or_create()
+        if stored is None or stored.status == StoredStatus.DELETED:
+            return stored
+        if stored.status == StoredStatus.OPEN and order.is_cancelled:
+            stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
+        elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
+            stored = self._write("pay", partial(connector.record_payment, order, stored))
+        refunds = unrecorded_refunds(order, stored)
+        for refund in refunds:
+            name = f"refund {refund.reference}"
+            self._write(name, partial(connector.record_refund, order, stored, refund))
+            stored = self.stored = replace(stored, refunds=(*stored.refunds, refund))
+        return connector.read_order(order.order_id, stored.id) if refunds else stored
+
+    def _find_or_create(self) -> StoredOrder | None:
+        row, connector, order_id = self._lease.row, self._connector, self.order.order_id
+        if row.stored_id:
+            return connector.read_order(order_id, row.stored_id)
+        if row.may_exist_since:
+            copies = connector.find_orders(
+                order_id, within=self._lease.claimed_at - row.may_exist_since
+            )
+            if live := [copy for copy in copies if copy.status != StoredStatus.DELETED]:
+                return connector.read_order(order_id, min(live, key=_preference).id)
+        return self._write(writes.CREATE, partial(connector.create_order, self.order))
+
+    def _write(self, name: str, send: Callable[[], Result]) -> Result:
+        if self._earlier_write_may_be_running():
+            raise WriteMayBeRunning
+        # The limit starts before the announcement, so no request outlasts the announced time.
+        with time_limit(writes.time_limit().total_seconds()):
+            self._database(partial(writes.announce, self._lease, name, self.stored))
+            try:
+                result = send()
+            except WriteUnconfirmed:
+                self._database(partial(writes.record_unconfirmed, self._lease))
+                raise
+            except (StoreUnavailable, WriteRejected):
+                self._database(partial(writes.withdraw, self._lease))
+                raise
+        self._lease.row.unconfirmed_write = ""
+        if isinstance(result, StoredOrder):
+            self.stored = result
+        return result
+
+    def _earlier_write_may_be_running(self) -> bool:
+        """The store was read after `claimed_at`, so only a wait that ended before it counts."""
+        row, stored = self._lease.row, self.stored
+        until, name = row.unconfirmed_until, row.unconfirmed_write
+        if not name or until is None or until <= self._lease.claimed_at:
+            return False
+        return not (self._connector.deduplicates or (stored and name in _visible_writes(stored)))
+
+
+def _preference(copy: StoredOrder) -> tuple[bool, bool]:
+    """Of several copies, keep the one that the store's staff work with."""
+    return copy.status == StoredStatus.CANCELLED, not copy.is_paid
+
+
+def _visible_writes(stored: StoredOrder) -> set[str]:
+    names = {writes.CREATE, *(f"refund {refund.reference}" for refund in stored.refunds)}
+    if stored.is_paid:
+        names.add("pay")
+    return names | {"cancel"} if stored.status == StoredStatus.CANCELLED else names

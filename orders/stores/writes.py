@@ -1,0 +1,47 @@
+"""Announce each write to a store before it is sent, so that a crash cannot hide it."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from django.conf import settings
+from django.db.models.functions import Coalesce, Now
+
+from orders.stores.leases import Lease
+from orders.stores.records import StoredOrder
+
+CREATE = "create"
+
+
+class LeaseLost(Exception):
+    """Another process is syncing the order now."""
+
+
+def time_limit() -> timedelta:
+    """Return how long a write may take, including any reads that it needs."""
+    limit: timedelta = 2 * settings.SARVEX_PROVIDER_TIMEOUT
+    return limit
+
+
+def announce(lease: Lease, name: str, stored: StoredOrder | None) -> None:
+    """Commit that a write is about to start. Raises `LeaseLost`."""
+    copy = (
+        {"stored_id": stored.id}
+        if stored
+        else {"may_exist_since": Coalesce("may_exist_since", Now())}
+    )
+    until = Now() + time_limit() + settings.SARVEX_STALE_AFTER
+    if not lease.own_row.update(unconfirmed_write=name, unconfirmed_until=until, **copy):
+        raise LeaseLost
+
+
+def record_unconfirmed(lease: Lease) -> None:
+    """Count the wait from now, when the request was given up."""
+    lease.own_row.update(unconfirmed_until=Now() + settings.SARVEX_STALE_AFTER)
+
+
+def withdraw(lease: Lease) -> None:
+    """Record that the announced write did nothing."""
+    lease.own_row.update(
+        unconfirmed_write="", unconfirmed_until=None, may_exist_since=lease.row.may_exist_since
+    )
