@@ -1,0 +1,1 @@
+"""Any store that implements the signed HTTP contract."""

@@ -1,0 +1,109 @@
+"""The order that Sarvex sends to a store, and the copy that the store returns."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from datetime import UTC
+from typing import Any
+
+from orders.stores.http.fields import Fields
+from orders.stores.http.pricing import MAX_CURSOR
+from orders.stores.quotes import Quote, QuotedLine
+from orders.stores.records import Changes, OrderSnapshot, Refund, StoredOrder, StoredStatus
+
+
+def order_document(order: OrderSnapshot) -> dict[str, Any]:
+    """Return the `order` of order.create. It leaves out what payments and refunds change."""
+    quoted = {line.sku: line for line in order.quote.lines} if order.quote else {}
+    return {
+        "currency": order.currency,
+        "line_items": [_line(item, quoted.get(item.get("sku", ""))) for item in order.line_items],
+        "shipping_amount": order.shipping_amount,
+        "tax_amount": order.tax_amount,
+        "discount_amount": order.discount_amount,
+        "total": order.total,
+        "quote": _quote(order.quote) if order.quote else None,
+        "buyer": order.buyer,
+        "shipping_address": order.shipping_address,
+        "metadata": order.metadata,
+        "created_at": f"{order.created_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}",
+    }
+
+
+def _line(item: dict[str, Any], quoted: QuotedLine | None) -> dict[str, Any]:
+    return {
+        "sku": item.get("sku"),
+        "name": item.get("name"),
+        "quantity": item["quantity"],
+        "unit_amount": item["unit_amount"],
+        "subtotal": quoted.subtotal if quoted else item["quantity"] * item["unit_amount"],
+        "discount": quoted.discount if quoted else 0,
+        "tax": quoted.tax if quoted else 0,
+    }
+
+
+def _quote(quote: Quote) -> dict[str, Any]:
+    return {
+        "reference": quote.reference.get("quote"),
+        "shipping_option": quote.shipping_option or None,
+        "discounts": [asdict(discount) for discount in quote.discounts],
+    }
+
+
+def parse_lookup(body: Fields, *, order_id: str) -> StoredOrder | None:
+    """Return None only for an explicit null that names the order, never for a default body."""
+    if not body.is_null("order"):
+        return parse_copy(body, order_id=order_id)
+    if body.key("order_id", most=255) != order_id:
+        raise body.error("order_id", "must be the requested order_id")
+    return None
+
+
+def parse_copy(body: Fields, *, order_id: str) -> StoredOrder:
+    copy = _copy(body.nested("order"))
+    if copy.order_id != order_id:
+        raise body.error("order.order_id", "must be the requested order_id")
+    return copy
+
+
+def confirm_refund(body: Fields, *, order_id: str, reference: str) -> None:
+    if reference not in {
+        refund.reference for refund in parse_copy(body, order_id=order_id).refunds
+    }:
+        raise body.error("order.refunds", "must include the refund's reference")
+
+
+def parse_changes(body: Fields, *, cursor: str) -> Changes:
+    """An empty last page may omit its cursor, which then stays the same."""
+    copies, has_more = tuple(map(_copy, body.objects("orders"))), body.boolean("has_more")
+    next_cursor = body.key("cursor", most=MAX_CURSOR, required=bool(copies) or has_more) or cursor
+    if has_more and next_cursor == cursor:
+        raise body.error("cursor", "must advance while has_more is true")
+    return Changes(orders=copies, cursor=next_cursor, has_more=has_more)
+
+
+def _copy(order: Fields) -> StoredOrder:
+    try:
+        status = StoredStatus(order.text("status", most=20))
+    except ValueError:
+        raise order.error("status", f"must be one of {', '.join(StoredStatus)}") from None
+    stored_id = order.key("id", most=255)
+    return StoredOrder(
+        id=stored_id,
+        number=order.text("number", most=255, required=False) or stored_id,
+        order_id=order.key("order_id", most=255),
+        status=status,
+        is_paid=order.boolean("paid"),
+        currency=order.currency("currency"),
+        total=order.integer("total"),
+        refunds=tuple(map(_refund, order.objects("refunds"))),
+        carrier=order.text("carrier", most=100, required=False) or None,
+        tracking_number=order.text("tracking_number", most=200, required=False) or None,
+    )
+
+
+def _refund(refund: Fields) -> Refund:
+    reference = (
+        "" if refund.is_null("reference") else refund.key("reference", most=300, required=False)
+    )
+    return Refund(reference=reference, amount=refund.integer("amount"))

@@ -1,0 +1,168 @@
+"""Parse and validate a store's products and quotes."""
+
+from __future__ import annotations
+
+from orders.currencies import MAX_AMOUNT
+from orders.stores import quotes
+from orders.stores.http.fields import Fields
+from orders.stores.quotes import (
+    AppliedDiscount,
+    Cart,
+    ListedProduct,
+    Message,
+    ProductPage,
+    Quote,
+    QuotedLine,
+    ShippingRate,
+)
+
+MAX_CURSOR = 1000
+
+
+def parse_products(body: Fields, *, sku: str, limit: int) -> ProductPage:
+    products = tuple(_product(product) for product in body.objects("products"))
+    if len(products) > limit:
+        raise body.error("products", "must not have more entries than limit")
+    if sku and any(product.sku != sku for product in products):
+        raise body.error("products", "must have only the requested sku")
+    cursor = body.key("next_cursor", most=MAX_CURSOR, required=False)
+    return ProductPage(products=products, next_cursor=cursor or None)
+
+
+def _product(product: Fields) -> ListedProduct:
+    image_url = product.text("image_url", most=2001, required=False)
+    is_usable = image_url.startswith(("https://", "http://")) and len(image_url) <= 2000
+    return ListedProduct(
+        sku=product.key("sku", most=100),
+        name=product.text("name", most=200),
+        currency=product.currency("currency"),
+        unit_amount=product.integer("unit_amount"),
+        stock=_stock(product),
+        description=product.text("description", most=2000, required=False),
+        image_url=image_url if is_usable else "",
+    )
+
+
+def _stock(item: Fields) -> int | None:
+    """Read an oversold product's negative count as zero."""
+    return None if item.is_null("stock") else max(0, item.integer("stock", least=-MAX_AMOUNT))
+
+
+def parse_quote(body: Fields, *, cart: Cart) -> Quote:
+    """Return a quote that is for this cart and whose parts add up to the store's own total."""
+    option = body.key("shipping_option", most=100, required=False)
+    discounts = tuple(
+        AppliedDiscount(code=discount.key("code", most=100), amount=discount.integer("amount"))
+        for discount in body.objects("discounts", required=False)
+    )
+    errors = [_error(error) for error in body.objects("errors", required=False)]
+    if cart.shipping_option not in ("", option) and not errors:
+        errors.append(quotes.shipping_option_unavailable(cart.shipping_option))
+    reference = body.key("reference", most=2000, required=False)
+    quote = Quote(
+        currency=body.currency("currency"),
+        lines=_lines(body, cart),
+        shipping_amount=body.integer("shipping_amount", default=0),
+        tax_amount=body.integer("tax_amount", default=0),
+        discount_amount=body.integer("discount_amount", default=0),
+        shipping_option=option,
+        shipping_options=tuple(map(_rate, body.objects("shipping_options", required=False))),
+        discounts=discounts,
+        messages=(*errors, *_unapplied_codes(body, cart, discounts)),
+        reference={"quote": reference} if reference else {},
+    )
+    _check_shipping(body, quote, has_errors=bool(errors))
+    _check_sums(body, quote)
+    return quote
+
+
+def _lines(body: Fields, cart: Cart) -> tuple[QuotedLine, ...]:
+    lines = [_line(line) for line in body.objects("line_items")]
+    requested = sorted((item.sku, item.quantity) for item in cart.items)
+    if sorted((line.sku, line.quantity) for line in lines) != requested:
+        raise body.error("line_items", "must have the requested SKUs and quantities")
+    by_sku = {line.sku: line for line in lines}
+    return tuple(by_sku[item.sku] for item in cart.items)
+
+
+def _line(line: Fields) -> QuotedLine:
+    quantity, unit_amount = line.integer("quantity", least=1), line.integer("unit_amount")
+    subtotal = line.integer("subtotal", default=quantity * unit_amount)
+    # A rounded unit price is off by less than one minor unit.
+    if abs(subtotal - quantity * unit_amount) >= quantity:
+        raise line.error("subtotal", "must be quantity times unit_amount, apart from rounding")
+    discount = line.integer("discount", default=0)
+    if discount > subtotal:
+        raise line.error("discount", "must not exceed subtotal")
+    return QuotedLine(
+        sku=line.key("sku", most=100),
+        name=line.text("name", most=200),
+        quantity=quantity,
+        unit_amount=unit_amount,
+        subtotal=subtotal,
+        discount=discount,
+        tax=line.integer("tax", default=0),
+        stock=_stock(line),
+    )
+
+
+def _rate(rate: Fields) -> ShippingRate:
+    return ShippingRate(
+        id=rate.key("id", most=100),
+        name=rate.text("name", most=200),
+        amount=rate.integer("amount"),
+        description=rate.text("description", most=500, required=False),
+    )
+
+
+def _error(error: Fields) -> Message:
+    """An unknown code also prevents completion."""
+    code, message = error.text("code", most=64), error.text("message", most=300, required=False)
+    if code == "address_required":
+        return quotes.address_required()
+    if code == "address_undeliverable":
+        return quotes.address_undeliverable(message) if message else quotes.address_undeliverable()
+    return quotes.item_unavailable(message or "The store cannot sell these items.")
+
+
+def _unapplied_codes(
+    body: Fields, cart: Cart, discounts: tuple[AppliedDiscount, ...]
+) -> list[Message]:
+    applied = {discount.code.casefold() for discount in discounts}
+    reasons = {
+        rejection.key("code", most=100).casefold(): rejection.text("message", most=300)
+        for rejection in body.objects("rejected_discounts", required=False)
+    }
+    default = "The store does not accept it."
+    return [
+        quotes.discount_code_invalid(code, reasons.get(code.casefold(), default))
+        for code in cart.discount_codes
+        if code.casefold() not in applied
+    ]
+
+
+def _check_shipping(body: Fields, quote: Quote, *, has_errors: bool) -> None:
+    rates = {rate.id: rate.amount for rate in quote.shipping_options}
+    if len(rates) < len(quote.shipping_options):
+        raise body.error("shipping_options", "must have distinct ids")
+    if not quote.shipping_option and (has_errors or not rates):
+        return
+    if quote.shipping_option not in rates:
+        raise body.error("shipping_option", "must be the id of one of shipping_options")
+    if rates[quote.shipping_option] != quote.shipping_amount:
+        raise body.error("shipping_amount", "must be the amount of the chosen shipping option")
+
+
+def _check_sums(body: Fields, quote: Quote) -> None:
+    if sum(line.tax for line in quote.lines) > quote.tax_amount:
+        raise body.error("tax_amount", "must include the tax of every line")
+    for parts in (
+        [line.discount for line in quote.lines],
+        [discount.amount for discount in quote.discounts],
+    ):
+        if sum(parts) > quote.discount_amount:
+            raise body.error("discount_amount", "must include every discount")
+    if quote.discount_amount > quote.subtotal + quote.shipping_amount:
+        raise body.error("discount_amount", "must not exceed the items and shipping")
+    if body.integer("total") != quote.total:
+        raise body.error("total", f"must be the sum of its parts, which is {quote.total}")

@@ -1,0 +1,1 @@
+from tests.http_store import http_store  # noqa: F401
