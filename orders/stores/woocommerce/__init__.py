@@ -1,0 +1,1 @@
+"""The WooCommerce connector, over the REST API and the Store API."""

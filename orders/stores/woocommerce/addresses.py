@@ -1,0 +1,29 @@
+"""Sarvex's buyer and address in WooCommerce's fields."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+FIELDS = {
+    "address_1": "line1",
+    "address_2": "line2",
+    "city": "city",
+    "state": "state",
+    "postcode": "postal_code",
+    "country": "country",
+}
+
+
+def address_fields(address: Mapping[str, str]) -> dict[str, str]:
+    """Include empty fields: a new cart starts with the store's own state and country."""
+    return {theirs: address.get(ours) or "" for theirs, ours in FIELDS.items()}
+
+
+def contact_fields(*sources: Mapping[str, str]) -> dict[str, str]:
+    """Return the first name and the first phone number that one of the sources has."""
+    name, phone = (
+        next((source[key] for source in sources if source.get(key)), "")
+        for key in ("name", "phone")
+    )
+    first, _, last = name.strip().rpartition(" ")
+    return {"first_name": first or last, "last_name": last if first else "", "phone": phone}

@@ -1,0 +1,189 @@
+"""Authenticated requests to WooCommerce, and what each failure proves."""
+
+from __future__ import annotations
+
+import json
+import re
+import secrets
+from base64 import b64encode
+from collections.abc import Mapping
+from typing import Any
+
+from orders.stores import transport
+from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, WriteUnconfirmed
+from orders.stores.woocommerce import oauth
+from orders.stores.woocommerce.responses import ApiError, Reply
+
+REST, STORE_API = "wc/v3/", "wc/store/v1/"
+BASIC = "basic"
+API_LINK = re.compile(r'<(https?://[^>?]+/)>;\s*rel="https://api\.w\.org/"')
+
+BAD_CREDENTIALS = "woocommerce_rest_authentication_error"
+UNKNOWN_ORDER = "woocommerce_rest_shop_order_invalid_id"
+# Errors from before the request reaches a controller.
+UNAUTHORISED = frozenset(
+    {
+        BAD_CREDENTIALS,
+        "woocommerce_rest_authentication_missing_parameter",
+        "woocommerce_rest_cannot_view",
+        "woocommerce_rest_cannot_create",
+        "woocommerce_rest_cannot_edit",
+        # WordPress took the key for an application password.
+        "invalid_username",
+        "incorrect_password",
+    }
+)
+# Errors that leave no order or refund. Any other may come from a plugin's hook, after the save.
+REJECTIONS = frozenset(
+    {
+        UNKNOWN_ORDER,
+        "rest_invalid_json",
+        "rest_invalid_param",
+        "rest_missing_callback_param",
+        "order_invalid_billing_email",
+        "order_invalid_currency",
+        "woocommerce_rest_cannot_create_order_refund",
+        "woocommerce_rest_invalid_coupon",
+        "woocommerce_rest_invalid_item_id",
+        "woocommerce_rest_invalid_order_id",
+        "woocommerce_rest_invalid_order_refund",
+        "woocommerce_rest_invalid_product_id",
+        "woocommerce_rest_required_product_reference",
+    }
+)
+
+
+class Rejected(WriteRejected):
+    def __init__(self, message: str, error: ApiError) -> None:
+        super().__init__(message)
+        self.error = error
+
+
+class Client:
+    def __init__(self, url: str, *, key: str, secret: str) -> None:
+        site = re.split(r"/wp-(?:json|admin)(?:/|$)", re.split(r"[?#]", url)[0])[0]
+        self._root = f"{site.rstrip('/')}/wp-json/"
+        self._key, self._secret = key, secret
+        self.is_encrypted = url.lower().startswith("https:")
+        # BASIC, or the API root to sign for.
+        self._auth = BASIC if self.is_encrypted else self._root
+
+    def get(self, route: str, query: Mapping[str, object], *, allow: str = "") -> Reply:
+        """Read from the REST API. `allow` is an error code to return instead of raising."""
+        return self._readable(self.request("GET", route, query), allow)
+
+    def get_list(self, route: str, query: Mapping[str, object]) -> list[dict[str, Any]]:
+        return as_list(self.get(route, query))
+
+    def cart(self, route: str, *, token: str = "", body: object = None) -> Reply:
+        """Call the Store API as a guest. It changes no order, so every call counts as a read."""
+        headers = {"Cart-Token": token} if token else {}
+        method = "GET" if body is None else "POST"
+        return self._readable(self._send(method, STORE_API + route, _unique({}), headers, body))
+
+    def write(self, method: str, route: str, query: Mapping[str, object], body: object) -> Any:
+        """Change an order, and return the response's JSON.
+
+        Raises:
+            Rejected, StoreUnavailable, WriteUnconfirmed
+        """
+        reply = self.request(method, route, query, body, is_write=True)
+        if reply.is_ok:
+            return reply.body
+        error = reply.error
+        if error and (error.code in REJECTIONS or "new_draft_order_id" in error.details):
+            raise Rejected(self.describe(reply), error)
+        is_unsent = reply.code in UNAUTHORISED | {"rest_no_route"} or reply.status == 429
+        kind: type[StoreError] = StoreUnavailable if is_unsent else WriteUnconfirmed
+        raise kind(self.describe(reply))
+
+    def request(
+        self,
+        method: str,
+        route: str,
+        query: Mapping[str, object],
+        body: object = None,
+        *,
+        is_write: bool = False,
+    ) -> Reply:
+        """Send a request, and again with other authentication only if it was not let in."""
+        auth, tried, failures = self._auth, set(), []
+        while True:
+            headers, params = self._credentials(auth, method, route, _unique(query))
+            reply = self._send(method, REST + route, params, headers, body, is_write=is_write)
+            if reply.code not in UNAUTHORISED:
+                self._auth = auth
+                return reply
+            tried.add(auth)
+            failures.append(reply)
+            untried = [root for root in self._roots(auth, failures[0], reply) if root not in tried]
+            if not untried:
+                return next((item for item in failures if item.code == BAD_CREDENTIALS), reply)
+            auth = untried[0]
+
+    def describe(self, reply: Reply) -> str:
+        message = reply.describe()
+        if reply.code in UNAUTHORISED:
+            message += (
+                " The key needs Read/Write permissions and a user who can manage orders. Over HTTP,"
+                " the clocks must also agree within 15 minutes."
+            )
+        return message.replace(self._secret, "[secret]").replace(self._key, "[key]")
+
+    def _roots(self, auth: str, first: Reply, last: Reply) -> list[str]:
+        """Return the API roots that a signature may have to be made for.
+
+        Some hosts strip the Authorization header, and OAuth also works over HTTPS. WooCommerce
+        checks it against its own Site Address, with the scheme that PHP sees behind any proxy.
+        """
+        if auth == BASIC and last.code == BAD_CREDENTIALS:
+            return []
+        link = API_LINK.search(first.headers.get("Link", ""))
+        address = (link[1] if link else self._root).partition("://")[2]
+        schemes = ("https", "http") if self.is_encrypted else ("http",)
+        return [f"{scheme}://{address}" for scheme in schemes]
+
+    def _credentials(
+        self, auth: str, method: str, route: str, params: dict[str, str]
+    ) -> tuple[dict[str, str], dict[str, str]]:
+        if auth == BASIC:
+            token = b64encode(f"{self._key}:{self._secret}".encode()).decode()
+            return {"Authorization": f"Basic {token}"}, params
+        url = auth + REST + route
+        return {}, oauth.sign(method, url, params, key=self._key, secret=self._secret)
+
+    def _send(
+        self,
+        method: str,
+        path: str,
+        params: Mapping[str, str],
+        headers: Mapping[str, str],
+        body: object,
+        *,
+        is_write: bool = False,
+    ) -> Reply:
+        headers = {**headers, "Cache-Control": "no-cache"}
+        content = None if body is None else json.dumps(body).encode()
+        if content:
+            headers["Content-Type"] = "application/json"
+        url = f"{self._root}{path}?{oauth.query_string(params)}"
+        response = transport.send(method, url, headers=headers, body=content, is_write=is_write)
+        return Reply.of(response)
+
+    def _readable(self, reply: Reply, allow: str = "") -> Reply:
+        if reply.is_cached:
+            raise StoreUnavailable("A cache responded for the store. Exclude /wp-json/ from it.")
+        if reply.is_ok or (allow and reply.code == allow):
+            return reply
+        raise StoreUnavailable(self.describe(reply))
+
+
+def as_list(reply: Reply) -> list[dict[str, Any]]:
+    if isinstance(reply.body, list) and all(isinstance(item, dict) for item in reply.body):
+        return reply.body
+    raise StoreUnavailable("The store's response is not a list.")
+
+
+def _unique(query: Mapping[str, object]) -> dict[str, str]:
+    """Make the URL one that no cache has seen."""
+    return {name: str(value) for name, value in query.items()} | {"_sarvex": secrets.token_hex(8)}

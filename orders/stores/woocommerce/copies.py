@@ -1,0 +1,90 @@
+"""Read WooCommerce's order JSON as a copy of a Sarvex order. Pure functions."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from orders.stores.records import Refund, StoredOrder, StoredStatus
+from orders.stores.woocommerce.values import exact_minor, minor, plain_name
+
+CREATED_VIA = "sarvex"
+ORDER_KEY = "_sarvex_order"
+# For orders that are marked as paid by their status, which may leave them without a payment date.
+PAID_KEY = "_sarvex_paid"
+TRACKING_KEY = "_wc_shipment_tracking_items"
+# What a rejected request leaves behind.
+DRAFTS = ("checkout-draft", "auto-draft")
+PAID = ("processing", "completed", "refunded")
+STATUSES = {
+    "completed": StoredStatus.SHIPPED,
+    "cancelled": StoredStatus.CANCELLED,
+    "refunded": StoredStatus.REFUNDED,
+    "trash": StoredStatus.DELETED,
+}
+REFUND_REASON = re.compile(r"\[Sarvex (.+?)\] ?(.*)", re.DOTALL)
+
+FIELDS = "id,number,status,currency,total,date_created_gmt,date_paid_gmt,meta_data,refunds"
+LINE_FIELDS = "total_tax,needs_processing,line_items,shipping_lines,fee_lines,coupon_lines"
+# Without `dp`, amounts are rounded to the store's current number of decimals.
+SUMMARY = {"dp": "6", "_fields": FIELDS}
+DETAIL = {"dp": "6", "_fields": f"{FIELDS},{LINE_FIELDS}"}
+
+
+def copy_of(record: dict[str, Any]) -> StoredOrder | None:
+    """Return None for a draft, and for an order that is not Sarvex's."""
+    order_id, status = _meta(record, ORDER_KEY), record["status"]
+    if not (order_id and isinstance(order_id, str)) or status in DRAFTS:
+        return None
+    currency = record["currency"].lower()
+    carrier, tracking_number = _tracking(record)
+    return StoredOrder(
+        id=str(int(record["id"])),
+        number=plain_name(record["number"]) or str(record["id"]),
+        order_id=order_id,
+        status=STATUSES.get(status, StoredStatus.OPEN),
+        is_paid=bool(status in PAID or record["date_paid_gmt"] or _meta(record, PAID_KEY)),
+        currency=currency,
+        total=exact_minor(record["total"], currency),
+        refunds=tuple(
+            _refund(refund, currency)
+            for refund in sorted(record["refunds"], key=lambda refund: refund["id"])
+        ),
+        carrier=carrier,
+        tracking_number=tracking_number,
+    )
+
+
+def refund_reason(refund: Refund) -> str:
+    """The reason is the only text that WooCommerce saves in the same step as the refund."""
+    return f"[Sarvex {refund.reference}] {refund.reason}".strip()
+
+
+def _refund(record: dict[str, Any], currency: str) -> Refund:
+    reason = str(record["reason"] or "")
+    match = REFUND_REASON.match(reason)
+    return Refund(
+        reference=match[1] if match else "",
+        amount=minor(str(record["total"]).lstrip("-"), currency),
+        reason=plain_name(match[2] if match else reason, most=500),
+    )
+
+
+def _meta(record: dict[str, Any], key: str) -> object:
+    entries = record["meta_data"]
+    # PHP encodes a list with gaps, which a plugin's filter can leave, as an object.
+    entries = entries.values() if isinstance(entries, dict) else entries
+    return next((entry["value"] for entry in entries if entry["key"] == key), None)
+
+
+def _tracking(record: dict[str, Any]) -> tuple[str | None, str | None]:
+    """Return the latest carrier and number from the Shipment Tracking plugins."""
+    shipments = _meta(record, TRACKING_KEY)
+    if isinstance(shipments, dict):
+        shipments = list(shipments.values())
+    for shipment in reversed(shipments) if isinstance(shipments, list) else ():
+        if isinstance(shipment, dict) and shipment.get("tracking_number"):
+            carrier = shipment.get("custom_tracking_provider") or shipment.get("tracking_provider")
+            number = plain_name(shipment["tracking_number"], most=100)
+            return plain_name(carrier, most=100) or None, number
+    return None, None

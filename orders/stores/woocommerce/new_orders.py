@@ -1,0 +1,122 @@
+"""Create a pending order."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from orders.currencies import decimal_text
+from orders.stores.records import OrderSnapshot
+from orders.stores.woocommerce import copies, products
+from orders.stores.woocommerce.addresses import address_fields, contact_fields
+from orders.stores.woocommerce.client import Client, Rejected
+from orders.stores.woocommerce.corrections import TAX_EXEMPT
+from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, Line, lines_of
+from orders.stores.woocommerce.responses import expected_shape
+
+# WooCommerce 11.0 wants a product on every line, and saves the line without one if the id is
+# unknown. A version that rejects unknown ids takes a line without any.
+NO_PRODUCT = {"product_id": 2**53 - 1}
+
+
+def create(client: Client, order: OrderSnapshot) -> Any:
+    """Create the order, and return the response's JSON.
+
+    It is sent again only after a rejection, without the value that was rejected.
+    """
+    lines = lines_of(order)
+    items = [line for line in lines if line.kind == ITEMS]
+    quote = order.quote
+    links = quote.reference["products"] if quote else _find_links(client, items, NO_PRODUCT)
+    body = _body(order, lines, links)
+    has_checked_links = False
+    while True:
+        try:
+            return client.write("POST", "orders", copies.DETAIL, body)
+        except Rejected as rejection:
+            if _is_about_email(rejection) and "email" in body["billing"]:
+                body["meta_data"].append({"key": "Email", "value": body["billing"].pop("email")})
+            elif rejection.error.code.endswith("invalid_product_id") and not has_checked_links:
+                has_checked_links = True
+                body[ITEMS] = _items(order, items, _find_links(client, items, {}))
+            else:
+                raise
+
+
+def _is_about_email(rejection: Rejected) -> bool:
+    error = rejection.error
+    return error.code == "order_invalid_billing_email" or "billing" in (
+        error.details.get("params") or ()
+    )
+
+
+def _find_links(
+    client: Client, items: list[Line], unknown: Mapping[str, int]
+) -> list[dict[str, Any]]:
+    """Return each line's product fields. A line without a product shows its SKU to the packer."""
+    with expected_shape():
+        found = products.by_sku(client, filter(None, (line.sku for line in items)))
+    links: list[dict[str, Any]] = []
+    for line in items:
+        if product := found.get(line.sku):
+            links.append({**product.ids, "name": product.name})
+        else:
+            meta = [{"key": "SKU", "value": line.sku}] if line.sku else []
+            links.append({**unknown, "name": line.sku or "Item", "meta_data": meta})
+    return links
+
+
+def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) -> dict[str, Any]:
+    currency, address = order.currency, order.shipping_address or {}
+    place = address_fields(address)
+    if order.quote and order.quote.reference["state"]:
+        place["state"] = order.quote.reference["state"]  # Tax rates match the code, not the name.
+    email = {"email": order.buyer["email"]} if order.buyer.get("email") else {}
+
+    def others(kind: str, name_field: str) -> list[dict[str, Any]]:
+        return [
+            {**line.fields, name_field: line.name, "total": decimal_text(line.amount, currency)}
+            for line in lines
+            if line.kind == kind
+        ]
+
+    return {
+        "status": "pending",
+        "created_via": copies.CREATED_VIA,
+        "currency": currency.upper(),
+        "payment_method": "sarvex",
+        "payment_method_title": "Sarvex",
+        "transaction_id": order.payment_reference,
+        "billing": place | contact_fields(order.buyer, address) | email,
+        "shipping": place | contact_fields(address, order.buyer) if address else {},
+        ITEMS: _items(order, [line for line in lines if line.kind == ITEMS], links),
+        SHIPPING: others(SHIPPING, "method_title"),
+        FEES: others(FEES, "name"),
+        "meta_data": _meta(order),
+    }
+
+
+def _items(
+    order: OrderSnapshot, items: list[Line], links: list[dict[str, Any]]
+) -> list[dict[str, Any]]:
+    return [
+        {
+            **link,
+            **line.fields,
+            "name": line.name.strip() or link.get("name"),
+            "subtotal": decimal_text(line.amount + line.discount, order.currency),
+            "total": decimal_text(line.amount, order.currency),
+        }
+        for line, link in zip(items, links, strict=True)
+    ]
+
+
+def _meta(order: OrderSnapshot) -> list[dict[str, str]]:
+    meta = [{"key": copies.ORDER_KEY, "value": order.order_id}]
+    if order.quote and order.quote.discounts:
+        codes = ", ".join(discount.code for discount in order.quote.discounts)
+        meta.append({"key": "Discount codes", "value": codes})
+    # The store's own tax gets a trial only if the payment, and so a correction, follows at once.
+    if not order.quote and not (order.tax_amount and order.is_paid):
+        meta.append(TAX_EXEMPT)
+    return meta
