@@ -335,7 +335,7 @@ _PROBLEMS: dict[str, tuple[str, dict[str, Any]]] = {
     ),
     "out_of_stock": (
         "Only 1 of TEE-M left. Nothing was charged.",
-        {"errors": {"line_items[0].quantity": ["Only 1 of TEE-M left."]}},
+        {"errors": {"line_items.0.quantity": ["Only 1 of TEE-M left."]}},
     ),
     "checkout_not_ready": (
         "The store does not ship to this address. Nothing was charged.",

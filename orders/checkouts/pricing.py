@@ -93,7 +93,7 @@ def shortages(quote: Quote, available: Mapping[str, int]) -> list[Message]:
             text = (
                 f"Only {left} of {line.sku} left." if left > 0 else f"{line.sku} is out of stock."
             )
-            field = f"line_items[{index}].quantity"
+            field = f"line_items.{index}.quantity"
             messages.append(Message(type="error", code="out_of_stock", field=field, message=text))
     return messages
 

@@ -178,7 +178,7 @@ def _price(
 
 def _unknown_products(error: UnknownProducts, line_items: list[dict[str, Any]]) -> Invalid:
     errors = {
-        f"line_items[{index}].sku": ["The store has no product for sale with this SKU."]
+        f"line_items.{index}.sku": ["The store has no product for sale with this SKU."]
         for index, item in enumerate(line_items)
         if item["sku"] in error.skus
     }

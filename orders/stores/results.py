@@ -52,7 +52,7 @@ def record_copy(lease: Lease, snapshot: OrderSnapshot, stored: StoredOrder | Non
         row.stored_id, row.stored_digest = stored.id, digest(stored)
     now = timezone.now()
     if is_current:
-        row.state, row.detail = _verdict(snapshot, stored)
+        row.state, row.detail = verdict(snapshot, stored)
         row.synced_sequence, row.synced_at, row.pending_since = order.event_sequence, now, None
     elif row.state in (State.SYNCED, State.PENDING):
         row.state, row.detail, row.pending_since = State.PENDING, "", now
@@ -112,7 +112,8 @@ def _backoff(lease: Lease) -> timedelta:
     return timedelta(seconds=longest * _random.uniform(0.5, 1))
 
 
-def _verdict(snapshot: OrderSnapshot, stored: StoredOrder | None) -> tuple[str, str]:
+def verdict(snapshot: OrderSnapshot, stored: StoredOrder | None) -> tuple[str, str]:
+    """Return the state and its detail for a copy that has every write."""
     if stored is None or stored.status == StoredStatus.DELETED:
         if is_closed(snapshot):
             return State.SYNCED, ""

@@ -24,6 +24,7 @@ from tests.orders.models import (
     orphan_charges,
     payouts,
     refund_requests,
+    stores,
     webhooks,
 )
 from tests.orders.models.lifecycles import FORBIDDEN
@@ -304,4 +305,5 @@ VIOLATIONS = [
     *catalogue.VIOLATIONS,
     *payouts.VIOLATIONS,
     *balances.VIOLATIONS,
+    *stores.VIOLATIONS,
 ]
