@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import uuid
+
 import django.contrib.postgres.indexes
 import django.contrib.postgres.search
 import django.db.models.deletion
@@ -16,6 +18,28 @@ class Migration(migrations.Migration):
     ]
 
     operations = [
+        migrations.CreateModel(
+            name="ProductImport",
+            fields=[
+                ("id", models.UUIDField(default=uuid.uuid4, primary_key=True, serialize=False)),
+                ("actor", models.CharField(max_length=255)),
+                ("file_name", models.CharField(max_length=255)),
+                ("summary", models.JSONField()),
+                ("rows", models.BinaryField()),
+                ("total", models.PositiveIntegerField()),
+                ("done", models.PositiveIntegerField(default=0)),
+                ("created_at", models.DateTimeField()),
+                ("finished_at", models.DateTimeField(null=True)),
+                (
+                    "merchant",
+                    models.ForeignKey(
+                        on_delete=django.db.models.deletion.PROTECT,
+                        related_name="product_imports",
+                        to="orders.merchant",
+                    ),
+                ),
+            ],
+        ),
         migrations.CreateModel(
             name="DiscountCode",
             fields=[
@@ -94,7 +118,12 @@ class Migration(migrations.Migration):
                 "indexes": [
                     django.contrib.postgres.indexes.GinIndex(
                         fields=["search"], name="products_by_words"
-                    )
+                    ),
+                    models.Index(
+                        condition=models.Q(("stock__lt", 0)),
+                        fields=["merchant"],
+                        name="oversold_products",
+                    ),
                 ],
                 "constraints": [
                     models.UniqueConstraint(fields=("merchant", "sku"), name="one_product_per_sku"),

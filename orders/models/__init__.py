@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.models.balance_transactions import BalanceReading, BalanceTransaction
 from orders.models.cards import Card, CardAuthorization, CardTransaction
-from orders.models.catalogue import DiscountCode, Product, ShippingOption, TaxRate
+from orders.models.catalogue import DiscountCode, Product, ProductImport, ShippingOption, TaxRate
 from orders.models.checkouts import CheckoutSession
 from orders.models.comments import Comment
 from orders.models.comparison_runs import ComparisonRun
@@ -64,6 +64,7 @@ __all__ = [
     "OrphanPayout",
     "Payout",
     "Product",
+    "ProductImport",
     "ProviderAccount",
     "ProviderComparison",
     "ProviderCredential",

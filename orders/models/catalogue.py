@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from typing import Any
+from uuid import uuid4
 
 import uuid6
 from django.contrib.postgres.indexes import GinIndex
@@ -57,7 +58,10 @@ class Product(models.Model):
                 condition=Q(unit_amount__gte=0), name="product_prices_are_not_negative"
             ),
         ]
-        indexes = [GinIndex(fields=["search"], name="products_by_words")]
+        indexes = [
+            GinIndex(fields=["search"], name="products_by_words"),
+            models.Index(fields=["merchant"], condition=Q(stock__lt=0), name="oversold_products"),
+        ]
 
     def __str__(self) -> str:
         return self.sku
@@ -150,3 +154,23 @@ class DiscountCode(models.Model):
 
     def __str__(self) -> str:
         return self.code
+
+
+class ProductImport(models.Model):
+    """A previewed CSV file, and how much of it has been applied."""
+
+    id = models.UUIDField(primary_key=True, default=uuid4)
+    merchant = models.ForeignKey(Merchant, on_delete=models.PROTECT, related_name="product_imports")
+    actor = models.CharField(max_length=255)
+    file_name = models.CharField(max_length=255)
+    # The preview's counts, samples and notes.
+    summary = models.JSONField()
+    # JSON: the values to write for each product, in SKU order. Empty once it has finished.
+    rows = models.BinaryField()
+    total = models.PositiveIntegerField()
+    done = models.PositiveIntegerField(default=0)
+    created_at = models.DateTimeField()
+    finished_at = models.DateTimeField(null=True)
+
+    def __str__(self) -> str:
+        return self.file_name

@@ -1,0 +1,74 @@
+"""import_products MERCHANT FILE [--dry-run]."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.utils import timezone
+
+from orders.merchants.lookup import NoSuchMerchant, find_merchant
+from orders.stores.catalogue.importer import import_products
+from orders.stores.catalogue.preview import MAX_FILE_SIZE, ImportReport
+
+
+class Command(BaseCommand):
+    help = (
+        "Create and update products in the built-in catalogue from a CSV file with the columns"
+        " sku, name, price (such as 19.99) and stock. A file with an error imports nothing."
+    )
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
+        parser.add_argument("file", metavar="FILE", help="path of the CSV file")
+        parser.add_argument(
+            "--dry-run", action="store_true", help="show the changes without making them"
+        )
+
+    def handle(self, *args: Any, **options: Any) -> None:
+        path = Path(options["file"])
+        try:
+            merchant = find_merchant(options["merchant_id"])
+            with path.open("rb") as file:
+                content = file.read(MAX_FILE_SIZE + 1)
+        except NoSuchMerchant as error:
+            raise CommandError(str(error)) from error
+        except OSError as error:
+            raise CommandError(f"cannot read {path}: {error.strerror}") from error
+        self._shown = ("", 0)
+        report = import_products(
+            merchant=merchant,
+            content=content,
+            file_name=path.name,
+            dry_run=options["dry_run"],
+            progress=self._show_progress if options["verbosity"] else None,
+            actor="system:command",
+            now=timezone.now(),
+        )
+        for note in report.notes:
+            self.stdout.write(f"note: {note}")
+        if report.errors:
+            raise CommandError(_error_list(report))
+        for sample in report.samples:
+            status, changes = "new" if sample.is_new else "changed", ", ".join(sample.changes)
+            self.stdout.write(f"  {status:8}{sample.sku}  {sample.name}: {changes}")
+        outcome = "Dry run, nothing was imported" if options["dry_run"] else "Imported"
+        self.stdout.write(
+            f"{outcome}: {report.new:,} new, {report.changed:,} changed,"
+            f" {report.unchanged:,} unchanged."
+        )
+
+    def _show_progress(self, stage: str, done: int, total: int) -> None:
+        """Print a line for each tenth of a stage."""
+        tenth = (stage, done * 10 // total if total else 0)
+        if tenth[1] and tenth != self._shown:
+            self._shown = tenth
+            self.stderr.write(f"{stage} {done:,} of {total:,}", style_func=str)
+
+
+def _error_list(report: ImportReport) -> str:
+    count, more = report.error_count, report.error_count - len(report.errors)
+    heading = f"nothing was imported; the file has {count:,} error{'s' if count > 1 else ''}"
+    lines = [heading, *map(str, report.errors), *([f"and {more:,} more"] if more else [])]
+    return "\n".join(lines)

@@ -1,0 +1,115 @@
+"""Read the cells of a product file. Each reader raises `ValueError` rather than guess or round."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from orders import currencies
+
+UNLIMITED = frozenset({"unlimited", "infinite", "∞"})
+TRUE = frozenset({"1", "true", "yes", "y", "active", "wahr", "ja", "vrai", "oui"})
+FALSE = frozenset({"0", "-1", "false", "no", "n", "inactive", "falsch", "nein", "faux", "non"})
+
+# One mark before exactly three digits: 1.234 is a thousand times more in Berlin than in Boston.
+_AMBIGUOUS = re.compile(r"\D*[1-9][0-9]{0,2}(?P<mark>[.,])[0-9]{3}\D*")
+_DECIMALS = re.compile(r"(?<=[0-9])(?P<mark>[.,])(?P<digits>[0-9]+)(?=\D*$)")
+_COUNT = re.compile(
+    r"(?P<whole>[0-9]{1,15}|[1-9][0-9]{0,2}(?P<mark>[\s.,'’])[0-9]{3}(?:(?P=mark)[0-9]{3})*)"
+    r"(?:(?!(?P=mark))[.,]0+)?"
+)
+_SCIENTIFIC = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]{2,3}", re.IGNORECASE)
+_FORMULA_ERROR = re.compile(r"#(?:N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!)")
+_NEGATIVE = re.compile(r"\D*[-−(]\D*[0-9].*|.*[0-9]-")
+MAX_NUMBER_LENGTH = 40
+
+
+def decimal_mark(prices: Iterable[str]) -> str:
+    """Return the mark that a column's unambiguous prices have before their decimals, or ""."""
+    marks = set()
+    for text in set(prices):
+        if len(text) > MAX_NUMBER_LENGTH or _AMBIGUOUS.fullmatch(text):
+            continue
+        if (match := _DECIMALS.search(text)) and text.count(match["mark"]) == 1:
+            marks.add(match["mark"])
+    return marks.pop() if len(marks) == 1 else ""
+
+
+def read_text(text: str) -> str:
+    if _FORMULA_ERROR.fullmatch(text):
+        raise ValueError("This is a formula error. Correct the formula.")
+    return text
+
+
+def read_sku(text: str) -> str:
+    if _SCIENTIFIC.fullmatch(text):
+        raise ValueError(
+            "A spreadsheet has shortened this SKU to scientific notation. Format the column as"
+            " text and enter the full SKU again."
+        )
+    # Exports write ="007" so that spreadsheets keep the zeros.
+    return text[2:-1] if text.startswith('="') and text.endswith('"') else read_text(text)
+
+
+def read_price(text: str, *, currency: str, mark: str) -> int:
+    """Return minor units. `mark` is the file's `decimal_mark`."""
+    _check_number(text)
+    decimals = currencies.row_of(currency).decimals
+    if ambiguous := _AMBIGUOUS.fullmatch(text):
+        own = ambiguous["mark"]
+        if decimals == 3:  # `read_amount` takes the mark for a decimal one
+            is_clear = own == (mark or ".")
+        else:  # it takes the mark for a thousands separator
+            is_clear = own != mark and bool(mark or not decimals)
+        if not is_clear:
+            example = currencies.decimal_text(
+                1234 * 10 ** currencies.row_of(currency).exponent, currency
+            )
+            raise ValueError(
+                f"The {own!r} could separate thousands or decimals. Write the price without a"
+                f" thousands separator, such as {example}."
+            )
+    elif (match := _DECIMALS.search(text)) and text.count(match["mark"]) == 1:
+        # Surplus zeros, as in 12.5000, change nothing.
+        digits = match["digits"].rstrip("0")
+        text = text[: match.start()] + (digits and match["mark"] + digits) + text[match.end() :]
+        if len(digits) > decimals:
+            allowed = f"at most {decimals}" if decimals else "no"
+            raise ValueError(f"Prices in {currency.upper()} have {allowed} decimals.")
+    return currencies.read_amount(f"0{text}" if text[0] in ".," else text, currency)
+
+
+def read_stock(text: str, *, mark: str) -> int | None:
+    """Return a count, or None for unlimited stock. `mark` is the file's `decimal_mark`."""
+    if text.lower() in UNLIMITED:
+        return None
+    _check_number(text)
+    if ambiguous := _AMBIGUOUS.fullmatch(text):
+        if ambiguous["mark"] == (mark or "."):
+            raise ValueError(
+                f"The {ambiguous['mark']!r} could separate thousands or decimals. Write the count"
+                " in digits only."
+            )
+        text = text.replace(ambiguous["mark"], "")
+    if not (match := _COUNT.fullmatch(text)):
+        raise ValueError('Must be a whole number, or "unlimited".')
+    return int(re.sub(r"\D", "", match["whole"]))
+
+
+def read_flag(text: str) -> bool:
+    word = text.lower().lstrip("'")
+    if word not in TRUE and word not in FALSE:
+        raise ValueError("Must be yes or no.")
+    return word in TRUE
+
+
+def read_image(text: str) -> str:
+    """Return the first URL of a comma-separated list."""
+    return re.split(r", ?(?=https?://)", text, maxsplit=1)[0]
+
+
+def _check_number(text: str) -> None:
+    if len(text) > MAX_NUMBER_LENGTH:
+        raise ValueError("This is too long for a number.")
+    if _NEGATIVE.fullmatch(read_text(text)):
+        raise ValueError("Must not be negative.")

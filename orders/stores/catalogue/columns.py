@@ -1,0 +1,107 @@
+"""Recognise the column headings of a product file."""
+
+from __future__ import annotations
+
+import re
+
+from orders import currencies
+from orders.stores.catalogue.spreadsheet import Row, UnreadableFile, column_letter
+
+# The documented heading of each column, and its synonyms.
+SYNONYMS = {
+    "sku": (
+        "product sku, variant sku, item sku, sku code, product code, item code, item number,"
+        " item no, article number, part number, artikelnummer, référence"
+    ),
+    "name": "title, product, product name, product title, item, item name, bezeichnung, nom",
+    "price": "unit price, regular price, variant price, retail price, preis, prix",
+    "stock": (
+        "quantity, qty, inventory, in stock, on hand, stock quantity, stock qty, stock level,"
+        " stock count, inventory quantity, variant inventory qty, bestand, lagerbestand"
+    ),
+    "description": "product description, beschreibung",
+    "image_url": "image, images, image src, image link, product image url",
+    "active": "is active, published, enabled",
+    "currency": "currency code",
+}
+
+
+def heading_key(heading: str) -> str:
+    """Drop case, spaces and punctuation. `?` stays: WooCommerce's "In stock?" is not a count."""
+    return re.sub(r"[\s_.*:#()\[\]'\"/-]", "", heading[:100].casefold())
+
+
+_COLUMNS = {
+    heading_key(heading): column
+    for column, synonyms in SYNONYMS.items()
+    for heading in (column, *synonyms.split(","))
+}
+_QUALIFIED = re.compile(r"(?P<heading>.+?)[ _]*(?:[ _]in |[ _(\[])(?P<unit>[^ _()\[\]]+)[)\]]?")
+
+
+def header_score(cells: list[str]) -> int:
+    """Return how many different columns a row names."""
+    return len({_recognise(cell)[0] for cell in cells[:1000]} - {""})
+
+
+def find_columns(header: Row, currency: str) -> dict[str, int]:
+    """Return the position of each known column. Raises `UnreadableFile`."""
+    number, headings = header
+    found: dict[str, list[int]] = {}
+    for index, heading in enumerate(headings):
+        column, unit = _recognise(heading)
+        if column and (not unit or is_currency_name(unit, currency)):
+            found.setdefault(column, []).append(index)
+        elif column and not any(heading_key(other) == "price" for other in headings):
+            message = f"Prices must be in {currency.upper()}, the merchant's currency."
+            raise UnreadableFile(message, row=number, column=column_label(headings, index))
+    if "sku" not in found or len(found) < 2:
+        seen = ", ".join(excerpt(heading) for heading in headings[:8] if heading)
+        missing = "a name, price or stock column" if "sku" in found else "a sku column"
+        raise UnreadableFile(
+            f"The header needs {missing}, but has only {seen}. Start the file with a row of"
+            " headings: sku, name, price, stock.",
+            row=number,
+        )
+    columns = {}
+    for column, indexes in found.items():
+        exact = [index for index in indexes if heading_key(headings[index]) == heading_key(column)]
+        columns[column], *others = exact or indexes
+        if others:
+            first = column_label(headings, columns[column])
+            message = f"Column {first} is also the {column} column. Rename or delete one of them."
+            raise UnreadableFile(message, row=number, column=column_label(headings, others[0]))
+    return columns
+
+
+def column_label(headings: list[str], index: int) -> str:
+    """Return a column's name for messages, such as `C (Price)`."""
+    heading = " ".join(headings[index].split())[:40] if index < len(headings) else ""
+    letter = column_letter(index)
+    return f"{letter} ({heading})" if heading and heading.isprintable() else letter
+
+
+def excerpt(cell: str) -> str:
+    """Quote a cell for a message."""
+    return repr(cell if len(cell) <= 40 else f"{cell[:40]}…")
+
+
+def is_currency_name(name: str, currency: str) -> bool:
+    """Whether `name` is the currency's code or sign."""
+    try:
+        currencies.read_amount(f"1 {name}", currency)
+    except currencies.AmountUnreadable:
+        return False
+    return not name[0].isdigit()
+
+
+def _recognise(heading: str) -> tuple[str, str]:
+    """Return a heading's column or "", and the currency that it names, as in `Price (EUR)`."""
+    if column := _COLUMNS.get(heading_key(heading)):
+        return column, ""
+    if not (match := _QUALIFIED.fullmatch(heading[:100])):
+        return "", ""
+    column, unit = _COLUMNS.get(heading_key(match["heading"])), match["unit"]
+    if column == "price" and len(unit) <= 3 and currencies.amounts_in(f"1 {unit}"):
+        return ("", "") if unit[0].isdigit() else (column, unit)
+    return ("stock", "") if column == "stock" and unit.lower() in {"units", "pcs"} else ("", "")

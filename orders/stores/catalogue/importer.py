@@ -1,0 +1,163 @@
+"""Apply a previewed product file in short transactions, so that purchases keep flowing."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from datetime import datetime, timedelta
+from typing import Any
+
+import orjson
+from django.db import connection, transaction
+
+from audit.record import record
+from orders.base import storable
+from orders.clock import Stopwatch
+from orders.core import audit_lines
+from orders.models import Merchant, ProductImport
+from orders.models.catalogue import product_words
+from orders.stores.catalogue.preview import (
+    BATCH_SIZE,
+    PRODUCT_FIELDS,
+    ImportReport,
+    preview_import,
+    products_with,
+)
+from orders.stores.catalogue.product_file import Progress
+
+KEEP_IMPORTS = timedelta(days=1)
+DEFAULTS = {"stock": None, "description": "", "image_url": "", "is_active": True}
+
+# One JSON parameter: building the same statement with `bulk_create` takes longer than running it.
+_INSERT = """
+    INSERT INTO orders_product
+        (merchant_id, sku, name, unit_amount, stock, description, image_url, is_active, search)
+    SELECT %s, sku, name, unit_amount, stock, description, image_url, is_active, search
+    FROM json_populate_recordset(NULL::orders_product, %s::json)
+    ON CONFLICT ON CONSTRAINT one_product_per_sku
+"""
+_CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
+_REPLACE = f"""{_INSERT} DO UPDATE SET
+    name = excluded.name, unit_amount = excluded.unit_amount, stock = excluded.stock,
+    description = excluded.description, image_url = excluded.image_url,
+    is_active = excluded.is_active, search = excluded.search
+    RETURNING sku
+"""
+
+
+def import_products(
+    *,
+    merchant: Merchant,
+    content: bytes,
+    actor: str,
+    now: datetime,
+    file_name: str = "",
+    dry_run: bool = False,
+    progress: Progress | None = None,
+) -> ImportReport:
+    """Preview a file, and apply it unless it has errors. Call it outside a transaction."""
+    report = preview_import(merchant=merchant, content=content, progress=progress)
+    if report.writes and not dry_run:
+        saved = save_import(report, merchant=merchant, file_name=file_name, actor=actor, now=now)
+        apply_import(saved, actor=actor, now=now, progress=progress)
+    return report
+
+
+def save_import(
+    report: ImportReport, *, merchant: Merchant, file_name: str, actor: str, now: datetime
+) -> ProductImport:
+    """Store a preview without errors for `apply_import`, and delete the merchant's old ones."""
+    merchant.product_imports.filter(created_at__lt=now - KEEP_IMPORTS).delete()
+    return ProductImport.objects.create(
+        merchant=merchant,
+        actor=actor,
+        file_name=storable.text(file_name, most=255),
+        summary={
+            "new": report.new,
+            "changed": report.changed,
+            "unchanged": report.unchanged,
+            "notes": report.notes,
+            "samples": [asdict(sample) for sample in report.samples],
+        },
+        rows=orjson.dumps(report.writes),
+        total=len(report.writes),
+        created_at=now,
+    )
+
+
+def apply_import(
+    product_import: ProductImport,
+    *,
+    actor: str,
+    now: datetime,
+    at_most: timedelta | None = None,
+    progress: Progress | None = None,
+) -> ProductImport:
+    """Write batches until the import finishes or `at_most` has passed; return its new state.
+
+    The position commits with each batch. Writing a batch twice would put sold stock back.
+    """
+    imports = ProductImport.objects.filter(id=product_import.id)
+    writes = orjson.loads(imports.values_list("rows", flat=True).get() or b"[]")
+    stopwatch = Stopwatch.now()
+    while True:
+        with transaction.atomic(durable=True):
+            current = imports.select_for_update().defer("rows", "summary").get()
+            if current.finished_at:
+                return current
+            if batch := writes[current.done : current.done + BATCH_SIZE]:
+                _apply_batch(current, batch, actor=actor, now=now)
+            current.done += len(batch)
+            if current.done == current.total:
+                current.finished_at = now
+                imports.update(rows=b"")
+            current.save(update_fields=["done", "finished_at"])
+        if progress:
+            progress("Writing", current.done, current.total)
+        if current.finished_at or (at_most is not None and stopwatch.ago() >= at_most):
+            return current
+
+
+def _apply_batch(
+    product_import: ProductImport, batch: list[dict[str, Any]], *, actor: str, now: datetime
+) -> None:
+    """Lock the batch's products in SKU order, as purchases do, and write the given values only."""
+    merchant_id, created, updated = product_import.merchant_id, 0, 0
+    pending = batch
+    while pending:
+        products = products_with(merchant_id, [values["sku"] for values in pending])
+        locked = products.select_for_update(no_key=True).order_by("sku").values(*PRODUCT_FIELDS)
+        stored: dict[str, Any] = {row["sku"]: row for row in locked}
+        merged = [stored[values["sku"]] | values for values in pending if values["sku"] in stored]
+        updated += len(_write(_REPLACE, merchant_id, merged))
+        # A change to a product that was deleted after the preview lacks a name or a price.
+        new = [
+            values
+            for values in pending
+            if values["sku"] not in stored and {"name", "unit_amount"} <= values.keys()
+        ]
+        inserted = _write(_CREATE, merchant_id, [DEFAULTS | values for values in new])
+        created += len(inserted)
+        # Products that another request has just created are updated in the next round.
+        pending = [values for values in new if values["sku"] not in inserted]
+    facts = {
+        "import_id": str(product_import.id),
+        "file_name": product_import.file_name,
+        "first_sku": batch[0]["sku"],
+        "last_sku": batch[-1]["sku"],
+        "created": created,
+        "updated": updated,
+    }
+    noted = audit_lines.noted
+    record([noted("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+
+
+def _write(statement: str, merchant_id: str, products: list[dict[str, Any]]) -> set[str]:
+    if not products:
+        return set()
+    rows = [
+        values | {"search": product_words(merchant_id, values["sku"], values["name"])}
+        for values in products
+    ]
+    with connection.cursor() as cursor:
+        cursor.execute(statement, [merchant_id, orjson.dumps(rows).decode()])
+        return {sku for (sku,) in cursor.fetchall()}

@@ -1,0 +1,156 @@
+"""Import products into the database."""
+
+import time
+from datetime import timedelta
+from functools import partial
+from io import StringIO
+
+import pytest
+from django.core.management import CommandError, call_command
+from django.db import connection, transaction
+from django.db.models import F
+from django.utils import timezone
+
+from orders.models import Product
+from orders.stores.catalogue import importer
+from orders.stores.catalogue.importer import apply_import, save_import
+from orders.stores.catalogue.preview import preview_import
+from orders.stores.catalogue.storefront import search_products
+from tests.patience import PATIENCE
+from tests.threads import Threads, at_once
+
+BY = {"actor": "merchant:ann", "now": timezone.now()}
+FILE = "sku,name,price,stock\nTEE,Tee,15.00,10\nMUG,Mug,9.50,\nCAP,Cap,5,2\n"
+STORED = [("CAP", "Cap", 500, 2), ("MUG", "Mug", 950, None), ("TEE", "Tee", 1500, 10)]
+
+
+@pytest.fixture
+def run(acme, tmp_path):
+    def run(text, *options):
+        (tmp_path / "products.csv").write_text(text)
+        output = StringIO()
+        arguments = [acme.id, str(tmp_path / "products.csv"), *options]
+        call_command("import_products", *arguments, stdout=output, stderr=output)
+        return output.getvalue()
+
+    return run
+
+
+def stored(merchant):
+    return list(
+        merchant.products.order_by("sku").values_list("sku", "name", "unit_amount", "stock")
+    )
+
+
+def saved(merchant, text):
+    report = preview_import(merchant=merchant, content=text.encode())
+    return save_import(report, merchant=merchant, file_name="products.csv", **BY)
+
+
+class TestCommand:
+    def test_creates_searchable_products_and_shows_progress(self, run, merchant, acme):
+        output = run(FILE)
+
+        assert stored(merchant) == STORED
+        assert search_products(merchant, "mug").count() == 1
+        assert "Writing 3 of 3" in output
+        assert output.endswith("Imported: 3 new, 0 changed, 0 unchanged.\n")
+        (entry,) = acme.mutations()[-1:]
+        assert entry["mutation_type"] == "import_products"
+        assert entry["handler_response"].items() >= {"created": 3, "last_sku": "TEE"}.items()
+
+    def test_previews_without_writing(self, run, merchant):
+        run(FILE)
+
+        output = run(FILE.replace("15.00", "16") + "HAT,Hat,7,\n", "--dry-run")
+
+        assert "changed TEE  Tee: price 15.00 USD → 16.00 USD" in output
+        assert "new     HAT  Hat: price 7.00 USD, stock unlimited" in output
+        assert "1 new, 1 changed, 2 unchanged" in output
+        assert stored(merchant) == STORED
+
+    def test_keeps_values_that_the_file_does_not_give(self, run, merchant):
+        run(FILE)
+
+        output = run("sku,stock,colour\nTEE,,red\nCAP,unlimited,\nMUG,4,\n")
+
+        assert stored(merchant) == [("CAP", "Cap", 500, None), ("MUG", "Mug", 950, 4), STORED[2]]
+        assert "keep their stock because the cell is empty: 1." in output
+        assert "Ignored columns: C (colour)." in output
+
+    def test_imports_nothing_if_any_row_is_wrong(self, run, merchant):
+        with pytest.raises(CommandError) as error:
+            run(FILE + "HAT,Hat,,1\nBAG,Bag,1,many\n")
+
+        heading, first, second = str(error.value).splitlines()
+        assert heading == "nothing was imported; the file has 2 errors"
+        assert first.startswith("Row 5, column C (price): The new product 'HAT' needs a price")
+        assert second.startswith("Row 6, column D (stock): 'many'")
+        assert stored(merchant) == []
+
+    def test_names_a_missing_file_or_merchant(self, acme, tmp_path):
+        with pytest.raises(CommandError, match=r"cannot read .*: No such file"):
+            call_command("import_products", acme.id, str(tmp_path / "none.csv"))
+        with pytest.raises(CommandError, match="merchant nobody does not exist"):
+            call_command("import_products", "nobody", str(tmp_path / "none.csv"))
+
+
+class TestApply:
+    def test_resumes_and_writes_no_batch_twice(self, merchant, monkeypatch):
+        monkeypatch.setattr(importer, "BATCH_SIZE", 2)
+        upload = saved(merchant, FILE)
+
+        assert apply_import(upload, at_most=timedelta(0), **BY).done == 2
+        merchant.products.filter(sku="CAP").update(stock=1)
+        results = at_once(*[partial(apply_import, upload, **BY)] * 3)
+
+        assert {(result.done, bool(result.finished_at)) for result in results} == {(3, True)}
+        assert stored(merchant) == [("CAP", "Cap", 500, 1), *STORED[1:]]
+
+    def test_skips_a_product_that_was_deleted_after_the_preview(self, run, merchant):
+        run(FILE)
+        upload = saved(merchant, "sku,price\nTEE,16\n")
+        merchant.products.filter(sku="TEE").delete()
+
+        assert apply_import(upload, **BY).finished_at
+        assert stored(merchant) == STORED[:2]
+
+    def test_waits_for_a_purchase_in_sku_order_and_keeps_its_deduction(self, run, merchant):
+        for line in FILE.splitlines()[1:]:  # so that the rows are not stored in SKU order
+            run(f"sku,name,price,stock\n{line}")
+        upload = saved(merchant, "sku,price,stock\nTEE,16,10\nCAP,6,2\n")
+
+        with Threads(1) as threads, transaction.atomic():
+            merchant.products.filter(sku="CAP").update(stock=F("stock") - 1)
+            importing = threads.submit(apply_import, upload, **BY)
+            wait_until_blocking()
+            merchant.products.select_for_update(nowait=True).get(sku="TEE")
+            merchant.products.filter(sku="TEE").update(stock=F("stock") - 1)
+
+        assert importing.result().done == 2
+        assert stored(merchant) == [("CAP", "Cap", 600, 1), STORED[1], ("TEE", "Tee", 1600, 9)]
+
+    def test_updates_a_product_that_is_created_at_the_same_time(self, merchant):
+        upload = saved(merchant, "sku,name,price\nTEE,Tee,16\n")
+
+        with Threads(1) as threads, transaction.atomic():
+            Product.objects.create(merchant=merchant, sku="TEE", name="T", unit_amount=1, stock=5)
+            importing = threads.submit(apply_import, upload, **BY)
+            wait_until_blocking()
+
+        assert importing.result().done == 1
+        assert stored(merchant) == [("TEE", "Tee", 1600, 5)]
+
+
+def wait_until_blocking():
+    """Return once another connection waits for a lock that this one holds."""
+    deadline = time.monotonic() + PATIENCE
+    with connection.cursor() as cursor:
+        while time.monotonic() < deadline:
+            cursor.execute(
+                "SELECT 1 FROM pg_locks"
+                " WHERE NOT granted AND pg_backend_pid() = ANY(pg_blocking_pids(pid))"
+            )
+            if cursor.fetchone():
+                return
+    pytest.fail("nothing waited for the lock")
