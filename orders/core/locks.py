@@ -1,4 +1,4 @@
-"""Row locks, always taken in the order mandate, key, subject, operation, order.
+"""Row locks, always taken in the order mandate, key, subject, operation, order, stock.
 
 An operation's subject is its checkout, card, beneficiary or payout.
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 import signal
 import time
-from collections.abc import Callable
 
 import psutil
 import pytest
@@ -14,7 +13,7 @@ from django.conf import settings
 
 from orders.sandbox.client import SandboxControl
 from tests.metrics.conftest import Installation
-from tests.patience import PATIENCE
+from tests.patience import PATIENCE, eventually
 from tests.shop import Shop, new_key, open_shop
 from tests.threads import at_once
 
@@ -27,14 +26,6 @@ COMPLETE = "checkout/<checkout:checkout_id>/complete"
 def shop(installation: Installation, stripe: SandboxControl) -> Shop:
     """Open a merchant of the installation."""
     return open_shop("acme").at(installation.url)
-
-
-def until(condition: Callable[[], bool]) -> None:
-    """Return when it holds."""
-    deadline = time.monotonic() + PATIENCE
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
 
 
 class TestProcesses:
@@ -65,7 +56,7 @@ class TestProcesses:
         for process in web_workers(installation):
             os.kill(process.pid, signal.SIGKILL)
             process.wait(PATIENCE)
-        until(lambda: is_up(installation))
+        eventually(lambda: is_up(installation))
         shop.bought()
         after = installation.scrape()
 
@@ -81,10 +72,10 @@ class TestProcesses:
 
         shop.complete(shop.checkout(), new_key(), headers={"Prefer": "respond-async"})
 
-        until(lambda: installation.scrape().value(CALLS, verb="charge") == before + 1)
+        eventually(lambda: installation.scrape().value(CALLS, verb="charge") == before + 1)
 
     def test_hold_no_more_connections_than_they_use(self, installation: Installation) -> None:
-        until(lambda: installation.scrape().value("sarvex_database_connections_in_use") <= 1)
+        eventually(lambda: installation.scrape().value("sarvex_database_connections_in_use") <= 1)
         assert installation.scrape().value("sarvex_database_connections_in_use") >= 0
 
 
@@ -110,7 +101,7 @@ class TestTheInstallation:
             seen.append(found.value("sarvex_beat_last_run_timestamp_seconds"))
             return all(time.time() - at < 60 for at in seen)
 
-        until(is_at_work)
+        eventually(is_at_work)
         assert installation.scrape().value("sarvex_redis_up") == 1
 
     def test_says_what_waits_and_for_how_long(
@@ -127,7 +118,7 @@ class TestTheInstallation:
             is_longer = found.value("sarvex_queue_length", **queue) == before + 1
             return is_longer and found.value("sarvex_queue_oldest_age_seconds", **queue) > 3600
 
-        until(is_told)
+        eventually(is_told)
         assert installation.scrape().value("sarvex_database_up") == 1
 
 

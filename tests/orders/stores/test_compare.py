@@ -1,0 +1,67 @@
+"""Comparing an order with a store's copy."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from orders.stores.compare import differences, unrecorded_refunds
+from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
+
+A, B, BY_HAND = (Refund(reference=name, amount=500) for name in ("op_a", "op_b", ""))
+AUTHORISED = {"is_paid": False, "kept": 0}
+VOIDED = {**AUTHORISED, "is_cancelled": True}
+REFUNDED = {"kept": 0, "refunded": 3000}
+CANCELLED, DELETED = {"status": StoredStatus.CANCELLED}, {"status": StoredStatus.DELETED}
+
+
+def an_order(**changes):
+    facts = {"order_id": "o", "currency": "usd", "total": 3000, "kept": 3000, "line_items": []}
+    return OrderSnapshot(**facts | changes, created_at=datetime(2026, 1, 1, tzinfo=UTC))
+
+
+def a_copy(**changes):
+    facts = {"status": StoredStatus.OPEN, "is_paid": True, "currency": "usd", "total": 3000}
+    return StoredOrder(**facts | changes, id="1", number="1", order_id="o")
+
+
+@pytest.mark.parametrize(
+    ("order", "copy", "words"),
+    [
+        ({}, {}, ""),
+        ({}, {"total": 3240}, "total is 32.40 USD, but the payment is 30.00 USD"),
+        ({}, {"currency": "eur"}, "total is 30.00 EUR"),
+        ({}, {"total": None}, "cannot be read"),
+        ({}, {"currency": "btc"}, "cannot be read"),
+        ({"kept": 3100}, {}, "the payment is 31.00 USD"),
+        ({}, {"refunds": (A,)}, "5.00 USD as refunded, but it should be 0.00 USD"),
+        ({}, {"is_paid": False}, "not marked the order as paid"),
+        ({}, CANCELLED, "has not been refunded"),
+        ({}, DELETED, "trash"),
+        (AUTHORISED, {"is_paid": False}, ""),
+        (AUTHORISED, {}, "has not been captured"),
+        (AUTHORISED, CANCELLED, "has not been voided"),
+        (VOIDED, {"status": StoredStatus.SHIPPED}, "voided, but the order is shipped"),
+        (VOIDED, CANCELLED, ""),
+        (REFUNDED, DELETED, ""),
+    ],
+)
+def test_differences(order, copy, words):
+    sentences = differences(an_order(**order), a_copy(**copy))
+
+    assert [words in sentence for sentence in sentences] == ([True] if words else [])
+
+
+@pytest.mark.parametrize(
+    ("refunds", "recorded", "expected"),
+    [
+        ((A, B), (), [A, B]),
+        ((A, B), (B,), [A]),
+        ((A,), (BY_HAND,), []),
+        ((A, B), (BY_HAND,), [A]),
+        ((B,), (A,), []),  # the bank returned the first, and it was sent again
+    ],
+)
+def test_unrecorded_refunds(refunds, recorded, expected):
+    order = an_order(refunds=refunds, refunded=500 * len(refunds))
+
+    assert unrecorded_refunds(order, a_copy(refunds=recorded)) == expected
