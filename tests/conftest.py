@@ -6,6 +6,7 @@ tables, which the append-only triggers would rightly refuse.
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
@@ -23,6 +24,7 @@ from orders.api import authentication
 from orders.clock import Stopwatch
 from orders.handlers.stripe.client import clock_at
 from orders.sandbox.client import SandboxControl
+from orders.sandbox.woocommerce_client import ShopControl
 from tests.databases import own_database
 from tests.processes import api_bases, sandbox_process, web_process
 from tests.shop import Shop, open_shop
@@ -94,6 +96,12 @@ def stripe(stripe_url: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Sandbox
     yield control
     control.clear_faults()
     control.right_clock()
+
+
+@pytest.fixture
+def woo(stripe: SandboxControl) -> ShopControl:
+    """Open an empty simulated WooCommerce shop."""
+    return stripe.woocommerce(f"shop-{secrets.token_hex(6)}")
 
 
 @pytest.fixture

@@ -10,6 +10,7 @@ import requests
 from .provider_client import ProviderControl
 from .spending_client import ConnectControl, IssuingControl
 from .summary import Summary
+from .woocommerce_client import ShopControl
 
 PATIENCE = 600.0  # seconds; longer than any wait that is asked for below
 
@@ -40,6 +41,10 @@ class SandboxControl:
     def issuing(self, account: str | None = None) -> IssuingControl:
         """Return the controls of a Stripe account's issued cards."""
         return IssuingControl(self, "stripe", account)
+
+    def woocommerce(self, name: str) -> ShopControl:
+        """Return the controls of a simulated WooCommerce shop, which exists from its first use."""
+        return ShopControl(self, name)
 
     def call(
         self,
@@ -74,7 +79,7 @@ class SandboxControl:
         """Set a fault and return its id; `times=None` until it is cleared.
 
         Matches: handler (default stripe), kind, method, path (with *), account, payment_method,
-        idempotency_key, metadata, nth.
+        idempotency_key, metadata, nth, percent, seed.
         Settings: when, ms, gate, status, type, code, message, body, html, headers, kept.
         """
         body = {name: value for name, value in settings.items() if value is not None}

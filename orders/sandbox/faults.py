@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import random
 from dataclasses import dataclass, field, fields
 from fnmatch import fnmatchcase
 from typing import Any
@@ -16,6 +17,7 @@ ACTIONS = {
     "gate": "waits until the gate is opened, before or after acting",
     "drop_before": "closes the connection, nothing done",
     "drop_after": "acts, then closes the connection",
+    "drop_then_act": "closes the connection, and acts after `ms` or when `gate` is opened",
     "error_before": "answers an error, nothing done",
     "error_after": "acts, then answers an error",
     "error_then_complete": "stores a 500 under the key, and acts on `deferred/complete`",
@@ -44,6 +46,8 @@ class Fault:
     metadata: dict[str, str] = field(default_factory=dict)
     nth: int = 1  # the first matching request that it meets
     times: int | None = 1  # how many it meets; None: until it is cleared
+    percent: float = 100  # the share of matching requests that it hits
+    seed: int = 0  # decides which ones
     when: str = "before"
     ms: int | None = None
     gate: str | None = None
@@ -87,6 +91,12 @@ def fault_from(settings: dict[str, Any]) -> Fault:
     if settings.get("when", "before") not in {"before", "after"}:
         raise ValueError("when must be before or after")
     fault = Fault(**settings)
+    _check(fault)
+    fault.id = fault.id or new_id("flt")
+    return fault
+
+
+def _check(fault: Fault) -> None:
     if not fault.kinds or any(kind not in KINDS for kind in fault.kinds):
         raise ValueError(f"kind must be one or a list of {', '.join(KINDS)}")
     if fault.handler != "stripe" and (fault.action == "error_then_complete" or fault.metadata):
@@ -95,8 +105,12 @@ def fault_from(settings: dict[str, Any]) -> Fault:
         raise ValueError("a gate needs a name: gate")
     if fault.action == "delay" and fault.ms is None:
         raise ValueError("a delay needs ms")
-    fault.id = fault.id or new_id("flt")
-    return fault
+    if fault.action == "drop_then_act" and (fault.ms is None) == (not fault.gate):
+        raise ValueError("drop_then_act needs either ms or gate")
+    if fault.action == "drop_then_act" and fault.handler != "woocommerce":
+        raise ValueError("only WooCommerce's simulator supports drop_then_act")
+    if not 0 <= fault.percent <= 100:
+        raise ValueError("percent must be between 0 and 100")
 
 
 class Faults:
@@ -150,4 +164,11 @@ def _matches(fault: Fault, arrival: Arrival, metadata: dict[str, str], card: str
     if not fault.metadata.items() <= metadata.items():
         return False
     fault.matched += 1
-    return fault.matched >= fault.nth
+    return fault.matched >= fault.nth and _is_drawn(fault)
+
+
+def _is_drawn(fault: Fault) -> bool:
+    """The same seed always hits the same positions among the matching requests."""
+    if fault.percent == 100:
+        return True
+    return random.Random(f"{fault.seed}:{fault.matched}").random() * 100 < fault.percent  # noqa: S311

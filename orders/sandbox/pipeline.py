@@ -54,6 +54,11 @@ class Pipeline(ABC):
         for fault in self.faults:
             if fault.action == "drop_before":
                 raise Dropped
+            if fault.action == "drop_then_act":
+                task = asyncio.create_task(self._act_late(fault))
+                self.world.late_requests.add(task)
+                task.add_done_callback(self.world.late_requests.discard)
+                raise Dropped
             if fault.action in STATUS_OF_ACTION:
                 return self.error(STATUS_OF_ACTION[fault.action], fault)
             if fault.action == "error_before" and not fault.kept:
@@ -100,6 +105,13 @@ class Pipeline(ABC):
         )
         self.commit(response, next(stored_errors, None))
         return response
+
+    async def _act_late(self, fault: Fault) -> None:
+        if fault.gate:
+            await self.world.gates[fault.gate].wait()
+        else:
+            await asyncio.sleep((fault.ms or 0) / 1000)
+        await self._act()
 
     def has_fault(self, action: str) -> bool:
         return any(fault.action == action for fault in self.faults)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
@@ -38,6 +39,7 @@ class World:
         self.arrivals = Arrivals()
         self.faults = Faults()
         self.gates: defaultdict[str, Gate] = defaultdict(Gate)
+        self.late_requests: set[asyncio.Task[None]] = set()  # the loop holds tasks only weakly
         self.settings = Settings()
         self.providers = {name: load_provider(self, name) for name in simulator_names()}
         self.webhooks = Webhooks(self.clock, self.providers)

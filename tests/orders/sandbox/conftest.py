@@ -8,6 +8,7 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.spending_client import IssuingControl
+from orders.sandbox.woocommerce_client import ShopControl
 from tests.orders.sandbox.server import Till, running_sandbox
 
 
@@ -39,6 +40,11 @@ def till(url: str, control: SandboxControl) -> Till:
 @pytest.fixture
 def issuing(control: SandboxControl, till: Till) -> IssuingControl:
     return control.issuing(till.key)
+
+
+@pytest.fixture
+def woo(control: SandboxControl) -> ShopControl:
+    return control.woocommerce("acme")
 
 
 @pytest.fixture

@@ -13,8 +13,8 @@ from tests.patience import PATIENCE
 TOKEN = {"handler": "stripe", "amount": 3500, "currency": "usd", "behaviour": "succeed"}
 
 
-@pytest.mark.parametrize("handler", simulator_names())
-class TestEverySimulator:
+@pytest.mark.parametrize("handler", sorted({*simulator_names()} - {"woocommerce"}))
+class TestEveryPaymentSimulator:
     def test_has_credentials_for_each_account(self, control, handler):
         acme, rival = control.provider(handler, "acme-1"), control.provider(handler, "rival-2")
 

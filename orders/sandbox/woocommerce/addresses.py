@@ -1,0 +1,73 @@
+"""Addresses. The cart checks them against the country's rules, and `wc/v3` does not."""
+
+from __future__ import annotations
+
+import re
+
+from .shop import Record
+from .wire import Params, invalid_param
+
+FIELDS = (
+    "first_name",
+    "last_name",
+    "company",
+    "address_1",
+    "address_2",
+    "city",
+    "state",
+    "postcode",
+    "country",
+    "phone",
+)
+EMAIL = re.compile(r"[A-Za-z0-9!#$%&'*+/=?^_`{|}~.-]+@[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)+")
+PHONE = re.compile(r"[\s#0-9_+/().-]*")
+# The rules of a few countries. Any state and most postcodes are valid in the others.
+STATES = {
+    "US": "AL AK AZ AR CA CO CT DE DC FL GA HI ID IL IN IA KS KY LA ME MD MA MI MN MS MO MT NE NV "
+    "NH NJ NM NY NC ND OH OK OR PA RI SC SD TN TX UT VT VA WA WV WI WY AA AE AP",
+    "CA": "AB BC MB NB NL NT NS NU ON PE QC SK YT",
+    "AU": "ACT NSW NT QLD SA TAS VIC WA",
+    "DE": "DE-BW DE-BY DE-BE DE-BB DE-HB DE-HH DE-HE DE-MV DE-NI DE-NW DE-RP DE-SL DE-SN DE-ST "
+    "DE-SH DE-TH",
+}
+STATE_NAMES = {"CALIFORNIA": "CA", "NEW YORK": "NY", "ONTARIO": "ON", "BERLIN": "DE-BE"}
+POSTCODES = {
+    "US": r"\d{5}(-\d{4})?",
+    "CA": r"[A-Z]\d[A-Z] ?\d[A-Z]\d",
+    "GB": r"[A-Z]{1,2}\d[A-Z\d]? ?\d[A-Z]{2}",
+    "DE": r"\d{5}",
+    "FR": r"\d{5}",
+}
+
+
+def blank(kind: str) -> Record:
+    return dict.fromkeys((*FIELDS, "email") if kind == "billing" else FIELDS, "")
+
+
+def posted(params: Params, name: str, kind: str) -> Record:
+    """Return the fields of a `billing` or `shipping` address that the parameter `name` sets."""
+    address = {key: value for key, value in params.record(name).items() if key in blank(kind)}
+    for key, value in address.items():
+        if not isinstance(value, str):
+            raise invalid_param(name, f"{name}[{key}] is not of type string.")
+    return address
+
+
+def checked(name: str, address: Record) -> Record:
+    """Return a cart's address in its normal form. Raises ApiError."""
+    country, postcode = address["country"].upper(), address["postcode"].upper().strip()
+    state, states = address["state"], STATES.get(country, "").split()
+    if states:
+        state = STATE_NAMES.get(state.upper(), state.upper())
+    if country and (not re.fullmatch("[A-Z]{2}", country) or country in ("UK", "XX", "ZZ")):
+        raise invalid_param(name, "Invalid country code provided.", "invalid_country")
+    if state and states and state not in states:
+        reason = f"The provided state ({state}) is not valid. Must be one of: {', '.join(states)}"
+        raise invalid_param(name, reason, "invalid_state")
+    if postcode and not re.fullmatch(POSTCODES.get(country, r"[\sA-Z0-9-]+"), postcode):
+        raise invalid_param(name, "The provided postcode / ZIP is not valid", "invalid_postcode")
+    if not PHONE.fullmatch(address["phone"]):
+        raise invalid_param(name, "The provided phone number is not valid", "invalid_phone")
+    if address.get("email") and not EMAIL.fullmatch(address["email"]):
+        raise invalid_param(name, "The provided email address is not valid", "invalid_email")
+    return address | {"country": country, "state": state, "postcode": postcode}

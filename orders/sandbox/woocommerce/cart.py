@@ -1,0 +1,157 @@
+"""A visitor's cart and its price, which is calculated anew for every response."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from decimal import Decimal
+
+from . import addresses, coupons, products, taxes
+from .shop import ZERO, Record, Shop, total_of
+
+
+@dataclass(slots=True)
+class Cart:
+    customer: Record  # `billing` and `shipping`
+    quantities: dict[int, int] = field(default_factory=dict)  # by product id
+    codes: list[str] = field(default_factory=list)
+    chosen_rate: str = ""
+    offered_rates: list[str] = field(default_factory=list)
+
+
+def new_cart(shop: Shop) -> Cart:
+    """A new visitor is assumed to be in the shop's own country and state."""
+    return Cart(
+        {kind: addresses.blank(kind) | shop.base_address for kind in ("billing", "shipping")}
+    )
+
+
+@dataclass(slots=True)
+class Amount:
+    """An amount without tax and its taxes, neither rounded."""
+
+    net: Decimal
+    taxes: taxes.Taxes
+
+
+@dataclass(slots=True)
+class Rate:
+    id: str
+    method: Record
+    cost: Amount
+
+
+class Pricing:
+    """Prices a cart. It also drops coupons that became invalid, and chooses a shipping rate."""
+
+    def __init__(self, shop: Shop, cart: Cart) -> None:
+        self.shop, self.cart = shop, cart
+        self.errors: list[Record] = []
+        self._price_items()
+        self.needs_shipping = bool(shop.all("shipping_methods")) and any(
+            not line.product["virtual"] for line in self.lines
+        )
+        destination = cart.customer["shipping"]
+        self.has_calculated_shipping = self.needs_shipping and (
+            not shop.options["shipping_requires_address"]
+            or all(destination[name] for name in ("country", "postcode"))
+        )
+        methods = self._available_methods() if self.has_calculated_shipping else {}
+        self._choose_rate(methods)
+        self._price_items()  # local pickup is taxed at the shop's address
+        self.rates = [Rate(name, method, self._cost(method)) for name, method in methods.items()]
+        chosen = (rate.cost for rate in self.rates if rate.id == cart.chosen_rate)
+        self.shipping = next(chosen, Amount(ZERO, {}))
+
+    def _price_items(self) -> None:
+        shop, cart = self.shop, self.cart
+        self.address = taxes.taxed_address(shop, cart.customer, cart.chosen_rate.split(":")[:1])
+        self.lines = []
+        for product_id, quantity in cart.quantities.items():
+            product = shop.account["products"][str(product_id)]
+            price = self.local_price(product, products.price(product) * quantity)
+            self.lines.append(coupons.Discountable(product, quantity, price))
+        self.coupons = []
+        for code in list(cart.codes):
+            try:
+                self.coupons.append(coupons.validate(shop, code, self.lines))
+            except coupons.InvalidCoupon as error:
+                cart.codes.remove(code)
+                problem = {"code": "woocommerce_rest_cart_coupon_error", "message": str(error)}
+                self.errors.append(problem)
+        for coupon in sorted(self.coupons, key=_coupon_order):
+            coupons.apply(shop, coupon, self.lines)
+
+    def _rates(self, product: Record) -> list[Record]:
+        if product["tax_status"] != "taxable":
+            return []
+        return taxes.find_rates(self.shop, self.address, product["tax_class"])
+
+    def local_price(self, product: Record, price: Decimal) -> Decimal:
+        """In a price that includes tax, replace the shop's own tax with the buyer's."""
+        shop, rates = self.shop, self._rates(product)
+        base_rates = taxes.find_rates(shop, shop.base_address, product["tax_class"])
+        if not shop.prices_include_tax or rates == base_rates:
+            return price
+        net = taxes.net_price(shop, product, price)
+        return net + total_of(taxes.added_to(net, rates).values())
+
+    def split(self, product: Record, price: Decimal) -> Amount:
+        if not self.shop.prices_include_tax:
+            return Amount(price, taxes.added_to(price, self._rates(product)))
+        included = taxes.included_in(price, self._rates(product))
+        return Amount(price - total_of(included.values()), included)
+
+    def subtotal(self, line: coupons.Discountable) -> Amount:
+        return self.split(line.product, line.price)
+
+    def total(self, line: coupons.Discountable) -> Amount:
+        return self.split(line.product, line.price - line.discount)
+
+    def discount(self, codes: list[str]) -> tuple[Decimal, Decimal]:
+        """Return what these coupons take off the net amount, and off the tax."""
+        parts = [
+            self.split(line.product, line.discounts.get(code, ZERO))
+            for line in self.lines
+            for code in codes
+        ]
+        tax = total_of(tax for part in parts for tax in part.taxes.values())
+        return total_of(part.net for part in parts), tax
+
+    def _available_methods(self) -> dict[str, Record]:
+        """Only the first zone that contains the address counts. The one without regions is last."""
+        address, methods = self.cart.customer["shipping"], self.shop.all("shipping_methods")
+        places = {address["country"], f"{address['country']}:{address['state']}"}
+        zones = (method["regions"] for method in methods if places & set(method["regions"]))
+        zone: list[str] = next(zones, [])
+        spent = self.shop.round(total_of(self.total(line).net for line in self.lines))
+        has_coupon = any(coupon["free_shipping"] for coupon in self.coupons)
+        return {
+            f"{method['method']}:{method['id']}": method
+            for method in methods
+            if method["regions"] == zone and (has_coupon or spent >= Decimal(method["min_amount"]))
+        }
+
+    def _choose_rate(self, methods: dict[str, Record]) -> None:
+        """The choice returns to the default when it is unknown or the rates on offer change."""
+        cart = self.cart
+        if cart.chosen_rate not in methods or cart.offered_rates != list(methods):
+            preferred = [name for name in methods if not name.startswith("local_pickup")]
+            if any(coupon["free_shipping"] for coupon in self.coupons):
+                preferred.sort(key=lambda name: not name.startswith("free_shipping"))
+            cart.chosen_rate = next(iter(preferred or methods), "")
+        cart.offered_rates = list(methods)
+
+    def _cost(self, method: Record) -> Amount:
+        """A shipping cost is entered without tax, even if prices include it."""
+        cost = self.shop.round(Decimal(method["cost"]))
+        classes = [
+            line.product["tax_class"]
+            for line in self.lines
+            if line.product["tax_status"] != "none" and not line.product["virtual"]
+        ]
+        rates = taxes.shipping_rates(self.shop, self.address, classes)
+        return Amount(cost, taxes.added_to(cost, rates if method["taxable"] and cost else []))
+
+
+def _coupon_order(coupon: Record) -> tuple[int, Decimal, int]:
+    return coupons.TYPES.index(coupon["discount_type"]), Decimal(coupon["amount"]), -coupon["id"]

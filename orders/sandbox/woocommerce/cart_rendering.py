@@ -1,0 +1,212 @@
+"""A cart as the Store API returns it. Amounts are strings in the shop's own minor units."""
+
+from __future__ import annotations
+
+import hashlib
+from decimal import ROUND_HALF_DOWN, Decimal
+
+from . import products
+from .cart import Cart, Pricing, Rate
+from .coupons import Discountable
+from .order_rendering import SYMBOLS
+from .shop import PRECISION, ZERO, Record, Shop, rounded, total_of
+
+MAX_QUANTITY = 9999
+
+
+def item_key(product_id: int) -> str:
+    return hashlib.md5(str(product_id).encode(), usedforsecurity=False).hexdigest()
+
+
+def max_quantity(shop: Shop, product: Record) -> int:
+    if products.parent_of(shop, product)["sold_individually"]:
+        return 1
+    limit = products.stock_limit(shop, product)
+    return MAX_QUANTITY if limit is None else limit
+
+
+def _minor(amount: Decimal, places: int) -> str:
+    return str(int(rounded(amount, places).scaleb(places)))
+
+
+def _money(shop: Shop, **amounts: Decimal | None) -> Record:
+    symbol = SYMBOLS.get(shop.options["currency"], shop.options["currency"])
+    return {
+        **{
+            name: None if amount is None else _minor(amount, shop.decimals)
+            for name, amount in amounts.items()
+        },
+        "currency_code": shop.options["currency"],
+        "currency_symbol": symbol,
+        "currency_minor_unit": shop.decimals,
+        "currency_decimal_separator": ".",
+        "currency_thousand_separator": ",",
+        "currency_prefix": symbol,
+        "currency_suffix": "",
+    }
+
+
+def render_cart(shop: Shop, cart: Cart) -> Record:
+    pricing = Pricing(shop, cart)
+    totals = _totals(pricing)
+    return {
+        "items": [_item(pricing, line) for line in pricing.lines],
+        "coupons": [_coupon(pricing, coupon) for coupon in pricing.coupons],
+        "fees": [],
+        "totals": totals,
+        "shipping_address": dict(cart.customer["shipping"]),
+        "billing_address": dict(cart.customer["billing"]),
+        "needs_payment": totals["total_price"] != "0",
+        "needs_shipping": pricing.needs_shipping,
+        "payment_requirements": ["products"],
+        "has_calculated_shipping": pricing.has_calculated_shipping,
+        "shipping_rates": [_package(pricing)] if pricing.has_calculated_shipping else [],
+        "items_count": sum(cart.quantities.values()),
+        "items_weight": 0,
+        "cross_sells": [],
+        "errors": [*_stock_errors(pricing), *pricing.errors],
+        "payment_methods": shop.options["gateways"],
+        "extensions": {},
+    }
+
+
+def _totals(pricing: Pricing) -> Record:
+    """Each total is rounded on its own, so the parts may not add up to `total_price`."""
+    shop, shipping, calculated = pricing.shop, pricing.shipping, pricing.has_calculated_shipping
+    subtotals = [pricing.subtotal(line) for line in pricing.lines]
+    totals = [pricing.total(line) for line in pricing.lines]
+    items_tax = total_of(shop.line_tax(amount.taxes.values()) for amount in totals)
+    # The cart rounds half a cent of shipping tax up, where an order may round it down.
+    shipping_tax = total_of(map(shop.line_amount, shipping.taxes.values()))
+    net = total_of(shop.line_amount(amount.net) for amount in totals) + shipping.net
+    discount, discount_tax = pricing.discount(pricing.cart.codes)
+    amounts = _money(
+        shop,
+        total_items=total_of(shop.line_amount(amount.net) for amount in subtotals),
+        total_items_tax=total_of(shop.line_tax(amount.taxes.values()) for amount in subtotals),
+        total_fees=ZERO,
+        total_fees_tax=ZERO,
+        total_discount=discount,
+        total_discount_tax=discount_tax,
+        total_shipping=shipping.net if calculated else None,
+        total_shipping_tax=shipping_tax if calculated else None,
+        total_price=net + items_tax + shipping_tax,
+        total_tax=shop.round_tax(items_tax + shop.round(shipping_tax)),
+    )
+    tax_lines = []
+    for rate in shop.all("tax_rates"):
+        key = str(rate["id"])
+        if parts := [amount.taxes[key] for amount in (*totals, shipping) if key in amount.taxes]:
+            price, percent = _minor(shop.line_tax(parts), shop.decimals), float(rate["rate"])
+            tax_lines.append({"name": rate["name"], "price": price, "rate": f"{percent:g}%"})
+    return amounts | {"tax_lines": tax_lines}
+
+
+def _html(text: str) -> str:
+    return text.replace("&amp;", "&").replace("&", "&#038;").replace("'", "&#8217;")
+
+
+def _item(pricing: Pricing, line: Discountable) -> Record:
+    shop, product = pricing.shop, line.product
+    subtotal, total = pricing.subtotal(line), pricing.total(line)
+    parent = products.parent_of(shop, product)
+    # Unit prices are for display. They include tax if the shop's prices do.
+    price = pricing.local_price(product, products.price(product))
+    regular = pricing.local_price(product, Decimal(product["price"] or 0))
+    prices = {"price": price, "regular_price": regular, "sale_price": price}
+    raw_prices = {name: _minor(amount, PRECISION) for name, amount in prices.items()}
+    return {
+        "key": item_key(product["id"]),
+        "id": product["id"],
+        "type": product["type"],
+        "quantity": line.quantity,
+        "quantity_limits": {
+            "minimum": 1,
+            "maximum": max_quantity(shop, product),
+            "multiple_of": 1,
+            "editable": not parent["sold_individually"],
+        },
+        "name": _html(parent["name"]),
+        "sku": _html(product["sku"]),
+        "low_stock_remaining": None,
+        "backorders_allowed": products.stock_owner(shop, product)["backorders"] != "no",
+        "sold_individually": parent["sold_individually"],
+        "variation": [
+            {"attribute": name, "value": value} for name, value in product["attributes"].items()
+        ],
+        "item_data": [],
+        "prices": {
+            **_money(shop, **prices),
+            "price_range": None,
+            "raw_prices": {"precision": PRECISION, **raw_prices},
+        },
+        "totals": _money(
+            shop,
+            line_subtotal=subtotal.net,
+            line_subtotal_tax=shop.line_tax(subtotal.taxes.values()),
+            line_total=total.net,
+            line_total_tax=shop.line_tax(total.taxes.values()),
+        ),
+        "extensions": {},
+    }
+
+
+def _coupon(pricing: Pricing, coupon: Record) -> Record:
+    discount, tax = (
+        rounded(amount, pricing.shop.decimals, ROUND_HALF_DOWN)
+        for amount in pricing.discount([coupon["code"]])
+    )
+    return {
+        "code": coupon["code"],
+        "discount_type": coupon["discount_type"],
+        "totals": _money(pricing.shop, total_discount=discount, total_discount_tax=tax),
+    }
+
+
+def _package(pricing: Pricing) -> Record:
+    address = pricing.cart.customer["shipping"]
+    places = ("address_1", "address_2", "city", "state", "postcode", "country")
+    return {
+        "package_id": 0,
+        "name": "Shipment 1",
+        "destination": {name: address[name] for name in places},
+        "items": [
+            {
+                "key": item_key(line.product["id"]),
+                "name": line.product["name"],
+                "quantity": line.quantity,
+            }
+            for line in pricing.lines
+            if not line.product["virtual"]
+        ],
+        "shipping_rates": [_rate(pricing, rate) for rate in pricing.rates],
+    }
+
+
+def _rate(pricing: Pricing, rate: Rate) -> Record:
+    return {
+        "rate_id": rate.id,
+        "name": _html(rate.method["title"]),
+        "description": "",
+        "delivery_time": "",
+        "instance_id": rate.method["id"],
+        "method_id": rate.method["method"],
+        "meta_data": [],
+        "selected": rate.id == pricing.cart.chosen_rate,
+        **_money(pricing.shop, price=rate.cost.net, taxes=total_of(rate.cost.taxes.values())),
+    }
+
+
+def _stock_errors(pricing: Pricing) -> list[Record]:
+    """Report items whose stock fell after they were added."""
+    errors = []
+    for line in pricing.lines:
+        name, limit = line.product["name"], products.stock_limit(pricing.shop, line.product)
+        if products.stock_status(pricing.shop, line.product) == "outofstock":
+            code, message = "out_of_stock", f"{name} is out of stock and cannot be purchased."
+        elif limit is not None and limit < line.quantity:
+            code, message = "partially_out_of_stock", f"There is not enough {name} in stock."
+        else:
+            continue
+        errors.append({"code": f"woocommerce_rest_product_{code}", "message": message})
+    return errors

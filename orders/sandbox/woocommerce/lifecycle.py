@@ -1,0 +1,130 @@
+"""What a change of status, a payment or a refund does to an order, the stock and the buyer."""
+
+from __future__ import annotations
+
+from decimal import Decimal
+
+from . import coupons, products
+from .order_lines import set_meta
+from .order_totals import product_of
+from .shop import Record, Shop, total_of
+from .wire import ApiError
+
+STATUSES = (
+    "auto-draft",
+    "pending",
+    "processing",
+    "on-hold",
+    "completed",
+    "cancelled",
+    "refunded",
+    "failed",
+    "checkout-draft",
+)
+TAKES_STOCK = ("processing", "on-hold", "completed")
+RETURNS_STOCK = ("pending", "cancelled")
+RETURNS_COUPONS = ("cancelled", "failed", "trash")
+UNPAID = ("pending", "failed", "on-hold", "cancelled")
+OFFLINE_GATEWAYS = ("bacs", "cheque", "cod")
+REDUCED = "_reduced_stock"
+
+
+def needs_payment(order: Record) -> bool:
+    return order["status"] in ("pending", "failed") and Decimal(order["totals"]["total"]) > 0
+
+
+def needs_processing(shop: Shop, order: Record) -> bool:
+    """Downloads and unknown products need no packing, so paying for them completes the order."""
+    ordered = (product_of(shop, item) for item in order["line_items"])
+    return any(item and not (item["virtual"] and item["downloadable"]) for item in ordered)
+
+
+def mark_paid(shop: Shop, order: Record) -> None:
+    if order["status"] in UNPAID:
+        set_status(shop, order, "processing" if needs_processing(shop, order) else "completed")
+
+
+def set_status(shop: Shop, order: Record, status: str) -> None:
+    """Any status can follow any other."""
+    previous, order["status"], order["modified"] = order["status"], status, shop.now
+    if status == previous:
+        return
+    if status == "completed" or (status == "processing" and needs_processing(shop, order)):
+        order["paid"] = order["paid"] or shop.now
+    if status == "completed":
+        order["completed"] = shop.now
+    if status == "completed" or (status in TAKES_STOCK and previous in UNPAID):
+        _send_email(shop, order, status)
+    if status in TAKES_STOCK + RETURNS_STOCK:
+        _move_stock(shop, order, take=status in TAKES_STOCK)
+    for line in order["coupon_lines"]:
+        change = (previous in RETURNS_COUPONS) - (status in RETURNS_COUPONS)
+        coupons.count_use(shop, line["code"], order, change)
+    if status == "refunded" and (rest := refundable(shop, order)):
+        refund(shop, order, rest, "Order fully refunded.")
+
+
+def _move_stock(shop: Shop, order: Record, *, take: bool) -> None:
+    for item in order["line_items"]:
+        taken = next((entry for entry in item["meta_data"] if entry["key"] == REDUCED), None)
+        product = product_of(shop, item)
+        if take and not taken and products.change_stock(shop, product, -item["quantity"]):
+            set_meta(shop, item, REDUCED, str(item["quantity"]), "item_meta")
+        elif taken and not take:
+            products.change_stock(shop, product, int(taken["value"]))
+            item["meta_data"].remove(taken)
+
+
+def _send_email(shop: Shop, order: Record, subject: str) -> None:
+    if recipient := order["billing"]["email"]:
+        shop.add("emails", {"order_id": order["id"], "to": recipient, "type": subject}, "email")
+
+
+def refunds_of(shop: Shop, order: Record) -> list[Record]:
+    """Return the order's refunds, newest first."""
+    refunds = shop.account["refunds"].records
+    return [refunds[str(refund_id)] for refund_id in reversed(order["refund_ids"])]
+
+
+def refundable(shop: Shop, order: Record) -> Decimal:
+    refunded = total_of(refund["amount"] for refund in refunds_of(shop, order))
+    return shop.round(Decimal(order["totals"]["total"]) - refunded)
+
+
+def refund(
+    shop: Shop, order: Record, amount: Decimal, reason: str, *, through_gateway: bool = False
+) -> Record:
+    """Record a refund, whether or not the order was paid."""
+    rest = refundable(shop, order) - amount
+    if rest < 0:
+        raise _cannot_refund("Invalid refund amount.")
+    if through_gateway and order["payment_method"] not in shop.options["gateways"]:
+        shop.next_id("post")  # the refund is saved first, and then deleted
+        offline = order["payment_method"] in OFFLINE_GATEWAYS
+        problem = "does not support automatic refunds" if offline else "does not exist"
+        raise _cannot_refund(f"The payment gateway for this order {problem}.")
+    fields = {
+        "parent_id": order["id"],
+        "created": shop.now,
+        "modified": shop.now,
+        "amount": str(amount),
+        "reason": reason,
+        "refunded_payment": through_gateway,
+        "meta_data": [],
+    }
+    record = shop.add("refunds", fields)
+    order["refund_ids"].append(record["id"])
+    order["modified"] = shop.now
+    # A free item counts as not yet refunded, so its order keeps its status.
+    is_full = not rest and all(Decimal(item["total"]) for item in order["line_items"])
+    set_meta(shop, record, "_refund_type", "full" if is_full else "partial")
+    _send_email(shop, order, "refunded" if is_full else "partially_refunded")
+    if is_full:
+        set_status(shop, order, "refunded")
+    return record
+
+
+def _cannot_refund(message: str) -> ApiError:
+    error = ApiError(500, "woocommerce_rest_cannot_create_order_refund", message)
+    error.data = 500
+    return error

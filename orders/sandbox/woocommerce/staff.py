@@ -1,0 +1,171 @@
+"""The controls: what a shop's staff do in its dashboard. Amounts are decimal strings."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Collection, Sequence
+from typing import Any
+
+from ..simulator import Account, action
+from . import coupons, orders_api, products, refunds_api, taxes
+from .order_rendering import render_order, render_refund
+from .shop import Record, Shop
+from .wire import ApiError, Params, Reply
+
+SHIPPING_METHODS = ("flat_rate", "free_shipping", "local_pickup")
+TAX_RATE = {
+    "name": "Tax",
+    "country": "",
+    "state": "",
+    "postcode": "",
+    "tax_class": "",
+    "priority": 1,
+    "compound": False,
+    "shipping": True,
+}
+SHIPPING = {"method": "flat_rate", "regions": [], "min_amount": "0", "taxable": True}
+COUPON = {
+    "discount_type": "percent",
+    "minimum_amount": "0",
+    "usage_limit": 0,
+    "usage_limit_per_user": 0,
+    "expired": False,
+    "free_shipping": False,
+    "individual_use": False,
+}
+AMOUNTS = ("price", "sale_price", "rate", "cost", "min_amount", "amount", "minimum_amount")
+CHOICES: dict[str, Collection[str]] = {
+    "tax_class": taxes.CLASSES,
+    "tax_status": ("taxable", "shipping", "none"),
+    "backorders": ("no", "notify", "yes"),
+    "method": SHIPPING_METHODS,
+    "discount_type": coupons.TYPES,
+}
+
+
+def _merged(defaults: Record, fields: Record) -> Record:
+    """Return the defaults with the fields applied. Raises ValueError."""
+    for name, value in fields.items():
+        if name not in defaults:
+            raise ValueError(f"unknown field {name}; the fields are {', '.join(defaults)}")
+        expected = (int, type(None)) if name == "stock" else (type(defaults[name]),)
+        if type(value) not in expected:
+            raise ValueError(f"{name} must be of type {expected[0].__name__}")
+        may_be_empty = name.endswith("price") and value == ""
+        if name in AMOUNTS and not may_be_empty and not re.fullmatch(r"\d+(\.\d+)?", value):
+            raise ValueError(f'{name} must be a decimal string, such as "15.00"')
+        if name in CHOICES and value not in CHOICES[name]:
+            raise ValueError(f"{name} must be one of {', '.join(map(repr, CHOICES[name]))}")
+    return defaults | fields
+
+
+def _product(shop: Shop, sku: str) -> Record:
+    product = products.find_by_sku(shop, sku)
+    if product is None:
+        raise ValueError(f"no product has the SKU {sku}")
+    return product
+
+
+class StaffActions:
+    origin: str
+
+    def _call(self, account: Account, view: Callable[..., Reply], body: Record, *ids: int) -> Any:
+        try:
+            return view(Shop(account, self.origin), Params(body), *ids).body
+        except ApiError as error:
+            raise ValueError(f"{error.code}: {error}") from None
+
+    @action
+    def add_product(self, account: Account, sku: str, parent: int = 0, **fields: Any) -> Record:
+        """With `parent`, add a variation and make that product a variable one."""
+        shop = Shop(account, self.origin)
+        product = _merged(products.DEFAULTS, {"sku": sku, "name": sku, **fields})
+        if products.find_by_sku(shop, sku):
+            raise ValueError(f"a product with the SKU {sku} exists")
+        if parent:
+            owner = account["products"][str(parent)]
+            owner.update(type="variable", price="", sale_price="")
+            name = f"{owner['name']} - {', '.join(product['attributes'].values()) or sku}"
+            product.update(type="variation", parent_id=parent, name=fields.get("name", name))
+        product = shop.add("products", product | {"created": shop.now, "modified": shop.now})
+        if sku:
+            account["skus"][sku.lower()] = product["id"]
+        return product
+
+    @action
+    def edit_product(self, account: Account, sku: str, **fields: Any) -> Record:
+        shop = Shop(account, self.origin)
+        product = _product(shop, sku)
+        product.update(_merged(product, fields))
+        return product
+
+    @action
+    def add_tax_rate(self, account: Account, rate: str, **fields: Any) -> Record:
+        """Add a rate in percent, and turn taxes on."""
+        record = _merged({"rate": "", **TAX_RATE}, {"rate": rate, **fields})
+        record["class"] = record.pop("tax_class")
+        account.configure({"calc_taxes": True})
+        return Shop(account, self.origin).add("tax_rates", record, "tax_rate")
+
+    @action
+    def add_shipping(self, account: Account, title: str, cost: str, **fields: Any) -> Record:
+        """Methods with the same `regions` form a zone; no regions means everywhere else."""
+        record = _merged(
+            {"title": "", "cost": "", **SHIPPING}, {"title": title, "cost": cost, **fields}
+        )
+        method = Shop(account, self.origin).add("shipping_methods", record, "shipping_method")
+        return {"rate_id": f"{method['method']}:{method['id']}"}
+
+    @action
+    def add_coupon(
+        self, account: Account, code: str, value: str, skus: Sequence[str] = (), **fields: Any
+    ) -> Record:
+        shop = Shop(account, self.origin)
+        record = _merged(
+            {"code": "", "amount": "", **COUPON}, {"code": code, "amount": value, **fields}
+        )
+        ids = [_product(shop, sku)["id"] for sku in skus]
+        record.update(code=code.lower(), product_ids=ids, used_by=[])
+        return shop.add("coupons", record | {"created": shop.now, "modified": shop.now})
+
+    @action
+    def orders(self, account: Account) -> Record:
+        """List all orders, oldest first, including drafts and the trash."""
+        shop = Shop(account, self.origin)
+        return {"data": [render_order(shop, order, shop.decimals) for order in shop.all("orders")]}
+
+    @action
+    def order(self, account: Account, order: int) -> Any:
+        return self._call(account, orders_api.show_order, {}, order)
+
+    @action
+    def refunds(self, account: Account) -> Record:
+        shop = Shop(account, self.origin)
+        return {
+            "data": [
+                render_refund(shop, refund, shop.decimals) | {"parent_id": refund["parent_id"]}
+                for refund in shop.all("refunds")
+            ]
+        }
+
+    @action
+    def emails(self, account: Account) -> Record:
+        """List the emails that the shop sent to buyers."""
+        return {"data": Shop(account, self.origin).all("emails")}
+
+    @action
+    def create_order(self, account: Account, **fields: Any) -> Any:
+        return self._call(account, orders_api.create_order, {"created_via": "admin", **fields})
+
+    @action
+    def edit_order(self, account: Account, order: int, **fields: Any) -> Any:
+        return self._call(account, orders_api.update_order, fields, order)
+
+    @action
+    def delete_order(self, account: Account, order: int, force: bool = False) -> None:
+        self._call(account, orders_api.delete_order, {"force": force}, order)
+
+    @action
+    def refund_order(self, account: Account, order: int, total: str, reason: str = "") -> Any:
+        body = {"amount": total, "reason": reason, "api_refund": False}
+        return self._call(account, refunds_api.create_refund, body, order)
