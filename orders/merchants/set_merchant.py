@@ -12,6 +12,7 @@ from django.db import transaction
 
 from audit.record import record
 from orders.core.audit_lines import noted
+from orders.currencies import row_of
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.registry import handler_for
 from orders.merchants.credential_change import Accounts as Accounts
@@ -116,6 +117,7 @@ def key_problems(merchant_id: str) -> tuple[str, ...]:
 def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str, Any]]:
     """Change a merchant that is not saved yet, and return what to note of each change."""
     facts: dict[str, dict[str, Any]] = {}
+    currency = merchant.currency
     for name, value in changes.items():
         if name == CONFIRMATIONS:
             before = _set_confirmations(merchant, value)
@@ -124,7 +126,22 @@ def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str
             setattr(merchant, name, value)
         facts[name] = {"before": before, "after": value}
     check_settings(merchant)
+    _check_catalogue_units(merchant, previous=currency)
     return facts
+
+
+def _check_catalogue_units(merchant: Merchant, *, previous: str) -> None:
+    """The catalogue's amounts are minor units, so 15.00 USD would become 1,500 JPY."""
+    old, new = row_of(previous), row_of(merchant.currency)
+    priced = (merchant.products, merchant.shipping_options, merchant.discount_codes)
+    if (old.exponent, old.step) != (new.exponent, new.step) and any(
+        rows.exists() for rows in priced
+    ):
+        message = (
+            f"The catalogue's prices are in {previous}, which has other decimals than"
+            f" {merchant.currency}. Delete its products, shipping options and discount codes first."
+        )
+        raise ValidationError({"currency": message})
 
 
 def _set_confirmations(merchant: Merchant, choice: str) -> str:

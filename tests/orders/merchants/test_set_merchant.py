@@ -17,6 +17,7 @@ from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
+from tests.stores import add_product
 from tests.threads import Threads
 
 
@@ -52,6 +53,13 @@ class TestSettings:
             "set_currency": {"before": "usd", "after": "eur"},
             "set_confirm": {"before": "automatic", "after": "manual"},
         }
+
+    def test_keep_the_decimals_of_a_catalogue(self, acme: Shop, rival: Shop) -> None:
+        add_product(acme)
+
+        assert "refused: currency: The catalogue's prices" in told(acme.id, "--currency=jpy")
+        assert "has a new currency" in told(acme.id, "--currency=eur")
+        assert "has a new currency" in told(rival.id, "--currency=jpy")
 
     def test_let_support_refund_alone_in_each_currency(self, acme: Shop) -> None:
         told(acme.id, "--refund-limit=usd=25.00", "--refund-limit=jpy=3000")
