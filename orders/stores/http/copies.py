@@ -6,6 +6,7 @@ from dataclasses import asdict
 from datetime import UTC
 from typing import Any
 
+from orders.core.line_items import line_subtotal
 from orders.stores.http.fields import Fields
 from orders.stores.http.pricing import MAX_CURSOR
 from orders.stores.quotes import Quote, QuotedLine
@@ -36,7 +37,7 @@ def _line(item: dict[str, Any], quoted: QuotedLine | None) -> dict[str, Any]:
         "name": item.get("name"),
         "quantity": item["quantity"],
         "unit_amount": item["unit_amount"],
-        "subtotal": quoted.subtotal if quoted else item["quantity"] * item["unit_amount"],
+        "subtotal": line_subtotal(item),
         "discount": quoted.discount if quoted else 0,
         "tax": quoted.tax if quoted else 0,
     }

@@ -1,0 +1,46 @@
+"""The JSON in docs/stores/http.md is what Sarvex sends and what the example store returns."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import replace
+
+from orders.stores.http.example_store import ACTIONS
+from orders.stores.quotes import CartItem
+from orders.stores.records import Refund
+from sarvex.dev.servers import CHECKOUT
+from tests.orders.stores.http.samples import ADDRESS, DAY, a_cart, a_snapshot
+
+PAGE = (CHECKOUT / "docs" / "stores" / "http.md").read_text("utf-8")
+EXCHANGE = re.compile(r"```json\n([^`]*)```\n```json\n([^`]*)```")
+
+
+def test_shows_a_real_exchange_for_every_action(http_store):
+    connector, responses, email = http_store.connector(), [], "ada@example.com"
+    http_store.edit("", responses.append, times=100)
+    items = (CartItem(sku="TEE-M", quantity=2),)
+
+    connector.check()
+    quote = connector.quote(a_cart(items=items, discount_codes=("WELCOME10",), email=email))
+    order = replace(
+        a_snapshot(total=quote.total, quote=quote, tax_amount=360, discount_amount=500),
+        line_items=[{"sku": "TEE-M", "name": "T-shirt, M", "quantity": 2, "unit_amount": 2500}],
+        buyer={"email": email},
+        shipping_address=ADDRESS,
+        payment_handler="stripe",
+        payment_reference="pi_123",
+    )
+    stored = connector.record_payment(order, connector.create_order(order))
+    refund = Refund(reference="op_1", amount=500, reason="Late delivery")
+    connector.record_refund(order, stored, refund)
+    http_store.ship("ord_1", "UPS", "1Z999")
+    connector.list_changes("", within=DAY)
+    voided = a_snapshot("ord_2")
+    connector.record_cancellation(voided, connector.create_order(voided))
+    connector.find_orders("ord_3", within=DAY)
+
+    exchanged = list(zip(http_store.requests, responses, strict=True))
+    documented = [tuple(map(json.loads, pair)) for pair in EXCHANGE.findall(PAGE)]
+    assert [pair for pair in documented if pair not in exchanged] == []
+    assert {request["action"] for request, _ in documented} == set(ACTIONS)
