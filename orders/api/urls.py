@@ -7,6 +7,7 @@ from django.urls import path
 from orders.api import (
     anomalies,
     cards,
+    catalogue,
     checkouts,
     confirmations,
     evidence,
@@ -64,5 +65,6 @@ urlpatterns = [
     *confirmations.urlpatterns,
     *cards.urlpatterns,
     *payouts.urlpatterns,
+    *catalogue.urlpatterns,
     path(f"{M}/idempotency-keys/<path:key>", idempotency_keys.ReadIdempotencyKey.as_view()),
 ]

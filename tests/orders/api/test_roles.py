@@ -16,6 +16,7 @@ from orders.api.urls import WEBHOOK_DELIVERY, WEBHOOK_ENDPOINT
 from orders.models import ApiKey
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, problem
+from tests.orders.api.test_catalogue import CATALOGUE_ROUTES
 from tests.orders.api.test_spending_roles import SPENDING_ROUTES
 from tests.shop import BASKET, Reply, Shop, new_key
 
@@ -148,7 +149,7 @@ def all_routes() -> set[str]:
 
 class TestARole:
     def test_is_asked_for_at_every_route_but_a_few(self) -> None:
-        missing = all_routes() - set(ROUTES) - set(SPENDING_ROUTES) - OPEN_TO_ALL
+        missing = all_routes() - set(ROUTES) - set(SPENDING_ROUTES) - CATALOGUE_ROUTES - OPEN_TO_ALL
 
         assert missing == set()
 
