@@ -14,13 +14,15 @@ from orders.stores.woocommerce.products import Product
 from orders.stores.woocommerce.responses import ApiError
 
 BATCH_SIZE = 25
-ADDRESS, EMAIL, ITEM, COUPON, RATE = "address", "email", "item", "coupon", "rate"
+ADDRESS, EMAIL, ITEM, COUPON, RATE, TOTALS = "address", "email", "item", "coupon", "rate", "totals"
 ROUTES = {
     ADDRESS: "update-customer",
     EMAIL: "update-customer",
     ITEM: "add-item",
     COUPON: "apply-coupon",
     RATE: "select-shipping-rate",
+    # The other routes leave the recalculation to hooks, which a plugin can remove.
+    TOTALS: "update-customer",
 }
 
 # The kind of step, the SKU or code that it is for, and its request body.
@@ -70,7 +72,7 @@ def fill(client: Client, cart: Cart, products: Mapping[str, Product]) -> StoreCa
     steps += [(COUPON, code, {"code": code}) for code in cart.discount_codes if code not in spent]
     if cart.shipping_option:
         steps.append((RATE, "", {"rate_id": cart.shipping_option}))
-    _run(client, store_cart, steps)
+    _run(client, store_cart, [*steps, (TOTALS, "", {})])
     # The store does not choose a pickup location by itself.
     _run(client, store_cart, _default_rates(store_cart))
     return store_cart

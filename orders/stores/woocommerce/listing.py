@@ -48,9 +48,11 @@ def created_within(client: Client, within: timedelta) -> Iterator[StoredOrder]:
                 yield from filter(None, map(copies.copy_of, records))
                 # Staff can edit an order's date, so no single date ends the list.
                 dates = [_created_at(record) for record in records]
-                # The newest order is no later than now by PHP's clock, whatever the header says.
+                if len(dates) < OVERLAP:
+                    continue
+                # No order is later than now by PHP's clock, whatever the Date header says.
                 cutoff = cutoff or min(now or max(dates), max(dates)) - within - MARGIN
-                if len(dates) >= OVERLAP and max(dates[-OVERLAP:]) < cutoff:
+                if max(dates[-OVERLAP:]) < cutoff:
                     break
 
 
@@ -94,30 +96,30 @@ def _pages(
 ) -> Iterator[list[dict[str, Any]]]:
     """Yield the new records of each page, highest id first, and advance `position`."""
     query = {**copies.SUMMARY, "created_via": copies.CREATED_VIA, "orderby": "id", "order": "desc"}
-    stalls = 0
+    stalls, previous_ids = 0, list[int]()
     while not position.is_done:
         if stalls > MAX_STALLS:
-            raise StoreUnavailable("The store's list of orders did not stay in order.")
+            raise StoreUnavailable("The store did not return a complete list of orders.")
         offset, last_id = max(position.offset - OVERLAP, 0), position.last_id
         reply = client.get("orders", {**query, **filters, "offset": offset, "per_page": size})
-        records = as_list(reply)
+        records, total = as_list(reply), int(reply.headers.get("X-WP-Total") or 0)
         ids = [int(record["id"]) for record in records]
         if ids != sorted(ids, reverse=True):
             raise StoreUnavailable("The store did not sort its orders by id.")
-        if offset and not (ids and ids[0] >= last_id):
-            # Orders were deleted above this page, which moved unread ones up.
-            position.offset, stalls = max(offset - size // 2, 0), stalls + 1
+        # Orders were deleted above this page, or the store counted orders that it does not show.
+        if (offset and not (ids and ids[0] >= last_id)) or (total > offset and not ids):
+            position.offset = 0 if stalls else offset - size // 2
+            stalls += 1
             continue
-        # The store drops orders that the key's user may not read after it has cut the page.
-        total = int(reply.headers.get("X-WP-Total") or 0)
-        if len(records) < size and total > offset + size:
-            raise StoreUnavailable("The store left orders out of its list.")
+        stalls += ids == previous_ids
+        # A page can be short before the end: the store leaves out an order that it cannot load.
+        position.is_done = len(ids) < size and total <= offset + size
+        position.offset = offset + size
         fresh = [record for record in records if not last_id or record["id"] < last_id]
-        position.offset, position.is_done = offset + len(records), len(records) < size
-        stalls, size = 0 if fresh else stalls + 1, PAGE_SIZE
         if fresh:
             position.last_id = ids[-1]
-            yield fresh
+        previous_ids, size = ids, PAGE_SIZE
+        yield fresh
 
 
 def _read_cursor(

@@ -100,7 +100,7 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
             "products": [products[item.sku].ids for item in cart.items],
             "shipping": [_shipping_reference(rate, price) for rate in chosen],
             "fees": fees,
-            "state": contents["shipping_address"]["state"] if cart.address else "",
+            "state": plain_name(contents["shipping_address"]["state"]) if cart.address else "",
         },
     )
 

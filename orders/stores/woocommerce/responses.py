@@ -18,6 +18,7 @@ from orders.webhooks.guarded_http import Response
 JSON_START = re.compile(r"(?:^|>)[ \t\ufeff]*([\[{])", re.MULTILINE)
 PAGE_START = re.compile(r"<(!doctype|html|body)", re.IGNORECASE)
 DOCUMENT_START = re.compile(r'\[?\{"')
+CACHE_HIT = re.compile(r"(hit|stale)(?!-)", re.IGNORECASE)
 # A proxy may count the time that it waited for a fresh response.
 MAX_AGE = 10  # seconds
 
@@ -70,7 +71,7 @@ class Reply:
     def is_cached(self) -> bool:
         age = self.headers.get("Age", "")
         return (age.isdecimal() and int(age) > MAX_AGE) or any(
-            "cache" in name.lower() and value.lower().startswith(("hit", "stale"))
+            "cache" in name.lower() and CACHE_HIT.match(value)
             for name, value in self.headers.items()
         )
 

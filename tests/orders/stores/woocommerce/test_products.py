@@ -1,0 +1,114 @@
+"""Looking up and listing products."""
+
+import pytest
+
+from orders.errors import Invalid
+from orders.stores.base import UnknownProducts
+from orders.stores.quotes import ListedProduct
+from orders.stores.woocommerce import products
+from tests.orders.stores.woocommerce.samples import cart
+
+ODD_SKUS = ["A B", "A+B", "A,B", "A", "50%", "X[1]", "Ünï/çø~'é\"", "a&b=c#d?", "0", "茶"]
+
+
+def skus(store, **filters):
+    """Return the SKUs of all pages."""
+    found, cursor = [], ""
+    while cursor is not None:
+        page = store.find_products(cursor=cursor, **filters)
+        found += [product.sku for product in page.products]
+        cursor = page.next_cursor
+    return found
+
+
+def add_shirt(woo, sku="TEE", **fields):
+    parent = woo.add_product(sku, "", name="Shirt", **fields)
+    for size in "SML":
+        woo.add_product(f"{sku}-{size}", "20.00", parent=parent, attributes={"Size": size})
+    return parent
+
+
+class TestBySku:
+    def test_finds_exactly_the_product_with_an_odd_sku(self, woo, store):
+        for price, sku in enumerate(ODD_SKUS, 1):
+            woo.add_product(sku, f"{price}.00")
+
+        quote = store.quote(cart(dict.fromkeys(ODD_SKUS, 1)))
+
+        assert [line.unit_amount for line in quote.lines] == list(range(100, 1100, 100))
+        assert [skus(store, sku=sku) for sku in ODD_SKUS] == [[sku] for sku in ODD_SKUS]
+
+    def test_searches_for_a_sku_that_wordpress_would_rewrite(self, woo, store):
+        woo.add_product("SALE%20OFF", "1.00")
+        woo.add_product("SALE", "2.00")
+
+        assert skus(store, sku="SALE%20OFF") == ["SALE%20OFF"]
+
+    def test_returns_plain_text_and_minor_units(self, woo, store):
+        woo.configure(currency="JPY", decimals=0)
+        woo.add_product("TEA", "1200", name="Tea &amp; cake &#8211; 2", sale_price="900", stock=3)
+
+        assert store.find_products(sku="TEA").products == (
+            ListedProduct(
+                sku="TEA", name="Tea & cake \u2013 2", currency="jpy", unit_amount=900, stock=3
+            ),
+        )
+
+    def test_does_not_sell_what_a_visitor_cannot_buy(self, woo, store):
+        woo.add_product("DRAFT", "1.00", status="draft")
+        woo.add_product("PRIVATE", "1.00", status="private")
+        woo.add_product("UNPRICED", "")
+        add_shirt(woo)
+        add_shirt(woo, "OLD", status="draft")
+
+        for sku in ["mug", "MUG,X", "NONE", "DRAFT", "PRIVATE", "UNPRICED", "TEE", "OLD-M"]:
+            assert skus(store, sku=sku) == []
+            with pytest.raises(UnknownProducts) as failure:
+                store.quote(cart({"MUG": 1, sku: 1}))
+            assert failure.value.skus == (sku,)
+
+    @pytest.mark.parametrize(
+        ("fields", "stock"),
+        [
+            ({}, None),
+            ({"in_stock": False}, 0),
+            ({"stock": -2}, 0),
+            ({"stock": 0, "backorders": "notify"}, None),
+        ],
+    )
+    def test_reports_the_stock_that_can_be_sold(self, woo, store, fields, stock):
+        woo.add_product("PEN", "1.00", **fields)
+
+        assert store.find_products(sku="PEN").products[0].stock == stock
+
+
+class TestListing:
+    @pytest.mark.parametrize("limit", [1, 2, 20])
+    def test_pages_through_products_and_variations(self, woo, store, monkeypatch, limit):
+        monkeypatch.setattr(products, "PAGE_SIZE", 2)
+        woo.add_product("", "5.00", parent=add_shirt(woo), attributes={"Size": "XL"})
+        woo.add_product("HIDDEN", "1.00", catalog_visibility="hidden")
+        woo.add_product("DRAFT", "1.00", status="draft")
+        woo.add_product("", "1.00", name="No SKU")
+        woo.add_product("PEN", "1.00")
+
+        assert skus(store, limit=limit) == ["MUG", "TEE-S", "TEE-M", "TEE-L", "PEN"]
+
+    def test_ends_a_page_early_among_many_variable_products(self, woo, store, monkeypatch):
+        monkeypatch.setattr(products, "MAX_VARIABLE_PRODUCTS", 1)
+        add_shirt(woo)
+        add_shirt(woo, "TOP")
+
+        assert len(store.find_products().products) == 4
+        assert len(skus(store)) == 7
+
+    def test_searches_names_and_exact_skus(self, woo, store):
+        add_shirt(woo)
+
+        assert skus(store, query="blue mug") == ["MUG"]
+        assert skus(store, query="shirt") == ["TEE-S", "TEE-M", "TEE-L"]
+        assert [p.name for p in store.find_products(query="TEE-M").products] == ["Shirt - M"]
+
+    def test_rejects_a_foreign_cursor(self, store):
+        with pytest.raises(Invalid):
+            store.find_products(cursor="abc")

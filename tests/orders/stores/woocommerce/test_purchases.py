@@ -1,0 +1,96 @@
+"""Whole purchases in a shop whose prices include tax, from the agent's cart to the shop's order."""
+
+from datetime import timedelta
+
+import pytest
+from django.core.management import call_command
+from django.db.models import F
+from django.db.models.functions import Now
+from django.utils import timezone
+
+from orders.models import Store, StoreOrder
+from orders.stores.connect import set_store
+from orders.stores.sender import sync_due
+from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
+from tests.shop import new_key
+from tests.stores import create_cart, items
+
+pytestmark = pytest.mark.usefixtures("alone")
+
+
+@pytest.fixture(autouse=True)
+def connected(alone, acme, woo):
+    woo.configure(prices_include_tax=True)
+    woo.add_tax_rate("20")
+    woo.add_shipping("Standard", "4.13")
+    woo.add_coupon("save", "3.00", discount_type="fixed_cart")
+    woo.add_product("MUG", "9.99", stock=10)
+    options, now = woo.credentials(), timezone.now()
+    set_store(merchant_id=acme.id, kind="woocommerce", options=options, actor="system:t", now=now)
+    yield
+    Store.objects.update(poll_due_at=Now() + timedelta(days=1))
+
+
+def buy(shop, **fields):
+    """Pay 31.93: three mugs, less 3.00, plus shipping and its tax."""
+    choices = {"buyer": BUYER, "shipping_address": ADDRESS, "discount_codes": ["SAVE"]}
+    checkout = create_cart(shop, items(MUG=3), **choices, **fields).json()
+    assert (checkout["amount_total"], checkout["messages"]) == (3193, [])
+    response = shop.complete(checkout["id"], new_key())
+    assert response.status == 200, response.content
+    return response.json()["order_id"]
+
+
+def sync(order_id):
+    """Sync until the order is in step, without waiting for backoffs and unconfirmed writes."""
+    rows = StoreOrder.objects.filter(order_id=order_id)
+    for _ in range(8):
+        sync_due()
+        if rows.get().state == "synced":
+            return
+        rows.update(due_at=Now(), unconfirmed_until=F("unconfirmed_until") - timedelta(hours=1))
+        Store.objects.update(paused_until=None)
+    pytest.fail(rows.get().detail)
+
+
+@pytest.mark.parametrize("fault", [None, "drop_after", "drop_before"])
+def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
+    order_id = buy(acme)
+    if fault:
+        woo.fault(fault, route="orders", method="POST")
+        woo.fault(fault, route="orders/*", method="PUT")
+        woo.fault(fault, route="orders/*/refunds", method="POST")
+
+    sync(order_id)
+    assert acme.ask(order_id, "refund", {"amount": 999}).status == 200
+    call_command("deliver_outbox", "--once")
+    sync(order_id)
+
+    [order] = woo.orders()
+    assert (order["status"], order["total"]) == ("processing", "31.93")
+    assert [refund["total"] for refund in order["refunds"]] == ["-9.99"]
+    assert [coupon["code"] for coupon in order["coupon_lines"]] == ["save"]
+    assert (woo.stock("MUG"), woo.gateway_refunds()) == (7, 0)
+    assert acme.order(order_id)["merchant_order_id"] == order["number"]
+
+
+def test_a_void_cancels_the_pending_order(acme, woo):
+    order_id = buy(acme, role="merchant", capture="manual")
+    sync(order_id)
+
+    assert acme.ask(order_id, "void").status == 200
+    call_command("deliver_outbox", "--once")
+    sync(order_id)
+
+    assert [(order["status"], order["total"]) for order in woo.orders()] == [("cancelled", "31.93")]
+    assert woo.stock("MUG") == 10
+
+
+def test_an_order_completed_in_the_shop_is_shipped(acme, woo):
+    order_id = buy(acme)
+    sync(order_id)
+
+    woo.complete(woo.orders()[0]["id"])
+    call_command("sync_stores", acme.id)
+
+    assert acme.order(order_id)["status"] == "shipped"

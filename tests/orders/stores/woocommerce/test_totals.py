@@ -1,0 +1,180 @@
+"""The store's total equals the charge, although the store calculates its own."""
+
+import random
+from dataclasses import replace
+from decimal import Decimal
+
+import pytest
+
+from orders.stores.base import WriteUnconfirmed
+from orders.stores.quotes import AppliedDiscount
+from tests.orders.stores.woocommerce.samples import (
+    merchant_order,
+    meta_of,
+    quoted_order,
+    write_paid,
+)
+
+
+def fees(record):
+    return [(fee["name"], fee["total"]) for fee in record["fee_lines"]]
+
+
+@pytest.fixture
+def inclusive(woo, store):
+    """Sell the mug at 9.99 including 20% tax, which is 8.325 net."""
+    woo.configure(prices_include_tax=True)
+    woo.add_tax_rate("20")
+    woo.edit_product("MUG", price="9.99")
+
+
+class TestStorePriced:
+    @pytest.mark.parametrize("prices_include_tax", [False, True])
+    @pytest.mark.parametrize("round_at_subtotal", [False, True])
+    @pytest.mark.parametrize("rates", [["20"], ["5", "9.975"]])
+    def test_random_carts(self, woo, store, prices_include_tax, round_at_subtotal, rates):
+        dice = random.Random(f"{prices_include_tax}{round_at_subtotal}{rates}")
+        woo.configure(prices_include_tax=prices_include_tax, round_at_subtotal=round_at_subtotal)
+        for priority, rate in enumerate(rates, 1):
+            woo.add_tax_rate(rate, priority=priority)
+        woo.add_tax_rate("7", tax_class="reduced-rate")
+        options = [woo.add_shipping("A", "4.13"), woo.add_shipping("B", "6.95", taxable=False)]
+        woo.add_coupon("percent", "15")
+        woo.add_coupon("fixed", "3.33", discount_type="fixed_cart")
+        for sku in "ABCDE":
+            tax_class = "reduced-rate" if sku == "E" else ""
+            woo.add_product(sku, str(Decimal(dice.randint(199, 4999)) / 100), tax_class=tax_class)
+
+        for _ in range(6):
+            order = quoted_order(
+                store,
+                {sku: dice.randint(1, 5) for sku in dice.sample("ABCDE", dice.randint(1, 4))},
+                shipping_option=dice.choice(options),
+                discount_codes=tuple(dice.sample(["percent", "fixed"], dice.randint(0, 2))),
+            )
+            stored = write_paid(store, order)
+
+            assert stored.total == order.total
+            assert abs(Decimal(woo.order(stored.id)["total_tax"]) * 100 - order.tax_amount) <= 2
+
+    @pytest.mark.parametrize("is_paid", [True, False])
+    def test_half_a_cent_of_included_tax(self, woo, store, inclusive, is_paid):
+        order = quoted_order(store, {"MUG": 1}, is_paid=is_paid)
+
+        write_paid(store, order) if is_paid else store.create_order(order)
+
+        [record] = woo.orders()
+        assert (record["total"], record["total_tax"]) == ("9.99", "1.66")
+        assert (record["discount_total"], len(record["line_items"])) == ("0.00", 1)
+
+    @pytest.mark.parametrize("action", ["drop_before", "drop_after"])
+    @pytest.mark.parametrize("nth", [1, 2])
+    def test_an_interrupted_correction(self, woo, store, inclusive, action, nth):
+        order = quoted_order(store, {"MUG": 1})
+        created = store.create_order(order)
+        woo.fault(action, route="orders/*", method="PUT", nth=nth)
+
+        with pytest.raises(WriteUnconfirmed):
+            store.record_payment(order, created)
+        stored = store.record_payment(order, created)
+
+        assert (stored.total, stored.is_paid, woo.stock("MUG")) == (999, True, 9)
+
+    def test_a_coupon_counts_as_used(self, woo, store):
+        woo.add_coupon("once", "10", usage_limit=1)
+        first, second = (quoted_order(store, discount_codes=("once",)) for _ in range(2))
+
+        assert [write_paid(store, order).total for order in (first, second)] == [2700, 2700]
+
+        records = woo.orders()
+        assert [len(record["coupon_lines"]) for record in records] == [1, 0]
+        assert [record["discount_total"] for record in records] == ["3.00", "3.00"]
+        assert meta_of(records[1])["Discount codes"] == "once"
+
+    def test_a_coupon_that_now_gives_another_discount(self, woo, store):
+        woo.add_product("PEN", "10.00")
+        woo.add_coupon("save", "10")
+        order = quoted_order(store, {"MUG": 1, "PEN": 1}, discount_codes=("save",))
+        woo.add_coupon("half", "50")
+        discounts = (AppliedDiscount(code="half", amount=250),)
+        order = replace(order, quote=replace(order.quote, discounts=discounts))
+
+        assert write_paid(store, order).total == 2250
+        assert [line["total"] for line in woo.orders()[0]["line_items"]] == ["13.50", "9.00"]
+
+    def test_a_price_that_changed_after_the_payment(self, woo, store):
+        order = quoted_order(store)
+        woo.edit_product("MUG", price="99.00")
+
+        assert write_paid(store, order).total == 3000
+
+    def test_a_tax_that_began_after_the_payment(self, woo, store):
+        order = quoted_order(store)
+        woo.add_tax_rate("10")
+
+        assert write_paid(store, order).total == 3000
+        assert woo.orders()[0]["total_tax"] == "0.00"
+
+    def test_a_tax_rate_that_rose_after_the_payment(self, woo, store):
+        woo.add_tax_rate("10")
+        woo.add_shipping("Standard", "4.99")
+        order = quoted_order(store)
+        woo.add_tax_rate("5", priority=2)
+
+        assert write_paid(store, order).total == order.total == 3849
+
+    def test_lines_that_staff_added_are_left_as_a_difference(self, woo, store, inclusive):
+        order = quoted_order(store)
+        created = store.create_order(order)
+        edited = woo.edit_order(created.id, fee_lines=[{"name": "Rush", "total": "5.00"}])
+
+        stored = store.record_payment(order, created)
+
+        assert (stored.is_paid, stored.total) == (True, Decimal(edited["total"]) * 100)
+
+
+class TestMerchantPriced:
+    @pytest.mark.parametrize("is_paid", [True, False])
+    @pytest.mark.parametrize("store_rate", [None, "8.25"])
+    @pytest.mark.parametrize(
+        "amounts",
+        [
+            {},
+            {"shipping_amount": 500, "tax_amount": 199, "discount_amount": 101},
+            {"shipping_amount": 500, "tax_amount": 199, "discount_amount": 3500},
+        ],
+    )
+    def test_any_amounts_in_any_store(self, woo, store, is_paid, store_rate, amounts):
+        if store_rate:
+            woo.add_tax_rate(store_rate)
+        items = [{"sku": sku, "quantity": 1, "unit_amount": 1000} for sku in ("MUG", "X", "Y")]
+        order = merchant_order(*items, is_paid=is_paid, **amounts)
+
+        stored = write_paid(store, order) if is_paid else store.create_order(order)
+
+        [record] = woo.orders()
+        assert stored.total == order.total
+        assert (("Tax", "1.99") in fees(record)) == bool(amounts)
+
+    def test_the_same_tax_as_the_stores_stays_a_tax(self, woo, store):
+        woo.add_tax_rate("10")
+
+        write_paid(store, merchant_order(tax_amount=280))
+
+        [record] = woo.orders()
+        assert (record["total"], record["total_tax"], fees(record)) == ("30.80", "2.80", [])
+
+    def test_a_discount_in_whole_units_of_the_currency(self, woo, store):
+        woo.configure(currency="ISK", decimals=0)
+        items = [{"quantity": 1, "unit_amount": 100_000}] * 3
+
+        order = merchant_order(*items, currency="isk", discount_amount=10_000)
+
+        assert write_paid(store, order).total == 290_000
+
+    def test_too_few_decimals_are_left_as_a_difference(self, woo, store):
+        order = merchant_order({"quantity": 1, "unit_amount": 1234}, currency="kwd")
+
+        stored = write_paid(store, order)
+
+        assert (stored.currency, stored.total, stored.is_paid) == ("kwd", 1230, True)
