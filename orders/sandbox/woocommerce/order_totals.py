@@ -21,6 +21,15 @@ def _tax_status(shop: Shop, item: Record) -> str:
     return str(product["tax_status"]) if product else "taxable"
 
 
+def _shipping_status(shop: Shop, line: Record) -> str:
+    method = shop.get("shipping_methods", line["instance_id"])
+    return "taxable" if method is None or method["taxable"] else "none"
+
+
+def _tax_classes(shop: Shop, order: Record) -> list[str]:
+    return [item["tax_class"] for item in order["line_items"] if _tax_status(shop, item) != "none"]
+
+
 def _address(shop: Shop, order: Record) -> Record:
     return taxes.taxed_address(shop, order, [line["method_id"] for line in order["shipping_lines"]])
 
@@ -77,11 +86,11 @@ def _calculate_taxes(shop: Shop, order: Record) -> None:
         item["subtotal_taxes"] = _stored(taxes.added_to(Decimal(item["subtotal"]), rates))
     for fee in order["fee_lines"]:
         fee["taxes"] = {} if _is_exempt(order) else _stored(_fee_taxes(shop, order, fee))
-    classes = [item["tax_class"] for item in items if _tax_status(shop, item) != "none"]
+    # An order without items has shipping of the standard class.
+    classes = _tax_classes(shop, order) if items else [""]
     rates = taxes.shipping_rates(shop, _address(shop, order), classes)
     for line in order["shipping_lines"]:
-        method = shop.get("shipping_methods", line["instance_id"])
-        taxable = (method is None or method["taxable"]) and not _is_exempt(order)
+        taxable = _shipping_status(shop, line) == "taxable" and not _is_exempt(order)
         line["taxes"] = _stored(taxes.added_to(Decimal(line["total"]), rates if taxable else []))
     _collect_tax_lines(shop, order)
 
@@ -94,10 +103,11 @@ def _fee_taxes(shop: Shop, order: Record, fee: Record) -> taxes.Taxes:
         return taxes.added_to(amount, rates if fee["tax_status"] == "taxable" else [])
     lines = [(item, _tax_status(shop, item)) for item in order["line_items"]]
     lines += [(other, other["tax_status"]) for other in order["fee_lines"]]
-    lines += [(line, "taxable") for line in order["shipping_lines"]]
+    lines += [(line, _shipping_status(shop, line)) for line in order["shipping_lines"]]
+    inherited = next(iter(_tax_classes(shop, order)), "")
     costs: defaultdict[str | None, Decimal] = defaultdict(Decimal)
     for line, status in lines:
-        tax_class = line.get("tax_class", "") if status == "taxable" else None
+        tax_class = line.get("tax_class", inherited) if status == "taxable" else None
         costs[tax_class] += max(ZERO, Decimal(line["total"]))
     result: taxes.Taxes = {}
     for tax_class, cost in costs.items():

@@ -19,7 +19,7 @@ from ..simulator import (
     TokenRequest,
     action,
 )
-from . import routes
+from . import dashboard, routes
 from .shop import OPTIONS, Shop
 from .staff import StaffActions
 from .wire import ApiError, Reply, parse_query
@@ -62,6 +62,8 @@ class WooCommerceSimulator(StaffActions, Simulator):
             response = self._serve(shop, request, str(query["rest_route"]), query)
         elif path.startswith("/wp-json") and shop.options["pretty_permalinks"]:
             response = self._serve(shop, request, path.removeprefix("/wp-json"), query)
+        elif path == "/wp-admin":
+            response = dashboard.serve(shop, request)
         else:
             status, title = (404, "Not Found") if path else (200, "Shop")
             response = Response(status, f"<!DOCTYPE html><h1>{title}</h1>".encode(), {}, HTML)

@@ -82,3 +82,23 @@ def test_loads_and_continues_a_journal_of_the_first_release(tmp_path):
         assert control.pay_out(till.key) == []
         assert control.authenticate(challenged["id"])["status"] == "succeeded"
         assert till.post(f"payment_intents/{unconfirmed['id']}/confirm")["status"] == "succeeded"
+
+
+def test_keeps_a_woocommerce_shop(tmp_path):
+    state = ("--state", str(tmp_path / "state"))
+    with running_sandbox(tmp_path, *state) as url:
+        woo = SandboxControl(url).woocommerce("acme")
+        woo.configure(currency="EUR")
+        woo.add_coupon("once", "10", usage_limit=1)
+        items = [{"product_id": woo.add_product("MUG", "15.00", stock=10), "quantity": 2}]
+        order = woo.create_order(line_items=items, coupon_lines=[{"code": "once"}])["id"]
+        woo.request("PUT", f"wc/v3/orders/{order}", json={"set_paid": True})
+        refund = woo.refund(order, "27.00")["id"]
+
+    with running_sandbox(tmp_path, *state) as url:
+        woo = SandboxControl(url).woocommerce("acme")
+
+        [kept] = woo.orders()
+        assert (kept["status"], kept["currency"], woo.stock("MUG")) == ("refunded", "EUR", 8)
+        assert woo.request("GET", "wc/v3/coupons").json()[0]["usage_count"] == 1
+        assert woo.create_order()["id"] == refund + 1
