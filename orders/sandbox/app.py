@@ -71,6 +71,10 @@ async def run(
         other.url != endpoint.url for other in world.webhooks.endpoints
     ):
         world.webhooks.endpoints.append(endpoint)
+    for other in world.webhooks.endpoints:
+        # The demo merchant must not get the events of other merchants' accounts.
+        if demo_key and endpoint is not None and other.url == endpoint.url:
+            other.account = demo_key
     server = web.Server(Sandbox(world).serve, access_log=None)
     loop = asyncio.get_running_loop()
     listener = await loop.create_server(server, host, port, backlog=1024)

@@ -15,11 +15,29 @@ from sarvex.dev.private import write_private
 from sarvex.dev.supervisor import Supervisor
 
 MERCHANT = "demo"
+WOO_MERCHANT, WOO_MEMBER = "demo-woo", "woo-manager"
+DISCOUNT_CODE = "WELCOME10"
 PAYPAL_RECIPIENT = "supplier@example.com"
 ROLES = ("merchant", "agent", "operator")
 # Who signs in: the order pages know members, the back office knows staff.
 MEMBERS = {"demo-viewer": "viewer", "demo-manager": "manager"}
 STAFF = {"support": "support", "finance": "finance", "auditor": "auditor"}
+
+
+def new_password() -> str:
+    """Return a password that is easy to copy; one of digits alone would be refused."""
+    return f"demo{secrets.token_hex(6)}"
+
+
+@dataclass
+class WooDemo:
+    """The second merchant, whose store is a simulated WooCommerce shop."""
+
+    stripe_secret_key: str = field(default_factory=lambda: f"sk_test_{secrets.token_hex(16)}")
+    stripe_webhook_secret: str = field(default_factory=lambda: f"whsec_{secrets.token_hex(16)}")
+    password: str = field(default_factory=new_password)
+    api_keys: dict[str, str] = field(default_factory=dict)
+    credentials: dict[str, str] = field(default_factory=dict)  # the shop's, once it is connected
 
 
 @dataclass
@@ -35,11 +53,8 @@ class Demo:
     handlers: list[str] = field(default_factory=list)  # connected to their simulators
     cardholder: str = ""  # at Stripe's simulator
     connected_account: str = ""
-
-
-def new_password() -> str:
-    """Return a password that is easy to copy; one of digits alone would be refused."""
-    return f"demo{secrets.token_hex(6)}"
+    has_catalogue: bool = False
+    woo: WooDemo = field(default_factory=WooDemo)
 
 
 def path_in(home: Path) -> Path:
@@ -97,14 +112,28 @@ def tell(demo: Demo, address: str) -> None:
         show(f"    member       {person:14} {demo.passwords[person]}   ({role} of {MERCHANT})")
     for role in ROLES:
         show(f"    API key      {role:14} {demo.api_keys[role]}")
+    show(f"    catalogue    TEE-M and more, discount code {DISCOUNT_CODE}")
+    show("")
+
+
+def show_woo(woo: WooDemo) -> None:
+    """Print the second merchant's sign-in and keys, and its shop's address and credentials."""
+    show(f"  WooCommerce    merchant {WOO_MERCHANT} sells MUG-1 and more from a simulated shop")
+    show(f"    member       {WOO_MEMBER:15} {woo.password}   (manager of {WOO_MERCHANT})")
+    for role in ROLES:
+        show(f"    Sarvex key   {role:15} {woo.api_keys[role]}")
+    for name, value in woo.credentials.items():
+        show(f"    shop         {name:15} {value}")
+    show(f"    see and complete its orders at {woo.credentials['url']}/wp-admin/")
     show("")
 
 
 def read(home: Path) -> Demo | None:
     """Return the demonstration that was written down in this home."""
     try:
-        return Demo(**json.loads(path_in(home).read_text("utf-8")))
-    except (OSError, ValueError, TypeError):
+        fields = json.loads(path_in(home).read_text("utf-8"))
+        return Demo(**fields | {"woo": WooDemo(**fields.get("woo", {}))})
+    except (OSError, ValueError, TypeError, AttributeError):
         return None
 
 

@@ -24,11 +24,16 @@ def connect(sandbox: SandboxControl, handler: str, *, service_url: str) -> bool:
         return False
     if handler != "stripe":  # its endpoint is on the sandbox's command line
         path = f"/handlers/{handler}/{MERCHANT}/events"
-        for endpoint in sandbox.webhooks()["endpoints"]:
-            if endpoint["url"].endswith(path):  # an earlier run may have used another port
-                sandbox.remove_webhooks(endpoint["id"])
+        remove_endpoints(sandbox, path)
         provider.register_webhook(service_url + path)
     return True
+
+
+def remove_endpoints(sandbox: SandboxControl, path: str) -> None:
+    """Remove the webhook endpoints of earlier runs, which may have used another port."""
+    for endpoint in sandbox.webhooks()["endpoints"]:
+        if endpoint["url"].endswith(path):
+            sandbox.remove_webhooks(endpoint["id"])
 
 
 def prepare_spending(sandbox: SandboxControl, demo: Demo, *, service_url: str) -> None:

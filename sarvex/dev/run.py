@@ -214,6 +214,8 @@ class Stack:
         if "stripe" in demonstration.handlers and not self.ending.is_set():
             self._run_demo("sarvex.dev.spending_burst")
         demo.tell(demonstration, self.address)
+        if "stripe" in self.simulated and demonstration.woo.credentials:
+            demo.show_woo(demonstration.woo)
 
     def _run_demo(self, module: str) -> None:
         code = self.supervisor.run([sys.executable, "-m", module])

@@ -1,4 +1,4 @@
-"""`python -m sarvex.dev.seeding HANDLER…`: create the demo merchant of `make run`."""
+"""`python -m sarvex.dev.seeding HANDLER…`: create the demo merchants of `make run`."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import json
 import os
 import sys
 from io import StringIO
+from pathlib import Path
 from typing import Any
 
 import django
@@ -13,7 +14,7 @@ from django.core.management import CommandError, call_command
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import demo
-from sarvex.dev.demo import MEMBERS, MERCHANT, ROLES, STAFF, Demo
+from sarvex.dev.demo import MEMBERS, MERCHANT, ROLES, STAFF, WOO_MEMBER, WOO_MERCHANT, Demo, WooDemo
 from sarvex.dev.servers import default_home
 
 
@@ -26,22 +27,30 @@ def main() -> None:
     assert demonstration is not None, "`make run` writes down what is to be created"
     try:
         if not demonstration.complete:
-            demonstration.api_keys = _merchant_keys(demonstration)
+            demonstration.api_keys = _merchant_keys(MERCHANT, "Demo shop", demonstration)
             demo.write(home, demonstration)
             _create_people(demonstration)
             demonstration.complete = True
             demo.write(home, demonstration)
+        _connect(demonstration, sys.argv[1:])
+        _seed_stores(home, demonstration, with_shop="stripe" in sys.argv[1:])
     except CommandError as refusal:
         sys.exit(str(refusal))
-    _connect(demonstration, sys.argv[1:])
     demo.write(home, demonstration)
+
+
+def _sandbox() -> SandboxControl:
+    return SandboxControl(f"http://127.0.0.1:{os.environ['SANDBOX_PORT']}")
+
+
+def _service_url() -> str:
+    return f"http://127.0.0.1:{os.environ['PORT']}"
 
 
 def _connect(demonstration: Demo, handlers: list[str]) -> None:
     from sarvex.dev.demo_providers import connect, prepare_spending  # imports models
 
-    sandbox = SandboxControl(f"http://127.0.0.1:{os.environ['SANDBOX_PORT']}")
-    service_url = f"http://127.0.0.1:{os.environ['PORT']}"
+    sandbox, service_url = _sandbox(), _service_url()
     demonstration.handlers = [
         handler for handler in handlers if connect(sandbox, handler, service_url=service_url)
     ]
@@ -49,18 +58,38 @@ def _connect(demonstration: Demo, handlers: list[str]) -> None:
         prepare_spending(sandbox, demonstration, service_url=service_url)
 
 
-def _merchant_keys(demonstration: Demo) -> dict[str, str]:
+def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
+    """Each part is created once, also in a home from before stores existed."""
+    from sarvex.dev.demo_stores import connect_shop, seed_catalogue  # imports models
+
+    if not demonstration.has_catalogue:
+        seed_catalogue()
+        demonstration.has_catalogue = True
+    if not with_shop:
+        return
+    woo = demonstration.woo
+    if not woo.api_keys:
+        demo.write(home, demonstration)  # the secrets, before they are used
+        keys = _merchant_keys(WOO_MERCHANT, "Demo WooCommerce shop", woo)
+        _create("create_member", [WOO_MERCHANT, WOO_MEMBER, "--role=manager"], woo.password)
+        woo.api_keys = keys
+        demo.write(home, demonstration)
+    connect_shop(_sandbox(), woo, service_url=_service_url())
+
+
+def _merchant_keys(merchant_id: str, name: str, demonstration: Demo | WooDemo) -> dict[str, str]:
     """Create the merchant; one that an interrupted seeding created gets new keys."""
-    options = ["--name=Demo shop", "--currency=usd", "--skip-key-check"]
+    options = [f"--name={name}", "--currency=usd", "--skip-key-check"]
     options += [f"--stripe-secret-key={demonstration.stripe_secret_key}"]
     options += [f"--stripe-webhook-secret={demonstration.stripe_webhook_secret}"]
     try:
-        keys: dict[str, str] = _json("create_merchant", MERCHANT, *options)["api_keys"]
+        keys: dict[str, str] = _json("create_merchant", merchant_id, *options)["api_keys"]
     except CommandError as refusal:
         if "already" not in str(refusal):
             raise
         keys = {
-            role: _json("create_api_key", MERCHANT, f"--role={role}")["api_key"] for role in ROLES
+            role: _json("create_api_key", merchant_id, f"--role={role}")["api_key"]
+            for role in ROLES
         }
     return keys
 

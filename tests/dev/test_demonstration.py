@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import signal
+import socket
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
 import requests
@@ -15,7 +18,7 @@ from django.contrib.auth.password_validation import validate_password
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import demo
-from sarvex.dev.burst import Api
+from sarvex.dev.burst import PAYMENT, Api
 from sarvex.dev.spending_burst import Spender
 from tests.dev.stacks import RunningStack
 from tests.dev.test_manage import manage
@@ -32,6 +35,14 @@ def table(stack: RunningStack) -> dict[str, list[int]]:
 
 HANDLERS = list(settings.API_BASE_SETTINGS)
 _ROWS = {"naive", "sarvex", *HANDLERS}
+ADDRESS = {
+    "name": "Ada Lovelace",
+    "line1": "1 Market Street",
+    "city": "San Francisco",
+    "state": "CA",
+    "postal_code": "94105",
+    "country": "US",
+}
 ONE_CHARGE = [50, 50, 1, 1, 49]
 FULL_TABLE = {"naive": [50, 50, 50, 50, 0], **dict.fromkeys(["sarvex", *HANDLERS], ONE_CHARGE)}
 
@@ -50,6 +61,21 @@ def spending_totals(stack):
 def spending_ids(stack):
     """The cardholder's id, then the beneficiaries' ids."""
     return re.findall(r"^    (?:cardholder|beneficiary) +(\w+)", stack.printed, re.MULTILINE)
+
+
+def woo_values(stack):
+    """The second merchant's keys by role, and its shop's credentials."""
+    return dict(re.findall(r"^    (?:Sarvex key|shop) +(\w+) +(\S+)", stack.printed, re.MULTILINE))
+
+
+def buy(agent, sku, **fields):
+    """Buy two of a product at the store's price, and return the order."""
+    headers = {"Content-Type": "application/json"}
+    body = json.dumps({"line_items": [{"sku": sku, "quantity": 2}], **fields})
+    checkout = agent.read("POST", "/checkout", body=body, headers=headers)["id"]
+    headers["Idempotency-Key"] = f"buy-{checkout}"
+    path = f"/checkout/{checkout}/complete"
+    return agent.read("POST", path, body=json.dumps(PAYMENT), headers=headers)
 
 
 class TestAPassword:
@@ -84,11 +110,15 @@ class TestDemonstration:
                 line = stack.await_line(f"order {order['order_id']} confirmed")
                 assert line.startswith("shop: verified sync.order.created, sequence ")
             endpoints = requests.get(f"{control}webhooks", timeout=PATIENCE).json()["endpoints"]
-            assert {endpoint["handler"]: endpoint["url"] for endpoint in endpoints} == {
-                handler: f"{stack.url}/handlers/{handler}/demo/events" for handler in HANDLERS
+            assert {(endpoint["handler"], endpoint["url"]) for endpoint in endpoints} == {
+                (handler, f"{stack.url}/handlers/{handler}/{merchant}/events")
+                for handler, merchant in [*((h, "demo") for h in HANDLERS), ("stripe", "demo-woo")]
             }
+            assert all(endpoint["account"] for endpoint in endpoints)
             assert oct((home / "demo.json").stat().st_mode)[-3:] == "600"
 
+            self.sells_from_the_catalogue(stack)
+            self.sells_from_the_woocommerce_shop(stack)
             self.cards_win_when_nothing_else_can_be_paid(stack, control)
             self.survives_a_killed_web_worker(stack)
         finally:
@@ -129,6 +159,64 @@ class TestDemonstration:
         assert second.end() == 0, second.printed
         assert "skipping the purchase demo" in second.printed
         assert "skipping the mandate demo" in second.printed
+
+    @pytest.mark.full_proof
+    def test_adds_the_stores_to_an_older_home_once_and_follows_the_sandboxs_port(self, home):
+        first = RunningStack(home, STRIPE_API_BASE=f"http://127.0.0.1:{free_port()}").await_ready()
+        emptied = manage(home, "shell", "-c", "Product.objects.all().delete()")
+        assert (first.end(), emptied.returncode) == (0, 0), first.printed
+        assert "demo-woo" not in first.printed
+        older = json.loads((home / "demo.json").read_text())
+        del older["has_catalogue"], older["woo"]
+        (home / "demo.json").write_text(json.dumps(older))
+
+        second = RunningStack(home).await_ready()
+        try:
+            self.sells_from_the_catalogue(second)
+            merchant = Api(second.url, api_keys(second)["merchant"])
+            assert merchant.ask("DELETE", "/merchants/demo/products/MUG").status < 300
+        finally:
+            assert second.end() == 0, second.printed
+        old_url = woo_values(second)["url"]
+
+        with socket.create_server(("127.0.0.1", urlsplit(old_url).port)):
+            third = RunningStack(home).await_ready()
+        try:
+            assert woo_values(third)["url"] != old_url
+            assert woo_values(third)["agent"] == woo_values(second)["agent"]
+            self.sells_from_the_woocommerce_shop(third)
+            merchant = Api(third.url, api_keys(third)["merchant"])
+            assert merchant.ask("GET", "/merchants/demo/products/MUG").status == 404
+        finally:
+            assert third.end() == 0, third.printed
+
+    def sells_from_the_catalogue(self, stack):
+        agent = Api(stack.url, api_keys(stack)["agent"])
+
+        assert buy(agent, "TEE-M")["amount_total"] == 3000
+        assert buy(agent, "TEE-M", discount_codes=["WELCOME10"])["amount_total"] == 2700
+
+    def sells_from_the_woocommerce_shop(self, stack):
+        printed = woo_values(stack)
+        [dashboard] = re.findall(r"complete its orders at (\S+)", stack.printed)
+        order = buy(Api(stack.url, printed["agent"]), "MUG-1", shipping_address=ADDRESS)
+
+        def page():
+            return requests.get(dashboard, timeout=PATIENCE).text
+
+        eventually(lambda: "Complete order" in page(), "the paid order is in the shop")
+        assert order["amount_total"] == 3754
+        assert "37.54 USD" in page()
+        [number] = re.findall(r"Complete order (\d+)", page())
+        assert "completed" in requests.post(dashboard, {"order": number}, timeout=PATIENCE).text
+        assert manage(stack.home, "sync_stores", "demo-woo").returncode == 0
+        merchant = Api(stack.url, printed["merchant"])
+
+        def listed():
+            return merchant.read("GET", "/merchants/demo-woo/orders")["data"][0]
+
+        eventually(lambda: listed()["status"] == "shipped", "the order is shipped")
+        assert listed()["merchant_order_id"] == number
 
     def cards_win_when_nothing_else_can_be_paid(self, stack, control_url):
         """Card payments take a detour through the simulator, so they rarely win the demo."""

@@ -117,9 +117,10 @@ class StripeSimulator(Provider[Account]):
         return {"secret_key": account.key, "webhook_secret": self._webhook_secret(account)}
 
     def _webhook_secret(self, account: Account) -> str:
-        """The demo merchant has the secret of the endpoint for all accounts."""
+        """The demo merchant has the secret of its first endpoint, from the command line."""
         for endpoint in self.world.webhooks.endpoints if account.key == self.world.demo_key else ():
-            if endpoint.handler == self.name and endpoint.account is None and endpoint.secret:
+            is_demos = endpoint.account in (None, account.key)
+            if endpoint.handler == self.name and is_demos and endpoint.secret:
                 return endpoint.secret
         return f"whsec_{derived_secret(account.key, 'webhooks')}"
 

@@ -1,0 +1,80 @@
+"""The demo's products: a built-in catalogue, and a simulated WooCommerce shop."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.utils import timezone
+
+from orders.models import DiscountCode, Merchant, Product
+from orders.sandbox.client import SandboxControl
+from orders.sandbox.woocommerce_client import ShopControl
+from orders.stores.catalogue.entries import create_entry
+from orders.stores.connect import set_store
+from sarvex.dev.demo import DISCOUNT_CODE, MERCHANT, WOO_MERCHANT, WooDemo
+from sarvex.dev.demo_providers import remove_endpoints
+
+ACTOR = "system:command"
+# SKU, name, price in cents, stock. Without shipping options or tax rates, no address is needed.
+CATALOGUE = (
+    ("TEE-S", "Black tee, small", 1500, 100_000),
+    ("TEE-M", "Black tee, medium", 1500, 100_000),
+    ("TEE-L", "Black tee, large", 1500, 100_000),
+    ("MUG", "Blue mug", 1200, 250),
+    ("PRINT", "Signed print", 4500, 3),
+    ("EBOOK", "Field guide, PDF", 900, None),
+)
+
+
+def seed_catalogue() -> None:
+    """Add the products and the discount code that the demo merchant lacks."""
+    merchant = Merchant.objects.get(id=MERCHANT)
+    common: dict[str, Any] = {"merchant": merchant, "actor": ACTOR, "now": timezone.now()}
+    for sku, name, unit_amount, stock in CATALOGUE:
+        if not merchant.products.filter(sku=sku).exists():
+            values = {"sku": sku, "name": name, "unit_amount": unit_amount, "stock": stock}
+            create_entry(Product, values=values, **common)
+    if not merchant.discount_codes.filter(code=DISCOUNT_CODE).exists():
+        create_entry(DiscountCode, values={"code": DISCOUNT_CODE, "percent_off": "10"}, **common)
+
+
+def connect_shop(sandbox: SandboxControl, woo: WooDemo, *, service_url: str) -> None:
+    """Connect the second merchant to its shop and to Stripe's webhooks, at today's ports.
+
+    A merchant that was since connected to another store stays with it.
+    """
+    shop = sandbox.woocommerce(WOO_MERCHANT)
+    if not shop.request("GET", "wc/v3/products").json():
+        _fill(shop)
+    credentials = shop.credentials()
+    store = Merchant.objects.get(id=WOO_MERCHANT).store
+    has_moved = store is not None and store.url == woo.credentials.get("url") != credentials["url"]
+    if has_moved or not woo.credentials:
+        set_store(
+            merchant_id=WOO_MERCHANT,
+            kind="woocommerce",
+            options=credentials,
+            actor=ACTOR,
+            now=timezone.now(),
+            check=False,
+            moved=has_moved,
+        )
+    woo.credentials = credentials
+    path = f"/handlers/stripe/{WOO_MERCHANT}/events"
+    remove_endpoints(sandbox, path)
+    sandbox.register_webhook(
+        service_url + path, woo.stripe_webhook_secret, account=woo.stripe_secret_key
+    )
+
+
+def _fill(shop: ShopControl) -> None:
+    shop.add_product("MUG-1", "15.00", name="Blue mug", stock=1000)
+    shop.add_product("GUIDE", "9.00", name="Field guide, PDF", virtual=True, downloadable=True)
+    hoodie = shop.add_product("HOODIE", "", name="Hoodie")
+    for size in "SML":
+        variation = {"parent": hoodie, "attributes": {"Size": size}}
+        shop.add_product(f"HOODIE-{size}", "42.00", stock=100, **variation)
+    shop.add_shipping("Standard", "5.00")
+    shop.add_shipping("Express", "12.00")
+    shop.add_tax_rate("7.25", country="US", state="CA", name="Sales tax")
+    shop.add_coupon(DISCOUNT_CODE, "10")
