@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import datetime
+from functools import partial
 
 from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
 
@@ -24,23 +25,32 @@ from orders.anomalies.anomaly_kinds import (
     LOOKED_BACK,
     MANDATE_OVER_LIMIT,
     MOST_OTHERS,
+    NEGATIVE_STOCK,
     ORPHAN_CHARGE,
     ORPHAN_PAYOUT,
     OVERLAPPING_REFUND,
     PROVIDER_DIFFERS,
     REFUND_NEEDS_FUNDS,
+    STORE_NOT_SYNCING,
     STUCK_SUBMITTING,
     TWO_CHARGES,
     TWO_ORDERS,
     TWO_PAYMENTS,
     UNAPPROVED_CARD_SPENDING,
+    UNSYNCED,
     WAITING_TOO_LONG,
     Anomaly,
     Page,
 )
 from orders.anomalies.duplicate_anomalies import likely_duplicates
 from orders.anomalies.findings import compared, without_closed, without_intended
-from orders.anomalies.likely_duplicates import DAY, MONEY_IS_THERE, paying_for
+from orders.anomalies.likely_duplicates import (
+    DAY,
+    IN_CURRENT_STORE,
+    MONEY_IS_THERE,
+    NUMBERED_BY_MERCHANT,
+    paying_for,
+)
 from orders.anomalies.operation_anomalies import (
     charges_without_orders,
     indeterminate_for_long,
@@ -57,6 +67,7 @@ from orders.anomalies.spending_anomalies import (
     orphan_payouts,
     unapproved_card_spending,
 )
+from orders.anomalies.store_anomalies import negative_stock, stores_not_syncing, unsynced_orders
 from orders.base.inline import Inline
 from orders.core.pending import amounts_unfunded, unfunded_refunds
 from orders.core.purchase_warnings import top_up
@@ -121,6 +132,7 @@ def _two_orders(page: Page) -> list[Anomaly]:
 def _two_payments(page: Page) -> list[Anomaly]:
     earlier = Order.objects.filter(
         MONEY_IS_THERE,
+        NUMBERED_BY_MERCHANT | IN_CURRENT_STORE,
         merchant=OuterRef("merchant"),
         merchant_order_id=OuterRef("merchant_order_id"),
         merchant_order_id__isnull=False,  # says that the index will do
@@ -128,6 +140,7 @@ def _two_payments(page: Page) -> list[Anomaly]:
     )
     rows = Order.objects.filter(
         MONEY_IS_THERE,
+        NUMBERED_BY_MERCHANT,
         merchant_order_id__isnull=False,
         created_at__gt=page.now - LOOKED_BACK,
     )
@@ -294,5 +307,8 @@ FINDERS: dict[str, Callable[[Page], list[Anomaly]]] = {
     ORPHAN_PAYOUT: orphan_payouts,
     CARD_WRITE_FAILING: failing_card_writes,
     LATE_WRITE: late_writes,
+    **{kind: partial(unsynced_orders, kind=kind) for kind in UNSYNCED},
+    STORE_NOT_SYNCING: stores_not_syncing,
+    NEGATIVE_STOCK: negative_stock,
     **{kind: compared(kind) for kind in COMPARED},
 }

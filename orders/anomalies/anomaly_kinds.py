@@ -17,6 +17,9 @@ from orders.models import (
     Order,
     OrphanCharge,
     OrphanPayout,
+    Product,
+    Store,
+    StoreOrder,
 )
 
 TWO_ORDERS = "two_orders_for_one_key"
@@ -48,7 +51,19 @@ SPENDING = (
     ORPHAN_PAYOUT,
     LATE_WRITE,
 )
-# What only a comparison with the provider can see; they are read from its findings.
+STORE_ORDER_DIFFERS = "store_order_differs"
+STORE_ORDER_MISSING = "store_order_missing"
+STORE_ORDER_REJECTED = "store_order_rejected"
+STORE_ORDER_DELAYED = "store_order_delayed"
+STORE_NOT_SYNCING = "store_not_syncing"
+NEGATIVE_STOCK = "negative_stock"
+# An order has at most one of these, according to its sync state.
+UNSYNCED = (STORE_ORDER_DIFFERS, STORE_ORDER_MISSING, STORE_ORDER_REJECTED, STORE_ORDER_DELAYED)
+# Only a store's list of orders shows these.
+STORE_ORDER_DOUBLED = "store_order_doubled"
+STORE_ORDER_UNKNOWN = "store_order_unknown"
+EXTRA_COPIES = (STORE_ORDER_DOUBLED, STORE_ORDER_UNKNOWN)
+# What only a comparison with a provider or store can see; they are read from its findings.
 ORDER_DIFFERED = "order_differed"
 NOT_COMPARED = "not_compared"
 NOT_AT_THE_PROVIDER = "not_at_the_provider"
@@ -60,6 +75,7 @@ COMPARED = (
     NOT_AT_THE_PROVIDER,
     SPENDING_DIFFERS,
     MANDATE_SUMS_DIFFER,
+    *EXTRA_COPIES,
 )
 KINDS = (
     TWO_ORDERS,
@@ -76,6 +92,9 @@ KINDS = (
     WAITING_TOO_LONG,
     REFUND_NEEDS_FUNDS,
     *SPENDING,
+    *UNSYNCED,
+    STORE_NOT_SYNCING,
+    NEGATIVE_STOCK,
     *COMPARED,
 )
 
@@ -83,7 +102,18 @@ KINDS = (
 # have no end.
 LOOKED_BACK = timedelta(days=7)
 Row = TypeVar(
-    "Row", Order, Operation, ExternalMovement, OrphanCharge, Finding, Mandate, OrphanPayout, Card
+    "Row",
+    Order,
+    Operation,
+    ExternalMovement,
+    OrphanCharge,
+    Finding,
+    Mandate,
+    OrphanPayout,
+    Card,
+    Store,
+    StoreOrder,
+    Product,
 )
 # Of the rows that stand beside an anomaly's own.
 MOST_OTHERS = 20

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, Anomaly, Page
+from orders.anomalies.anomaly_kinds import EXTRA_COPIES, LIKELY_DUPLICATE, Anomaly, Page
 from orders.models import Finding, IntendedRepeat
 
 
@@ -20,9 +20,12 @@ def compared(kind: str) -> Callable[[Page], list[Anomaly]]:
                 merchant_id=finding.merchant_id,
                 key="",
                 at=finding.first_seen_at,
-                detail=f"{finding.subject}: {finding.detail}",
+                detail=finding.detail
+                if kind in EXTRA_COPIES
+                else f"{finding.subject}: {finding.detail}",
                 order_ids=finding.evidence["order_ids"],
                 operation_ids=finding.evidence["operation_ids"],
+                checkout_ids=finding.evidence.get("checkout_session_ids", []),
                 mandate_id=finding.evidence.get("mandate_id"),
             )
             for finding in page.of(rows, kind=kind, time="first_seen_at")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 from typing import Any
 
-from django.db.models import Exists, F, OuterRef, Q, QuerySet, Value, Window
+from django.db.models import Case, Exists, F, OuterRef, Q, QuerySet, Value, When, Window
 from django.db.models.fields.json import KT
 from django.db.models.functions import Coalesce, Lag, Lower
 from django.db.models.lookups import Exact
@@ -39,6 +39,11 @@ MONEY_IS_THERE = (
     | Q(amount_captured__gt=F("amount_refunded") + F("amount_disputed"))
     | (Q(amount_disputed__gt=0, amount_captured__gt=F("amount_refunded")) & Q(_MAY_BE_WON))
 )
+# A store numbers a new order, so such an order never pays for an earlier one. A merchant's own
+# `merchant_order_id` can refer to an order in its current store, but not in a former one.
+NUMBERED_BY_MERCHANT = Q(metadata__has_key="merchant_order_id") & ~Q(metadata__merchant_order_id="")
+IN_CURRENT_STORE = Q(store_order__store=F("merchant__store"))
+_PURCHASE = Coalesce(Case(When(NUMBERED_BY_MERCHANT, then="merchant_order_id")), "id")
 DAY = timedelta(days=1)
 _COMPARED = ("currency", "amount_total", "buyer", "line_items", "created_at")
 
@@ -48,7 +53,7 @@ _STANDING = (
     Order.objects.exclude(status__in=MONEY_IS_BACK)
     .exclude(payment_status=Order.Payment.REFUNDED)  # after it was shipped
     .exclude(amount_total=0)
-    .annotate(email=BuyerEmail("buyer"), purchase=Coalesce("merchant_order_id", "id"))
+    .annotate(email=BuyerEmail("buyer"), purchase=_PURCHASE)
     .exclude(email=None)
 )
 
@@ -85,7 +90,7 @@ def _repeats_among(orders: QuerySet[Order, Any]) -> QuerySet[Order]:
             before_key=Window(Lag("idempotency_key"), **window),
             before_id=Window(Lag("id"), **window),
             before_checkout_id=Window(Lag("checkout_id"), **window),
-            before_purchase=Window(Lag(Coalesce("merchant_order_id", "id")), **window),
+            before_purchase=Window(Lag(_PURCHASE), **window),
         )
         .filter(before_at__gt=F("created_at") - DAY)
         .exclude(before_key=F("idempotency_key"))
@@ -108,7 +113,11 @@ def known_repeats() -> QuerySet[Finding]:
 def paying_for(merchant_id: str, merchant_order_id: str) -> QuerySet[Order]:
     """Return the orders by which money is there for one order of the merchant's own shop."""
     orders = Order.objects.filter(merchant_id=merchant_id, merchant_order_id=merchant_order_id)
-    return orders.filter(MONEY_IS_THERE).order_by("created_at", "id")
+    is_paid_again = Exists(
+        orders.filter(NUMBERED_BY_MERCHANT, created_at__gt=OuterRef("created_at"))
+    )
+    is_same_order = NUMBERED_BY_MERCHANT | (IN_CURRENT_STORE & Q(is_paid_again))
+    return orders.filter(MONEY_IS_THERE, is_same_order).order_by("created_at", "id")
 
 
 def is_money_back(order: Order) -> bool:
