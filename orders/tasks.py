@@ -16,6 +16,7 @@ from orders.prune import Pruned, prune
 from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.read_balances import read_what_is_due
 from orders.reconciliation.receive_event import take_up_due_events
+from orders.reconciliation.store_schedule import reconcile_due_stores
 from orders.search.index_orders import index_orders
 
 log = structlog.get_logger(__name__)
@@ -46,6 +47,12 @@ def sync_cards() -> None:
 def reconcile_providers() -> None:
     """Reconcile the batches that are due; `orders.reconciliation.schedule` decides when."""
     compare_what_is_due(actor=ACTOR, now=timezone.now(), at_most=A_WHILE)
+
+
+@shared_task(name="orders.reconcile_stores", ignore_result=True)
+def reconcile_stores() -> None:
+    """Reconcile the stores that are due; `orders.reconciliation.store_schedule` decides when."""
+    reconcile_due_stores(at_most=A_WHILE)
 
 
 @shared_task(name="orders.read_balances", ignore_result=True)

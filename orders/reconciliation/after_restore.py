@@ -40,6 +40,7 @@ from orders.reconciliation.differences import Comparison, Difference
 from orders.reconciliation.reconcile_provider import compare_older
 from orders.reconciliation.record_comparison import record_comparison
 from orders.reconciliation.restored_mandates import review_mandates
+from orders.reconciliation.restored_stores import recheck_stores, search_before_creating
 
 # How much of the provider's list is compared before that is written down.
 SLICE = timedelta(hours=6)
@@ -95,6 +96,7 @@ def close_merchants(since: datetime, *, actor: str, now: datetime) -> int:
             compared_until=Least("compared_until", Value(begins)),
             closed_at=Now(),
         )
+        search_before_creating(ids)
         skipped = _skip_event_numbers(ids, lost=now - begins)
         facts = {"since": since.isoformat(), "event_numbers_skipped": skipped}
         record(
@@ -317,6 +319,7 @@ def _open(merchant: Merchant, *, skipped: list[str], actor: str) -> None:
     OutboxEvent.objects.filter(
         waits, merchant=merchant.id, topic=ORDER_INTENT, delivered_at=None
     ).update(due_at=Now(), parked_at=None)
+    recheck_stores(locked)
     locked.restored_since = locked.compared_until = locked.closed_at = None
     locked.save(update_fields=["restored_since", "compared_until", "closed_at"])
     now = database_now()

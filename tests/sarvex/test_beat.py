@@ -41,6 +41,7 @@ class TestQueues:
             "orders.reconcile_operations": "long",
             "orders.sync_cards": "long",
             "orders.reconcile_providers": "long",
+            "orders.reconcile_stores": "long",
             "orders.watch_anomalies": "long",
             "orders.index_orders": "long",
             "orders.read_balances": "long",
