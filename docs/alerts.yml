@@ -262,6 +262,43 @@ groups:
           summary: "{{ $value }} webhook endpoints are disabled"
           runbook_url: docs/runbook.md#webhook-endpoint-dead
 
+      - alert: SarvexStoreNotSyncing
+        expr: max by (kind) (sarvex_findings_open{kind=~"store_not_syncing|store_order_delayed|store_order_rejected"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Orders are not reaching a store: {{ $labels.kind }}"
+          runbook_url: docs/runbook.md#store-not-syncing
+
+      - alert: SarvexStoreSyncsLate
+        expr: max(sarvex_queue_oldest_age_seconds{queue="store_syncs"}) > 300
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: Syncs with healthy stores are overdue by {{ $value | humanizeDuration }}
+          runbook_url: docs/runbook.md#store-not-syncing
+
+      - alert: SarvexStoreOrderDiscrepancy
+        expr: max by (kind) (sarvex_findings_open{kind=~"store_order_(differs|missing|doubled|unknown)"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "A store's orders disagree with Sarvex's: {{ $labels.kind }}"
+          runbook_url: docs/runbook.md#store-order-discrepancy
+
+      - alert: SarvexStoreNotReconciled
+        expr: max(sarvex_store_reconciliation_age_seconds) > 2 * 86400
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A store was last reconciled {{ $value | humanizeDuration }} ago
+          runbook_url: docs/runbook.md#store-not-reconciled
+
+      - alert: SarvexProductOversold
+        expr: max(sarvex_findings_open{kind="negative_stock"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} catalogue products have negative stock"
+          runbook_url: docs/runbook.md#product-oversold
+
       - alert: SarvexProviderEventsWaiting
         expr: max(sarvex_queue_oldest_age_seconds{queue="provider_events"}) > 300
         for: 5m

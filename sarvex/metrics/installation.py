@@ -14,6 +14,7 @@ from typing import Any
 import structlog
 from django.db import Error, connection, transaction
 from django.db.models import Count, Min, Q, QuerySet
+from django.db.models.functions import Coalesce, Now
 from prometheus_client import Metric
 from prometheus_client.core import GaugeMetricFamily
 
@@ -21,6 +22,7 @@ from audit.verify import is_whole, unsealed_since, whole_at
 from idempotency.models import OutboxEvent
 from orders.anomalies.anomaly_kinds import KINDS
 from orders.anomalies.attention import misconfigured_operations, queue_of
+from orders.anomalies.store_anomalies import IS_FAILING, unsynced_store_orders
 from orders.base.inline import Inline
 from orders.clock import database_now
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
@@ -30,9 +32,11 @@ from orders.models import (
     Operation,
     ProviderComparison,
     ProviderEvent,
+    StoreOrder,
     WebhookDelivery,
     WebhookEndpoint,
 )
+from orders.reconciliation.store_schedule import stores_in_use
 from orders.webhooks.publish import FOR_MERCHANTS
 from sarvex.health import database_state
 
@@ -85,6 +89,13 @@ QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
     ),
     "parked_webhooks": (_webhooks(WebhookDelivery.Status.PARKED), "due_at"),
     "disabled_webhook_endpoints": (WebhookEndpoint.disabled_by_failures(), "disabled_at"),
+    # For stores that respond: if these are overdue, the sender is not running.
+    "store_syncs": (
+        StoreOrder.objects.filter(
+            due_at__lte=Now(), store__failures=0, store__merchant__restored_since=None
+        ),
+        "due_at",
+    ),
 }
 
 
@@ -173,6 +184,33 @@ def _comparisons(now: datetime) -> Iterator[Metric]:
     )
 
 
+def _stores(now: datetime) -> Iterator[Metric]:
+    unsynced = GaugeMetricFamily(
+        "sarvex_store_orders_unsynced",
+        "Orders that are not in sync with their store.",
+        labels=["state"],
+    )
+    counts = dict(unsynced_store_orders().values_list("state").annotate(Count("pk")))
+    for state in StoreOrder.State.values:
+        if state != StoreOrder.State.SYNCED:
+            unsynced.add_metric([state], counts.get(state, 0))
+    yield unsynced
+    yield _gauge(
+        "sarvex_store_oldest_unsynced_age_seconds",
+        "Age of the oldest change that has not been written to its store.",
+        _age(queue_of(unsynced_store_orders(), "pending_since").oldest_at, now),
+    )
+    stores = stores_in_use().aggregate(
+        failing=Count("pk", filter=IS_FAILING), oldest=Min(Coalesce("reconciled_at", "created_at"))
+    )
+    yield _gauge("sarvex_stores_failing", "Stores whose calls keep failing.", stores["failing"])
+    yield _gauge(
+        "sarvex_store_reconciliation_age_seconds",
+        "Time since the last complete reconciliation of the store that is furthest behind.",
+        _age(stores["oldest"], now),
+    )
+
+
 def _audit_log(now: datetime) -> Iterator[Metric]:
     yield _gauge(
         "sarvex_audit_chain_valid",
@@ -191,7 +229,14 @@ def _audit_log(now: datetime) -> Iterator[Metric]:
     )
 
 
-READERS: tuple[Reader, ...] = (_queues, _unknown_operations, _findings, _comparisons, _audit_log)
+READERS: tuple[Reader, ...] = (
+    _queues,
+    _unknown_operations,
+    _findings,
+    _comparisons,
+    _stores,
+    _audit_log,
+)
 
 
 def _gauge(name: str, documentation: str, value: float) -> Metric:
