@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from zoneinfo import ZoneInfo
 
+from orders.core.line_items import line_subtotal
 from orders.core.money import money_position
 from orders.core.operation_messages import (
     payment_method_name,
@@ -26,7 +27,7 @@ def receipt(order: Order) -> Letter:
         {
             "name": item.get("name") or item.get("sku") or "Item",
             "quantity": item["quantity"],
-            "amount": money(item["quantity"] * item["unit_amount"]),
+            "amount": money(line_subtotal(item)),
         }
         for item in order.line_items
     ]

@@ -11,6 +11,7 @@ from django.template.loader import render_to_string
 from audit.chain import seal_lines_of
 from audit.sealed_files import seal
 from idempotency.arrivals import flush_and_wait
+from orders.core.line_items import line_subtotal
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.models import Order
@@ -53,7 +54,11 @@ def give_evidence(order: Order, *, now: datetime) -> EvidenceFile:
             "refunded": format_amount(order.amount_refunded, order.currency),
             "address": address_lines(order.shipping_address),
             "items": [
-                {**item, "price": format_amount(item["unit_amount"], order.currency)}
+                {
+                    **item,
+                    "price": format_amount(item["unit_amount"], order.currency),
+                    "subtotal": format_amount(line_subtotal(item), order.currency),
+                }
                 for item in order.line_items
             ],
             "proven": sum(line["link"] is not None for line in evidence["trail"]["lines"]),
