@@ -47,17 +47,22 @@ class Command(BaseCommand):
             now=timezone.now(),
         )
         for note in report.notes:
-            self.stdout.write(f"note: {note}")
+            self._print(f"note: {note}")
         if report.errors:
             raise CommandError(_error_list(report))
         for sample in report.samples:
             status, changes = "new" if sample.is_new else "changed", ", ".join(sample.changes)
-            self.stdout.write(f"  {status:8}{sample.sku}  {sample.name}: {changes}")
+            self._print(f"  {status:8}{sample.sku}  {sample.name}: {changes}")
         outcome = "Dry run, nothing was imported" if options["dry_run"] else "Imported"
         self.stdout.write(
             f"{outcome}: {report.new:,} new, {report.changed:,} changed,"
             f" {report.unchanged:,} unchanged."
         )
+
+    def _print(self, line: str) -> None:
+        """Escape characters that the terminal cannot show, rather than fail after the import."""
+        encoding = self.stdout.encoding or "utf-8"
+        self.stdout.write(line.encode(encoding, "backslashreplace").decode(encoding))
 
     def _show_progress(self, stage: str, done: int, total: int) -> None:
         """Print a line for each tenth of a stage."""

@@ -14,6 +14,7 @@ from orders.stores.catalogue.columns import (
     excerpt,
     find_columns,
     header_score,
+    heading_key,
     is_currency_name,
 )
 from orders.stores.catalogue.fields import clean
@@ -50,10 +51,13 @@ def read_products(content: bytes, *, currency: str, progress: Progress) -> Produ
     columns, headings = find_columns(sheet.header, currency), sheet.header[1]
     sheet = without_shop_layout(sheet, columns)
     rows = [row for row in sheet.rows if row[1] != headings]  # pasted files repeat the header
+    notes = [*sheet.notes, *_ignored_columns(headings, columns)]
+    if rows and _is_total(rows[-1][1], columns):
+        notes.append(f"Row {rows.pop()[0]} was skipped as a total.")
     if not rows:
         raise UnreadableFile("The file has no products below its header.", row=sheet.header[0])
     labels = {column: column_label(headings, index) for column, index in columns.items()}
-    file = ProductFile(labels=labels, notes=[*sheet.notes, *_ignored_columns(headings, columns)])
+    file = ProductFile(labels=labels, notes=notes)
     price = columns.get("price", len(headings))
     mark = cells.decimal_mark(texts[price] for _, texts in rows if price < len(texts))
     readers = _readers(currency, mark)
@@ -133,6 +137,13 @@ def _shifted_rows(sheet: Sheet, price: int) -> Iterator[Problem]:
             if re.fullmatch(r"\D*[0-9]+,[0-9][0-9.]*\D*", joined):
                 message = f"The row has an extra cell, so the price may be {excerpt(joined)}."
                 yield Problem(number, column_label(headings, price), f"{message} {advice}.")
+
+
+def _is_total(texts: list[str], columns: dict[str, int]) -> bool:
+    """Whether a row's SKU and name together say only "Total"."""
+    indexes = {columns["sku"], columns.get("name")}
+    label = "".join(text for index, text in enumerate(texts) if index in indexes)
+    return heading_key(label) in {"total", "totals", "grandtotal", "summe"}
 
 
 def _ignored_columns(headings: list[str], columns: dict[str, int]) -> list[str]:

@@ -12,7 +12,7 @@ def without_shop_layout(sheet: Sheet, columns: dict[str, int]) -> Sheet:
     """Return the sheet with such rows. Any other file is returned unchanged."""
     keys = [heading_key(heading) for heading in sheet.header[1]]
     if {"type", "regularprice"} <= set(keys):
-        rows = _woocommerce(sheet.rows, keys)
+        rows = _woocommerce(sheet.rows, keys, columns)
     elif {"handle", "option1value"} <= set(keys) and {"name", "price"} <= columns.keys():
         rows = _shopify(sheet.rows, keys, columns)
     else:
@@ -22,14 +22,17 @@ def without_shop_layout(sheet: Sheet, columns: dict[str, int]) -> Sheet:
     return replace(sheet, rows=rows, notes=[*sheet.notes, *notes])
 
 
-def _woocommerce(rows: list[Row], keys: list[str]) -> list[Row]:
+def _woocommerce(rows: list[Row], keys: list[str], columns: dict[str, int]) -> list[Row]:
     """Drop the parents of variations and groups, and products that other sites sell."""
-    not_for_sale = {"variable", "grouped", "external"}
-    return [
-        (number, cells)
-        for number, cells in rows
-        if dict(zip(keys, cells, strict=False)).get("type", "").split(",")[0] not in not_for_sale
-    ]
+    products = []
+    for number, original in rows:
+        cells = original + [""] * (len(keys) - len(original))
+        named = dict(zip(keys, cells, strict=False))
+        if "stock" in columns and named.get("instock?") == "0":
+            cells[columns["stock"]] = "0"  # sold out, with or without a count
+        if named["type"].split(",")[0] not in {"variable", "grouped", "external"}:
+            products.append((number, cells))
+    return products
 
 
 def _shopify(rows: list[Row], keys: list[str], columns: dict[str, int]) -> list[Row]:

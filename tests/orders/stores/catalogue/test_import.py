@@ -3,7 +3,7 @@
 import time
 from datetime import timedelta
 from functools import partial
-from io import StringIO
+from io import BytesIO, StringIO, TextIOWrapper
 
 import pytest
 from django.core.management import CommandError, call_command
@@ -87,6 +87,14 @@ class TestCommand:
         assert first.startswith("Row 5, column C (price): The new product 'HAT' needs a price")
         assert second.startswith("Row 6, column D (stock): 'many'")
         assert stored(merchant) == []
+
+    def test_writes_to_an_ascii_terminal(self, acme, tmp_path):
+        (tmp_path / "products.csv").write_bytes("sku,name,price\nTEA,Thé,1".encode())
+        terminal = TextIOWrapper(BytesIO(), "ascii", write_through=True)
+
+        call_command("import_products", acme.id, str(tmp_path / "products.csv"), stdout=terminal)
+
+        assert rb"Th\xe9" in terminal.buffer.getvalue()
 
     def test_names_a_missing_file_or_merchant(self, acme, tmp_path):
         with pytest.raises(CommandError, match=r"cannot read .*: No such file"):

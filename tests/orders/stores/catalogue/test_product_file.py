@@ -45,6 +45,7 @@ SAME_PRODUCTS = {
         " QTY , Unit_Price ,Notes,Product Name,Item No.\n1000,1234.5,x,Café tee,TEE-M\n,9,,Mug,MUG"
     ),
     "line break": PLAIN.replace("Café tee", '"Café\r\ntee"'),
+    "total row": PLAIN + "Total,,1243.50,1000\n",
     "repeated header": PLAIN.replace("MUG", HEADER + "MUG"),
     "text formula": PLAIN.replace("MUG", '="MUG"'),
     "huge ignored cell": PLAIN.replace("stock", "stock,notes").replace(
@@ -102,7 +103,7 @@ ERRORS = [
     ("sku,price,currency\nA,1,usd", "Row 2, column C (currency): 'usd' is not valid. Prices"),
     (f'Title\n\n{HEADER}A,"B\nC",1,1\nD,E,free,1', "Row 5, column C (price): 'free' is not valid."),
     (PLAIN + "TEE-M,Again,1,1", "Row 4, column A (sku): The SKU 'TEE-M' is also in row 2."),
-    (HEADER + ",Total,1,1", "Row 2, column A (sku): The SKU is empty."),
+    (HEADER + ",Mug,1,1", "Row 2, column A (sku): The SKU is empty."),
     (HEADER + "1.23E+12,B,1,1", "Row 2, column A (sku): '1.23E+12' is not valid. A spreadsheet"),
     (HEADER + "A,#N/A,1,1", "Row 2, column B (name): '#N/A' is not valid. This is a formula"),
     (HEADER + "A,B\0,1,1", r"Row 2, column B (name): 'B\x00' is not valid. Must not contain"),
@@ -129,13 +130,13 @@ def test_reads_a_woocommerce_export():
         "ID,Type,SKU,Name,Published,In stock?,Stock,Sale price,Regular price,Images\n"
         "1,variable,TEE,Tee,1,1,,,,\n"
         '2,variation,TEE-M,Tee - M,1,1,7,12,15,"https://a.test/1.jpg, https://a.test/2.jpg"\n'
-        '3,"simple, virtual",GIFT,Gift,\'-1,1,,,20,\n'
+        '3,"simple, virtual",GIFT,Gift,\'-1,0,,,20,\n'
     )
 
     assert errors == []
     assert [list(product.values()) for product in products] == [
         ["TEE-M", "Tee - M", True, 7, 1500, "https://a.test/1.jpg"],
-        ["GIFT", "Gift", False, 2000],
+        ["GIFT", "Gift", False, 0, 2000],
     ]
 
 
