@@ -19,6 +19,7 @@ from tests.orders.api.test_catalogue import ask_catalogue
 from tests.orders.payouts.test_beneficiaries import post_link
 from tests.payouts import new_payee, post_beneficiary
 from tests.shop import Shop, new_key, open_shop
+from tests.stores import add_product, change_cart, open_cart
 
 LATER = {"Prefer": "respond-async"}
 
@@ -30,6 +31,8 @@ def ask_checkouts_and_keys(shop: Shop) -> None:
     shop.complete(checkout, key, buyer={"email": "ada@example.com"})
     shop.complete(shop.checkout(), new_key(), "pm_sandbox_drop_after")
     shop.call("POST", f"/checkout/{shop.checkout()}/cancel")
+    add_product(shop)
+    change_cart(shop, open_cart(shop), discount_codes=["NOPE"])
     shop.get(f"/checkout/{checkout}")
     shop.get(f"{{m}}/idempotency-keys/{key}")
 
