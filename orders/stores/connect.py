@@ -76,10 +76,22 @@ def set_store(
     # After the commit: this locks the rows of running syncs, which also update their store.
     if store:
         StoreOrder.wake(_unsynced(store))
-    if previous and previous != store and (count := _unsynced(previous).count()):
+    if previous and previous != store:
+        warnings += _left_behind(previous, kind)
+    return warnings
+
+
+def _left_behind(previous: Store, kind: str) -> list[str]:
+    warnings, url = [], _public_url(previous.url)
+    if count := _unsynced(previous).count():
         warnings.append(
-            f"Orders that are not synced yet ({count}) stay with the previous store, at"
-            f" {_public_url(previous.url)}. Sarvex keeps writing them there."
+            f"Orders that are not synced yet ({count}) stay with the previous store, at {url}."
+            " Sarvex keeps writing them there."
+        )
+    if previous.kind == kind and previous.orders.exists():
+        warnings.append(
+            f"Refunds of earlier orders are still written to {url}. If this is the same shop at a"
+            " new URL, connect the old URL with --no-check, and then the new one with --moved."
         )
     return warnings
 

@@ -74,6 +74,12 @@ class TestFirstStore:
 
         assert seen == [False]
 
+    def test_may_be_woocommerce(self, acme, woo):
+        output = run(acme.id, "woocommerce", woo.credentials())
+
+        assert output.startswith(f"{acme.id} is connected to WooCommerce\n")
+        assert {"url": current(acme).url, **current(acme).secrets()} == woo.credentials()
+
     def test_is_saved_with_warnings(self, acme, store):
         store.sql("DELETE FROM products")
 
@@ -187,6 +193,17 @@ class TestAnotherUrl:
         run(acme.id, "http", store.options | {"url": f"{store.url}/v2"}, "--moved")
 
         assert (current(acme).id, current(acme).url) == (first.id, f"{store.url}/v2")
+
+    def test_can_be_declared_a_move_afterwards(self, acme, store):
+        first, options = store.connect(acme), store.options | {"url": f"{store.url}/v2"}
+        unsynced_order(acme)
+        assert "then the new one with --moved" in run(acme.id, "http", options)
+
+        run(acme.id, "http", store.options, "--no-check")
+        run(acme.id, "http", options, "--moved")
+        run(acme.id, "http", options)
+
+        assert (current(acme).id, current(acme).url) == (first.id, options["url"])
 
     def test_cannot_move_a_store_that_is_not_connected(self, acme, store):
         assert "has no http store" in run(acme.id, "http", store.options, "--moved")
