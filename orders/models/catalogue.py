@@ -29,7 +29,9 @@ def new_discount_code_id() -> str:
 
 def product_words(merchant_id: str, sku: str, name: str) -> str:
     """Return the value of `Product.search`."""
-    return search_words.vector(merchant=merchant_id, texts=(sku, name), ids=(), marks=())
+    # Single words repeat across an import, so they hit the cache of `vector`.
+    texts = (sku, *name.split()) if name.isascii() else (sku, name)
+    return search_words.vector(merchant=merchant_id, texts=texts, ids=(), marks=())
 
 
 class Product(models.Model):
@@ -66,7 +68,7 @@ class Product(models.Model):
     def __str__(self) -> str:
         return self.sku
 
-    def save(self, **options: Any) -> None:  # type: ignore[override]
+    def save(self, **options: Any) -> None:
         """Keep `search` current. With `update_fields`, list it whenever `name` is listed."""
         self.search = product_words(self.merchant_id, self.sku, self.name)
         super().save(**options)

@@ -39,7 +39,7 @@ _CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
 _REPLACE = f"""{_INSERT} DO UPDATE SET
     name = excluded.name, unit_amount = excluded.unit_amount, stock = excluded.stock,
     description = excluded.description, image_url = excluded.image_url,
-    is_active = excluded.is_active, search = excluded.search
+    is_active = excluded.is_active, search = coalesce(excluded.search, orders_product.search)
     RETURNING sku
 """
 
@@ -122,7 +122,7 @@ def _apply_batch(
 ) -> None:
     """Lock the batch's products in SKU order, as purchases do, and write the given values only."""
     merchant_id, created, updated = product_import.merchant_id, 0, 0
-    pending = batch
+    pending = [_with_words(merchant_id, values) for values in batch]
     while pending:
         products = products_with(merchant_id, [values["sku"] for values in pending])
         locked = products.select_for_update(no_key=True).order_by("sku").values(*PRODUCT_FIELDS)
@@ -151,13 +151,15 @@ def _apply_batch(
     record([noted("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
 
 
+def _with_words(merchant_id: str, values: dict[str, Any]) -> dict[str, Any]:
+    if "name" not in values:
+        return values
+    return values | {"search": product_words(merchant_id, values["sku"], values["name"])}
+
+
 def _write(statement: str, merchant_id: str, products: list[dict[str, Any]]) -> set[str]:
     if not products:
         return set()
-    rows = [
-        values | {"search": product_words(merchant_id, values["sku"], values["name"])}
-        for values in products
-    ]
     with connection.cursor() as cursor:
-        cursor.execute(statement, [merchant_id, orjson.dumps(rows).decode()])
+        cursor.execute(statement, [merchant_id, orjson.dumps(products).decode()])
         return {sku for (sku,) in cursor.fetchall()}

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.utils import timezone
 
 from orders import search_words
+from orders.base.inline import planned_for_a_page
 from orders.core import paging
 from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRate
 from orders.search.text_matches import HasWords
@@ -15,6 +16,7 @@ from orders.stores.catalogue.pricing import PriceList, price_cart
 from orders.stores.quotes import Cart, ListedProduct, ProductPage, Quote
 
 MAX_QUERY_LENGTH = 200
+FEW_MATCHES = 500
 
 
 def search_products(merchant: Merchant, query: str = "") -> QuerySet[Product]:
@@ -23,7 +25,14 @@ def search_products(merchant: Merchant, query: str = "") -> QuerySet[Product]:
     if not query.strip():
         return products
     words = search_words.query(query[:MAX_QUERY_LENGTH], merchants=[merchant.id])
-    return products.filter(HasWords(words)) if words else products.none()
+    if not words:
+        return products.none()
+    # PostgreSQL overestimates prefix matches, and would walk the whole catalogue for a rare word.
+    with planned_for_a_page():
+        ids = list(
+            Product.objects.filter(HasWords(words)).values_list("id", flat=True)[:FEW_MATCHES]
+        )
+    return products.filter(HasWords(words) if len(ids) == FEW_MATCHES else Q(id__in=ids))
 
 
 class Catalogue:

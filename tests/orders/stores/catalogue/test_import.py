@@ -78,6 +78,13 @@ class TestCommand:
         assert "keep their stock because the cell is empty: 1." in output
         assert "Ignored columns: C (colour)." in output
 
+    def test_keeps_changed_products_searchable(self, run, merchant):
+        run(FILE)
+
+        run("sku,name,price\nTEE,Shirt,\nMUG,,11\n")
+
+        assert [search_products(merchant, word).count() for word in ("shirt", "mug")] == [1, 1]
+
     def test_imports_nothing_if_any_row_is_wrong(self, run, merchant):
         with pytest.raises(CommandError) as error:
             run(FILE + "HAT,Hat,,1\nBAG,Bag,1,many\n")
