@@ -8,6 +8,8 @@ from decimal import Decimal
 from . import addresses, coupons, products, taxes
 from .shop import ZERO, Record, Shop, total_of
 
+PICKUP = "local_pickup"
+
 
 @dataclass(slots=True)
 class Cart:
@@ -134,11 +136,14 @@ class Pricing:
     def _choose_rate(self, methods: dict[str, Record]) -> None:
         """The choice returns to the default when it is unknown or the rates on offer change."""
         cart = self.cart
-        if cart.chosen_rate not in methods or cart.offered_rates != list(methods):
-            preferred = [name for name in methods if not name.startswith("local_pickup")]
+        may_stay = cart.offered_rates == list(methods) or cart.chosen_rate.startswith(PICKUP)
+        if cart.chosen_rate not in methods or not may_stay:
+            preferred = [name for name in methods if not name.startswith(PICKUP)]
             if any(coupon["free_shipping"] for coupon in self.coupons):
                 preferred.sort(key=lambda name: not name.startswith("free_shipping"))
-            cart.chosen_rate = next(iter(preferred or methods), "")
+            # Pickup is the default only in a shop that ships nowhere.
+            ships = any(method["method"] != PICKUP for method in self.shop.all("shipping_methods"))
+            cart.chosen_rate = next(iter(preferred if ships else methods), "")
         cart.offered_rates = list(methods)
 
     def _cost(self, method: Record) -> Amount:

@@ -89,13 +89,17 @@ def _existing(lines: list[Record], line_id: Any) -> Record:
 
 def _new_item(shop: Shop, posted: Record) -> Record:
     """An unknown product makes a line without a name or a price. `sku` wins over an id."""
+    strict, product = shop.options["rejects_unknown_products"], None
+    is_custom = False
     if posted.get("sku"):
         product = products.find_by_sku(shop, posted["sku"])
     elif product_id := posted.get("variation_id") or posted.get("product_id"):
         product = shop.get("products", product_id)
-    else:
+    elif not (is_custom := strict and posted.get("name") and "total" in posted):
         message = "Product ID or SKU is required."
         raise ApiError(400, "woocommerce_rest_required_product_reference", message)
+    if strict and product is None and not is_custom:
+        raise ApiError(400, "woocommerce_rest_invalid_product_id", "Invalid product ID.")
     item = {"name": "", "product_id": 0, "variation_id": 0, "quantity": 1, "tax_class": ""}
     if product is None:
         return item | {"subtotal": "0", "total": "0"}

@@ -31,10 +31,6 @@ def _text(amount: Decimal | str, places: int) -> str:
     return f"{rounded(Decimal(amount), places):f}"
 
 
-def _unrounded(amount: str) -> str:
-    return f"{Decimal(amount).normalize():f}"
-
-
 def render_order(shop: Shop, order: Record, places: int) -> Record:
     link = shop.link(f"orders/{order['id']}")
     pay_query = f"pay_for_order=true&key={order['order_key']}"
@@ -56,7 +52,7 @@ def render_order(shop: Shop, order: Record, places: int) -> Record:
         "shipping_lines": [_line(shop, line, places) for line in order["shipping_lines"]],
         "fee_lines": [_line(shop, line, places) for line in order["fee_lines"]],
         "coupon_lines": [
-            line | {name: _unrounded(line[name]) for name in ("discount", "discount_tax")}
+            line | {name: _text(line[name], places) for name in ("discount", "discount_tax")}
             for line in order["coupon_lines"]
         ],
         "refunds": [
@@ -93,8 +89,8 @@ def _line(shop: Shop, line: Record, places: int) -> Record:
         "taxes": [
             {
                 "id": int(rate_id),
-                "total": _unrounded(tax),
-                "subtotal": _unrounded(before[rate_id]) if before else "",
+                "total": _text(tax, places),
+                "subtotal": _text(before[rate_id], places) if before else "",
             }
             for rate_id, tax in line["taxes"].items()
         ],

@@ -27,6 +27,7 @@ OPTIONS: Record = {
     "shipping_requires_address": False,
     "key_permissions": "read_write",
     "gateways": [],  # ids of the payment gateways that can refund
+    "rejects_unknown_products": False,  # as the development version after 11.0 does
     "order_number_prefix": "",  # as a plugin for order numbers adds
     "pretty_permalinks": True,  # without them, only `?rest_route=` reaches the API
     "https": False,  # behave as behind a proxy that ends TLS

@@ -187,6 +187,13 @@ class TestShipping:
         assert rates(unknown) == {standard: True, express: False}
         assert free in rates(visitor.add(mug))
 
+    def test_never_defaults_to_pickup_in_a_shop_that_also_ships(self, woo, visitor, mug):
+        woo.add_shipping("Abroad", "20.00", regions=["FR"])
+        pickup = woo.add_shipping("Pickup", "1.00", method="local_pickup")
+
+        assert rates(visitor.add(mug)) == {pickup: False}
+        assert rates(visitor.change("select-shipping-rate", rate_id=pickup)) == {pickup: True}
+
     def test_can_wait_for_an_address(self, woo, visitor, mug):
         woo.configure(shipping_requires_address=True)
         woo.add_shipping("Standard", "5.00")

@@ -75,6 +75,12 @@ class TestTotals:
 
         assert (order["total"], order["line_items"][0]["product_id"]) == ("0.00", 0)
 
+    def test_can_reject_an_unknown_product_and_take_a_custom_line(self, woo):
+        woo.configure(rejects_unknown_products=True)
+
+        assert create(woo, 999)["code"] == "woocommerce_rest_invalid_product_id"
+        assert create(woo, 0, line_items=[{"name": "Tea", "total": "5"}])["total"] == "5.00"
+
     def test_adds_repeated_lines_again(self, woo, mug):
         order = update(woo, create(woo, mug), line_items=[{"product_id": mug, "quantity": 2}])
 
