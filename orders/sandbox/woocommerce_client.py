@@ -6,7 +6,7 @@ import secrets
 import time
 from typing import TYPE_CHECKING, Any
 
-import requests
+from requests import Response, request
 
 from .woocommerce.authentication import signature
 
@@ -123,7 +123,7 @@ class ShopControl:
 
     def request(
         self, method: str, route: str, *, params: Record | None = None, json: Any = None
-    ) -> requests.Response:
+    ) -> Response:
         """Send a request with an OAuth signature. `route` is such as `wc/v3/orders`."""
         credentials = self.credentials()
         url = f"{credentials['url']}/wp-json/{route}"
@@ -135,4 +135,4 @@ class ShopControl:
             **{name: str(value) for name, value in (params or {}).items()},
         }
         query["oauth_signature"] = signature(method, url, query, credentials["consumer_secret"])
-        return requests.request(method, url, params=query, json=json, timeout=60)
+        return request(method, url, params=query, json=json, timeout=60)

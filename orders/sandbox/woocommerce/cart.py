@@ -125,7 +125,7 @@ class Pricing:
         places = {address["country"], f"{address['country']}:{address['state']}"}
         zones = (method["regions"] for method in methods if places & set(method["regions"]))
         zone: list[str] = next(zones, [])
-        spent = self.shop.round(total_of(self.total(line).net for line in self.lines))
+        spent = max(ZERO, self.shop.round(total_of(self.total(line).net for line in self.lines)))
         has_coupon = any(coupon["free_shipping"] for coupon in self.coupons)
         return {
             f"{method['method']}:{method['id']}": method

@@ -95,7 +95,7 @@ def _new_item(shop: Shop, posted: Record) -> Record:
         product = products.find_by_sku(shop, posted["sku"])
     elif product_id := posted.get("variation_id") or posted.get("product_id"):
         product = shop.get("products", product_id)
-    elif not (is_custom := strict and posted.get("name") and "total" in posted):
+    elif not (is_custom := bool(strict and posted.get("name") and "total" in posted)):
         message = "Product ID or SKU is required."
         raise ApiError(400, "woocommerce_rest_required_product_reference", message)
     if strict and product is None and not is_custom:

@@ -194,6 +194,16 @@ class TestShipping:
         assert rates(visitor.add(mug)) == {pickup: False}
         assert rates(visitor.change("select-shipping-rate", rate_id=pickup)) == {pickup: True}
 
+    def test_ships_a_cart_whose_rounded_discount_exceeds_its_price(self, woo, visitor):
+        woo.configure(prices_include_tax=True)
+        woo.add_tax_rate("20", state="CA")
+        woo.add_coupon("free", "100")
+        standard = woo.add_shipping("Standard", "5.00")
+        visitor.add(woo.add_product("TEA", "9.99"))
+        visitor.ship_to(**NEW_YORK)
+
+        assert rates(visitor.apply("free")) == {standard: True}
+
     def test_can_wait_for_an_address(self, woo, visitor, mug):
         woo.configure(shipping_requires_address=True)
         woo.add_shipping("Standard", "5.00")
