@@ -12,8 +12,8 @@ import sys
 
 from sarvex.dev import servers
 from sarvex.dev.bench import people, phases, table
-from sarvex.dev.bench.sizes import FULL, QUICK, TINY
-from sarvex.dev.bench.stack import stack
+from sarvex.dev.bench.sizes import FULL, QUICK, TINY, Size
+from sarvex.dev.bench.stack import Stack, stack
 from sarvex.dev.console import say, show
 from sarvex.dev.refusals import Refused
 from sarvex.dev.tether import follow_parent
@@ -31,6 +31,7 @@ def main() -> None:
     parser.add_argument("--outbox", action="store_true", help="only how the outbox does")
     parser.add_argument("--webhooks", action="store_true", help="only how fast shops are told")
     parser.add_argument("--spending", action="store_true", help="only mandates and cards")
+    parser.add_argument("--stores", action="store_true", help="only stores and the catalogue")
     parser.add_argument(
         "--pages", type=int, metavar="N", help="only people's pages, beside N seeded purchases"
     )
@@ -46,18 +47,7 @@ def main() -> None:
             if purchases := arguments.pages or arguments.seeded:
                 say(f"seeding {purchases:,} purchases")
                 running.manage("seed_orders", str(purchases), "--yes")
-            if arguments.pages:
-                figures = phases.Figures(waits=people.measure(running))
-            elif arguments.outbox:
-                figures = phases.measure_outbox(running, size)
-            elif arguments.webhooks:
-                figures = phases.measure_webhooks(running, size)
-            elif arguments.spending:
-                figures = phases.measure_spending(running, size)
-            elif arguments.redis:
-                figures = phases.measure_without_redis(running, size)
-            else:
-                figures = phases.measure(running, size)
+            figures = _measure(running, size, arguments)
     except Refused as refusal:
         sys.exit(f"sarvex: {refusal}")
     except KeyboardInterrupt:
@@ -65,6 +55,20 @@ def main() -> None:
     show("")
     for line in table.lines(figures):
         show(line)
+
+
+def _measure(running: Stack, size: Size, arguments: argparse.Namespace) -> phases.Figures:
+    if arguments.pages:
+        return phases.Figures(waits=people.measure(running))
+    parts = {
+        "outbox": phases.measure_outbox,
+        "webhooks": phases.measure_webhooks,
+        "spending": phases.measure_spending,
+        "stores": phases.measure_stores,
+        "redis": phases.measure_without_redis,
+    }
+    chosen = (measure for name, measure in parts.items() if getattr(arguments, name))
+    return next(chosen, phases.measure)(running, size)
 
 
 if __name__ == "__main__":

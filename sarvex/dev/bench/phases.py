@@ -11,7 +11,16 @@ from importlib.util import find_spec
 from itertools import islice
 
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.bench import idle, outbox, people, redis_away, spending, webhooks
+from sarvex.dev.bench import (
+    catalogue,
+    idle,
+    outbox,
+    people,
+    redis_away,
+    spending,
+    store_sync,
+    webhooks,
+)
 from sarvex.dev.bench.goods import ACCOUNT, COLD, FRESH, REPEATS, WARM, Goods
 from sarvex.dev.bench.load import Result, pour
 from sarvex.dev.bench.sizes import Size
@@ -52,6 +61,15 @@ class Memory:
     bytes: int
 
 
+@dataclass(frozen=True)
+class Stores:
+    """The first of `completions` is merchant-priced, and the first of `imports` is the smaller."""
+
+    lags: store_sync.StoreLags
+    completions: list[catalogue.Completions]
+    imports: list[catalogue.Import]
+
+
 @dataclass
 class Figures:
     """All that was measured."""
@@ -63,6 +81,7 @@ class Figures:
     without_redis: list[redis_away.Row] = field(default_factory=list)
     deliveries: outbox.Deliveries | None = None
     webhooks: webhooks.Webhooks | None = None
+    stores: Stores | None = None
     spending: spending.Spending | None = None
     waits: list[people.Wait] = field(default_factory=list)
 
@@ -77,6 +96,7 @@ def measure(stack: Stack, size: Size) -> Figures:
             without_redis=redis_away.measure(stack, goods, web, size),
             deliveries=outbox.measure(stack, goods, web, size),
             webhooks=webhooks.measure(stack, goods, size),
+            stores=_stores(stack, goods, web, sandbox, size),
             spending=spending.measure(stack, goods, web, sandbox, size),
         )
 
@@ -85,6 +105,12 @@ def measure_spending(stack: Stack, size: Size) -> Figures:
     """Measure only mandates and card authorisations."""
     with _service(stack) as (goods, web, sandbox):
         return Figures(spending=spending.measure(stack, goods, web, sandbox, size))
+
+
+def measure_stores(stack: Stack, size: Size) -> Figures:
+    """Measure only the sync with a store, and the built-in catalogue."""
+    with _service(stack) as (goods, web, sandbox):
+        return Figures(stores=_stores(stack, goods, web, sandbox, size))
 
 
 def measure_without_redis(stack: Stack, size: Size) -> Figures:
@@ -113,9 +139,18 @@ def _service(stack: Stack) -> Iterator[tuple[Goods, Server, Server]]:
     with stack.running("sandbox", "sandbox") as sandbox:
         sandbox.wait("/healthz")
         stack.environment["STRIPE_API_BASE"] = sandbox.url
+        stack.environment["SARVEX_WEBHOOK_ALLOW_PRIVATE"] = "1"  # for the simulated stores
         with stack.running("web", "web") as web:
             web.wait("/readyz")
             yield goods, web, sandbox
+
+
+def _stores(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> Stores:
+    return Stores(
+        lags=store_sync.measure(stack, goods, web, sandbox, size),
+        completions=catalogue.measure_completions(stack, goods, web, size),
+        imports=catalogue.measure_imports(stack, goods, size),
+    )
 
 
 def _compare(stack: Stack, goods: Goods, sandbox: Server, size: Size) -> list[Row]:

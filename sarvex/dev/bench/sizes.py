@@ -20,6 +20,8 @@ class Size:
     backlog: int  # events, at least
     paced: float  # seconds of 200 completes a second
     reservations: int  # under the older mandate
+    products: int  # in the smaller import; the larger has ten times as many
+    stuck_orders: int  # waiting for the store that hangs
 
 
 FULL = Size(
@@ -34,6 +36,8 @@ FULL = Size(
     backlog=10_000,
     paced=20.0,
     reservations=100_000,
+    products=10_000,
+    stuck_orders=200,
 )
 QUICK = Size(
     rounds=1,
@@ -47,6 +51,8 @@ QUICK = Size(
     backlog=3_000,
     paced=5.0,
     reservations=10_000,
+    products=2_000,
+    stuck_orders=50,
 )
 TINY = Size(
     rounds=1,
@@ -60,4 +66,6 @@ TINY = Size(
     backlog=50,
     paced=0.5,
     reservations=100,
+    products=100,
+    stuck_orders=5,
 )

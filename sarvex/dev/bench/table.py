@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from statistics import median
 
-from sarvex.dev.bench import outbox, people, redis_away, spending, webhooks
+from sarvex.dev.bench import outbox, people, redis_away, spending, store_sync, webhooks
 from sarvex.dev.bench.load import Result
-from sarvex.dev.bench.phases import BURST, IDEMKIT, PROVIDER_MS, Burst, Figures, Memory, Row
+from sarvex.dev.bench.phases import BURST, IDEMKIT, PROVIDER_MS, Burst, Figures, Memory, Row, Stores
 
 INSTALL_IDEMKIT = ".venv/bin/pip install -r requirements/bench.txt"
 MIB = 2**20
@@ -22,6 +22,7 @@ def lines(figures: Figures) -> list[str]:
         *_without_redis(figures.without_redis),
         *(_outbox(figures.deliveries) if figures.deliveries else []),
         *(_webhooks(figures.webhooks) if figures.webhooks else []),
+        *(_stores(figures.stores) if figures.stores else []),
         *(_spending(figures.spending) if figures.spending else []),
         *_waits(figures.waits),
     ]
@@ -131,6 +132,32 @@ def _webhooks(figures: webhooks.Webhooks) -> list[str]:
     return [backlog, lags]
 
 
+def _stores(figures: Stores) -> list[str]:
+    """How soon a store has a paid order, what catalogue prices cost, and how imports scale."""
+    lags = {"alone": figures.lags.alone}
+    lags["beside a hanging store"] = figures.lags.beside_a_hanging_store
+    baseline, (small, large) = figures.completions[0].cpu_ms or 1.0, figures.imports
+    ratio = large.seconds / small.seconds
+    return [
+        *(
+            f"order paid in the store, {name}: {_lag(lag)} (target: 2 s),"
+            f" {lag.orders} orders at {lag.rate:.1f}/s"
+            for name, lag in lags.items()
+        ),
+        *(
+            f"completion, {row.name}: {row.cpu_ms:.2f} ms CPU ({row.cpu_ms / baseline - 1:+.1%}),"
+            f" {row.result.per_second():.0f}/s, {row.result.errors(replays=False)} errors"
+            for row in figures.completions
+        ),
+        *(
+            f"import of {run.products:,} products: {run.seconds:.2f} s,"
+            f" {run.progress_lines} progress lines, at most {run.longest_silence:.2f} s apart"
+            for run in figures.imports
+        ),
+        f"import of ten times the products: {ratio:.1f} times as long (target: 12)",
+    ]
+
+
 def _spending(figures: spending.Spending) -> list[str]:
     """The CPU of purchases under mandates against those without, and authorisation latency."""
     purchases = [
@@ -153,7 +180,7 @@ def _load(rate: int | None) -> str:
     return "paced" if rate else "saturated"
 
 
-def _lag(lag: outbox.Lag | webhooks.Lag) -> str:
+def _lag(lag: outbox.Lag | webhooks.Lag | store_sync.Lag) -> str:
     return f"p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s"
 
 

@@ -1,0 +1,137 @@
+"""Measure the time from a completion's response until the order is paid in the store."""
+
+from __future__ import annotations
+
+import json
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any
+
+import urllib3
+import uuid6
+
+from orders.sandbox.client import SandboxControl
+from orders.sandbox.woocommerce_client import ShopControl
+from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, PAYMENT, Goods
+from sarvex.dev.bench.load import quantile
+from sarvex.dev.bench.outbox import wait_for_workers
+from sarvex.dev.bench.sizes import Size
+from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.console import say
+from sarvex.dev.refusals import Refused
+
+RATE = 10  # purchases a second at the healthy store
+BUYERS = 16
+PATIENCE = 600.0  # seconds for every order to be synced
+ADDRESS = {
+    "name": "A Buyer",
+    "line1": "1 Market St",
+    "city": "San Francisco",
+    "state": "CA",
+    "postal_code": "94105",
+    "country": "US",
+}
+CART = {"line_items": [{"sku": "TEE-M", "quantity": 2}], "shipping_address": ADDRESS}
+# A store that hangs cannot price a cart.
+PRICED_CART = {"currency": "usd", "line_items": LINE_ITEMS}
+UNSYNCED = "SELECT count(*) FROM orders_storeorder WHERE order_id = ANY(%s) AND state <> 'synced'"
+
+
+@dataclass(frozen=True)
+class Lag:
+    """Seconds until orders were paid in the store, at `rate` purchases a second."""
+
+    orders: int
+    p50: float
+    p99: float
+    rate: float
+
+
+@dataclass(frozen=True)
+class StoreLags:
+    alone: Lag
+    beside_a_hanging_store: Lag
+
+
+class Merchant:
+    """A merchant with a simulated WooCommerce that charges tax and shipping."""
+
+    def __init__(self, stack: Stack, web: Server, sandbox: Server, name: str) -> None:
+        self.store = SandboxControl(sandbox.url).woocommerce(name)
+        self.store.add_product("TEE-M", "15.00", name="Black tee", stock=1_000_000)
+        self.store.add_tax_rate("8.25", country="US", state="CA", shipping=True)
+        self.store.add_shipping("Standard", "5.00", regions=["US"])
+        keys = stack.python("-m", "sarvex.dev.bench.store_merchant", sandbox.url, name)
+        self._authorization = f"Bearer {json.loads(keys)['merchant']}"
+        self._http = urllib3.HTTPConnectionPool("127.0.0.1", web.port, maxsize=BUYERS, timeout=60)
+
+    def buy(self, cart: dict[str, Any]) -> tuple[str, float]:
+        """Return the new order's id, and when the response arrived."""
+        checkout = self._post("/checkout", {**cart, "buyer": BUYER})
+        return self._post(f"/checkout/{checkout['id']}/complete", PAYMENT)["order_id"], time.time()
+
+    def _post(self, path: str, body: dict[str, Any]) -> Any:
+        headers = {"Authorization": self._authorization, "Idempotency-Key": uuid6.uuid7().hex}
+        response = self._http.request("POST", path, json=body, headers=headers, retries=False)
+        if response.status not in (200, 201):
+            raise Refused(f"POST {path} returned {response.status}: {response.data.decode()}")
+        return response.json()
+
+
+def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> StoreLags:
+    """Buy at a steady rate, then again while another merchant's orders wait for a hanging store."""
+    healthy, hanging = (Merchant(stack, web, sandbox, name) for name in ("healthy", "hanging"))
+    with (
+        stack.running("worker", "worker"),
+        stack.running("webhooks", "webhooks"),
+        stack.running("beat", "beat"),
+    ):
+        wait_for_workers(stack, 1)
+        _buy(goods, healthy, size.warm_up)
+        alone = _lag(goods, healthy, size)
+        hanging.store.fault("hang", times=None)
+        with ThreadPoolExecutor(BUYERS) as buyers:
+            list(buyers.map(hanging.buy, [PRICED_CART] * size.stuck_orders))
+        beside = _lag(goods, healthy, size)
+    return StoreLags(alone, beside)
+
+
+def _lag(goods: Goods, merchant: Merchant, size: Size) -> Lag:
+    goods.vacuum()
+    responded_at, rate = _buy(goods, merchant, size.paced * size.rounds)
+    paid_at = _paid_at(merchant.store)
+    if missing := responded_at.keys() - paid_at.keys():
+        raise Refused(f"the store's log shows no payment of {len(missing)} orders")
+    lags = sorted(paid_at[order_id] - at for order_id, at in responded_at.items())
+    lag = Lag(len(lags), quantile(lags, 0.5), quantile(lags, 0.99), rate)
+    say(f"store lag at {rate:.1f}/s: p50 {lag.p50:.3f} s, p99 {lag.p99:.3f} s")
+    return lag
+
+
+def _buy(goods: Goods, merchant: Merchant, seconds: float) -> tuple[dict[str, float], float]:
+    """Return each order's response time and the rate reached, once the store has the orders."""
+    started, purchases = time.monotonic(), []
+    with ThreadPoolExecutor(BUYERS) as buyers:
+        for number in range(1, int(RATE * seconds) + 1):
+            purchases.append(buyers.submit(merchant.buy, CART))
+            time.sleep(max(started + number / RATE - time.monotonic(), 0))
+    rate = len(purchases) / (time.monotonic() - started)
+    responded_at = dict(purchase.result() for purchase in purchases)
+    deadline = time.monotonic() + PATIENCE
+    while goods.database.execute(UNSYNCED, [list(responded_at)]).fetchone() != (0,):
+        if time.monotonic() > deadline:
+            raise Refused("the orders do not reach the store")
+        time.sleep(0.25)
+    return responded_at, rate
+
+
+def _paid_at(store: ShopControl) -> dict[str, float]:
+    """Read from the store's own request log when each order became paid."""
+    times: dict[str, float] = {}
+    for request in store.requests(method="PUT", status=200):
+        order = json.loads(request["response"])
+        meta = {entry["key"]: entry["value"] for entry in order["meta_data"]}
+        if order["status"] == "processing":
+            times.setdefault(meta["_sarvex_order"], request["at"])
+    return times
