@@ -6,17 +6,19 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from django.conf import settings
-from django.db.models import Q
+from django.db.models import Exists, OuterRef, Q
 
 from audit.chain import seal_trail
 from audit.prune import prune_trail
 from idempotency.reap import Reaped, reap
 from orders.core.checkouts import COMPLETING
-from orders.models import Finding, Mail, ShipmentBatch
+from orders.models import Finding, Mail, Order, ProductImport, ShipmentBatch, StockHold
 from orders.webhooks.prune import prune_events
 
 # Money is kept for good: an operation keeps the key that it was asked under. So does a free order.
 NEEDED = Q(operations__isnull=False) | Q(route=COMPLETING)
+# An import that is finished, or was only previewed.
+NOT_RUNNING = Q(finished_at__isnull=False) | Q(done=0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +30,7 @@ class Pruned:
 
 def prune(*, actor: str, now: datetime) -> Pruned:
     """Delete what is older than `SARVEX_AUDIT_RETENTION`: the trail, arrivals, events, keys,
-    mails, findings that have ended, and what people have shipped together.
+    mails, findings that have ended, shipment batches, product imports and deducted stock holds.
 
     Orders, checkouts and operations stay, and so do the keys of operations, without the body of
     their answers. Nothing unfinished goes, however old it is. What merchants were told goes after
@@ -39,6 +41,12 @@ def prune(*, actor: str, now: datetime) -> Pruned:
     Finding.objects.filter(ended_at__lt=before).delete()
     Mail.objects.filter(ended_at__lt=before, created_at__lt=before).delete()
     ShipmentBatch.objects.filter(created_at__lt=before).delete()
+    ProductImport.objects.filter(NOT_RUNNING, created_at__lt=before).delete()
+    # A void needs its holds to put the items back.
+    voidable = Order.objects.filter(
+        checkout=OuterRef("checkout"), payment_status=Order.Payment.AUTHORIZED
+    )
+    StockHold.objects.filter(~Exists(voidable), taken_at__lt=before).delete()
     lines = prune_trail(before=before, actor=actor, now=now)
     merchant_events = prune_events()
     rest = reap(before=before, needed=NEEDED)

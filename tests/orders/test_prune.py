@@ -12,10 +12,11 @@ from django.core.management import call_command
 from django.utils import timezone
 
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
-from orders.models import Operation, Order
+from orders.models import Operation, Order, ProductImport, StockHold
 from orders.sandbox.client import SandboxControl
 from tests.audit.rules import undone
 from tests.shop import Shop, new_key
+from tests.stores import add_product, open_cart
 
 pytestmark = pytest.mark.usefixtures("alone")
 
@@ -38,6 +39,27 @@ class TestPruning:
         with undone():
             pruned_in(settings.SARVEX_AUDIT_RETENTION.days - 1)
             assert acme.mutations() == trail
+
+    def test_keeps_the_stock_holds_and_imports_that_are_still_needed(self, acme, stripe):
+        add_product(acme, stock=10)
+        captured, authorized = (
+            acme.complete(open_cart(acme, role="merchant", capture="manual"), new_key()).json()
+            for _ in range(2)
+        )
+        assert acme.ask(captured["order_id"], "capture").status == 200
+        now, imports = timezone.now(), ProductImport.objects.filter(merchant=acme.id)
+        for done, finished_at in [(0, None), (1, None), (2, now)]:
+            imports.create(
+                merchant_id=acme.id, summary={}, total=2, done=done, created_at=now,
+                finished_at=finished_at,
+            )  # fmt: skip
+
+        with undone():
+            pruned_in(settings.SARVEX_AUDIT_RETENTION.days + 1)
+
+            holds = StockHold.objects.filter(merchant=acme.id)
+            assert [hold.checkout_id for hold in holds] == [authorized["checkout_session_id"]]
+            assert [product_import.done for product_import in imports] == [1]
 
     def test_lets_notes_go_and_keeps_money_and_its_keys(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
