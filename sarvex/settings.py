@@ -318,8 +318,12 @@ OUTBOX_STORE_SYNC = "orders.stores.sender.sync_due"
 
 # --- Webhooks to merchants ----------------------------------------------------------------------
 
-# Development: webhooks may go to this machine and its network, also without TLS.
-SARVEX_WEBHOOK_ALLOW_PRIVATE = switch("SARVEX_WEBHOOK_ALLOW_PRIVATE")
+# Development: webhooks may go to this machine and its network, also without TLS. Commands beside
+# a running `make run` on the same database inherit that, so that they reach its simulated store.
+SARVEX_WEBHOOK_ALLOW_PRIVATE = switch(
+    "SARVEX_WEBHOOK_ALLOW_PRIVATE",
+    default=bool(sandbox_url(SARVEX_HOME, database_url=DATABASE_URL)),
+)
 
 # --- Apps, middleware, templates ----------------------------------------------------------------
 
