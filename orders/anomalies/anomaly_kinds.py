@@ -156,7 +156,7 @@ class Page:
     def of(self, rows: QuerySet[Row], *, kind: str, time: str, key: str = "pk") -> list[Row]:
         """Return one kind's rows for this page, newest first; `key` holds the anomaly's subject."""
         if self.merchant_id is not None:
-            rows = rows.filter(merchant_id=self.merchant_id)
+            rows = rows.filter(Q(merchant_id=self.merchant_id))
         if self.before is not None:
             moment, anomaly_id = self.before
             last_kind, _, last_id = anomaly_id.partition(":")

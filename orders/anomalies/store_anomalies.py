@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from typing import Any
 
 from django.db.models import Count, Exists, F, OuterRef, Q, QuerySet, Subquery, TextField, Value
 from django.db.models.functions import Cast, Coalesce, LPad
@@ -67,6 +68,7 @@ def unsynced_orders(page: Page, *, kind: str) -> list[Anomaly]:
     else:
         states = [state for state in KIND_BY_STATE if KIND_BY_STATE[state] == kind]
         rows = rows.filter(Q(state__in=states) | is_retried)
+    annotated: list[Any] = page.of(rows.select_related("order"), kind=kind, time="created_at")
     return [
         Anomaly(
             id=f"{kind}:{row.order_id}",
@@ -80,7 +82,7 @@ def unsynced_orders(page: Page, *, kind: str) -> list[Anomaly]:
             order_ids=[row.order_id],
             checkout_ids=[row.order.checkout_id],
         )
-        for row in page.of(rows.select_related("order"), kind=kind, time="created_at")
+        for row in annotated
     ]
 
 
@@ -117,7 +119,7 @@ def _stalled_stores(page: Page) -> QuerySet[Store]:
 
 def stores_not_syncing(page: Page) -> list[Anomaly]:
     """Return the stores that keep failing or have many delayed orders, with the oldest of these."""
-    stores = page.of(_stalled_stores(page), kind=STORE_NOT_SYNCING, time="stalled_at")
+    stores: list[Any] = page.of(_stalled_stores(page), kind=STORE_NOT_SYNCING, time="stalled_at")
     return [_about_store(store, store.stalled_at, now=page.now) for store in stores]
 
 
@@ -148,6 +150,7 @@ def negative_stock(page: Page) -> list[Anomaly]:
     rows = Product.objects.filter(stock__lt=Inline(0)).annotate(
         found_at=Coalesce(Subquery(findings.values("occurred_at")), Value(page.now))
     )
+    products: list[Any] = page.of(rows, kind=NEGATIVE_STOCK, time="found_at")
     return [
         Anomaly(
             id=f"{NEGATIVE_STOCK}:{product.pk:020d}",
@@ -160,5 +163,5 @@ def negative_stock(page: Page) -> list[Anomaly]:
                 " Restock it, or refund an order and correct the stock."
             ),
         )
-        for product in page.of(rows, kind=NEGATIVE_STOCK, time="found_at")
+        for product in products
     ]

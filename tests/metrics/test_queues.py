@@ -10,6 +10,7 @@ from orders.sandbox.client import SandboxControl
 from sarvex.metrics import installation
 from tests.mandates import new_mandate, purchase
 from tests.metrics.scrapes import Scrape
+from tests.orders.anomalies.test_store_anomalies import ago, new_store, store_order
 from tests.shop import Shop
 from tests.spending_operations import unknown_operation
 
@@ -67,3 +68,23 @@ def test_denials_are_counted_by_code(acme):
     assert [purchase(acme, mandate).status for _ in range(2)] == [200, 409]
 
     assert (denials(), denials(code="mandate_limit_exceeded")) == (before[0] + 1, before[1] + 1)
+
+
+def test_store_orders_and_stores_are_counted(acme, stripe, monkeypatch):
+    healthy = new_store(acme, is_current=True, reconciled_at=ago(60))
+    failing = new_store(acme, failures=3, failing_since=ago(5))
+    new_store(acme, failures=3, created_at=ago(600))  # no longer in use
+    store_order(acme, failing, pending_since=ago(10))
+    store_order(acme, healthy)
+    store_order(acme, healthy, state="missing", due_at=None, pending_since=None)
+    store_order(acme, healthy, state="synced", due_at=None, pending_since=None)
+    monkeypatch.setattr(installation, "_last_read", (-installation.FRESH, []))
+
+    value = Scrape(acme.get("/metrics").content.decode()).value
+
+    assert value("sarvex_store_orders_unsynced", state="pending") == 2
+    assert value("sarvex_store_orders_unsynced") == 3
+    assert value("sarvex_queue_length", queue="store_syncs") == 1
+    assert value("sarvex_stores_failing") == 1
+    assert 600 <= value("sarvex_store_oldest_unsynced_age_seconds") < 700
+    assert 3600 <= value("sarvex_store_reconciliation_age_seconds") < 3700
