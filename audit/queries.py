@@ -68,6 +68,19 @@ def lines_of_order(order_id: str, *, at_most: int) -> list[MutationAttempt]:
     )
 
 
+def lines_of_checkout(
+    merchant_id: str, checkout_id: str, *, begin: datetime, end: datetime, at_most: int
+) -> list[MutationAttempt]:
+    """Return the lines about a checkout from a short period: its id has no index."""
+    return list(
+        MutationAttempt.objects.filter(
+            merchant_id=merchant_id,
+            mutation_id__range=(_name_at(begin), _name_at(end)),
+            checkout_session_id=checkout_id,
+        ).order_by("mutation_id", "id")[:at_most]
+    )
+
+
 def lines_of_keys(merchant_id: str, keys: Iterable[str], *, at_most: int) -> list[MutationAttempt]:
     """Return the lines that were written under some keys of a merchant, oldest first."""
     return list(

@@ -15,13 +15,13 @@ from typing import Any
 import structlog
 from csp.middleware import CSPMiddleware
 from django.conf import settings
-from django.contrib.auth import logout
+from django.contrib.auth import SESSION_KEY, logout
 from django.contrib.auth.middleware import AuthenticationMiddleware
 from django.contrib.messages.middleware import MessageMiddleware
 from django.contrib.sessions.exceptions import SessionInterrupted
 from django.contrib.sessions.middleware import SessionMiddleware
 from django.core.exceptions import BadRequest
-from django.db import OperationalError
+from django.db import OperationalError, connection
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.middleware.clickjacking import XFrameOptionsMiddleware
 from django.middleware.common import CommonMiddleware
@@ -34,6 +34,8 @@ from orders.api.bodies import read_raw
 from orders.api.idempotent import key_to_echo
 from orders.api.problems import response_for
 from orders.errors import Refusal
+from orders.pages.errors import file_too_large
+from orders.pages.store.imports import MAX_MEGABYTES, MAX_UPLOAD_SIZE, UPLOAD_ROUTE
 from sarvex.metrics.requests import count_request
 
 log = structlog.get_logger("sarvex.request")
@@ -169,11 +171,34 @@ class PeopleForms:
         if request.method == "POST" and request.path_info.startswith(PEOPLE):
             if request.META.get("HTTP_TRANSFER_ENCODING"):
                 raise BadRequest("a chunked form body cannot be checked for completeness")
+            if _is_upload(request):
+                return self._read_upload(request)
             try:
                 read_raw(request)
             except Refusal as refusal:
                 raise BadRequest(refusal.detail) from refusal
         return self.get_response(request)
+
+    def _read_upload(self, request: HttpRequest) -> HttpResponseBase:
+        """Let Django stream the file to disk. It drops a file whose end does not arrive."""
+        length = request.META.get("CONTENT_LENGTH") or ""
+        if length.isdecimal() and int(length) > MAX_UPLOAD_SIZE:
+            return file_too_large(request, megabytes=MAX_MEGABYTES)
+        connection.close()  # no database connection waits for a slow sender
+        try:
+            request.FILES  # noqa: B018 reads the body
+        except OSError as error:
+            raise BadRequest("the upload is incomplete") from error
+        return self.get_response(request)
+
+
+def _is_upload(request: HttpRequest) -> bool:
+    """Whether a signed-in user sends a product file, which may exceed the limit for forms."""
+    return (
+        request.path_info == f"/orders/{UPLOAD_ROUTE}"
+        and request.content_type == "multipart/form-data"
+        and SESSION_KEY in request.session
+    )
 
 
 class PeopleCsrf(_ForPeople, CsrfViewMiddleware):

@@ -21,6 +21,7 @@ RIGHTS = [
     ("orders.confirm_order", "Confirm orders"),
     ("orders.ship_order", "Mark orders as shipped"),
     ("orders.send_receipt", "Send receipts to buyers"),
+    ("orders.retry_store_order", "Retry writing orders to merchants' stores"),
     ("orders.add_comment", "Comment on purchases"),
     ("orders.look_up_operation", "Look operations up at the provider"),
     ("orders.cancel_operation", "Take accepted operations back"),

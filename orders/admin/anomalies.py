@@ -29,6 +29,7 @@ from orders.anomalies.anomaly_kinds import (
     LIKELY_DUPLICATE,
     MANDATE_OVER_LIMIT,
     MANDATE_SUMS_DIFFER,
+    NEGATIVE_STOCK,
     NOT_AT_THE_PROVIDER,
     NOT_COMPARED,
     ORDER_DIFFERED,
@@ -38,6 +39,13 @@ from orders.anomalies.anomaly_kinds import (
     PROVIDER_DIFFERS,
     REFUND_NEEDS_FUNDS,
     SPENDING_DIFFERS,
+    STORE_NOT_SYNCING,
+    STORE_ORDER_DELAYED,
+    STORE_ORDER_DIFFERS,
+    STORE_ORDER_DOUBLED,
+    STORE_ORDER_MISSING,
+    STORE_ORDER_REJECTED,
+    STORE_ORDER_UNKNOWN,
     STUCK_SUBMITTING,
     TWO_CHARGES,
     TWO_ORDERS,
@@ -75,6 +83,14 @@ WORDS = {
     LATE_WRITE: "A card or account changed after a failure",
     SPENDING_DIFFERS: "A card or payout differs at the provider",
     MANDATE_SUMS_DIFFER: "A mandate's sums differ from its reservations",
+    STORE_ORDER_DIFFERS: "An order differs in the store",
+    STORE_ORDER_MISSING: "An order is missing from the store",
+    STORE_ORDER_DOUBLED: "An order is in the store twice",
+    STORE_ORDER_UNKNOWN: "A store order that Sarvex does not know",
+    STORE_ORDER_REJECTED: "The store rejected an order",
+    STORE_ORDER_DELAYED: "An order is late for its store",
+    STORE_NOT_SYNCING: "A store is not syncing",
+    NEGATIVE_STOCK: "An oversold product",
 }
 
 
@@ -110,6 +126,14 @@ PARAGRAPHS = {
     LATE_WRITE: Paragraph.LATE_SPENDING,
     SPENDING_DIFFERS: Paragraph.DIFFERENCE,
     MANDATE_SUMS_DIFFER: Paragraph.DIFFERENCE,
+    STORE_ORDER_DIFFERS: Paragraph.STORE_DISCREPANCY,
+    STORE_ORDER_MISSING: Paragraph.STORE_DISCREPANCY,
+    STORE_ORDER_DOUBLED: Paragraph.STORE_DISCREPANCY,
+    STORE_ORDER_UNKNOWN: Paragraph.STORE_DISCREPANCY,
+    STORE_ORDER_REJECTED: Paragraph.STORE_NOT_SYNCING,
+    STORE_ORDER_DELAYED: Paragraph.STORE_NOT_SYNCING,
+    STORE_NOT_SYNCING: Paragraph.STORE_NOT_SYNCING,
+    NEGATIVE_STOCK: Paragraph.OVERSOLD,
 }
 
 

@@ -55,6 +55,9 @@ class Paragraph(StrEnum):
     OVER_LIMIT = "mandate-over-its-limit"
     UNAPPROVED_CARD_SPENDING = "unapproved-card-spending"
     LATE_SPENDING = "late-payout-or-spending"
+    STORE_DISCREPANCY = "store-order-discrepancy"
+    STORE_NOT_SYNCING = "store-not-syncing"
+    OVERSOLD = "product-oversold"
 
     @property
     def address(self) -> str:

@@ -24,6 +24,7 @@ from orders.admin.providers import Movements, ProviderEvents
 from orders.admin.redirects import charged_twice, search
 from orders.admin.requests import RefundRequests
 from orders.admin.site import BackOffice
+from orders.admin.stores import StoreOrders, Stores
 from orders.admin.trail import Trail
 from orders.admin.webhooks import WebhookDeliveries, WebhookEndpoints
 from orders.models import (
@@ -38,6 +39,8 @@ from orders.models import (
     OrphanCharge,
     ProviderEvent,
     RefundRequest,
+    Store,
+    StoreOrder,
     WebhookDelivery,
     WebhookEndpoint,
 )
@@ -54,6 +57,8 @@ LISTS = [
     (OutboxEvent, Events),
     (WebhookEndpoint, WebhookEndpoints),
     (WebhookDelivery, WebhookDeliveries),
+    (Store, Stores),
+    (StoreOrder, StoreOrders),
     (ProviderEvent, ProviderEvents),
     (ExternalMovement, Movements),
     (OrphanCharge, OrphanCharges),

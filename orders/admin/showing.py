@@ -34,7 +34,7 @@ SHARED_PAGES = {PREFIXES[prefix]: page for prefix, page in PAGES.items()}
 
 # How a state is told: its colour says no more than its word.
 GOOD = {"confirmed", "shipped", "captured", "succeeded", "completed", "delivered", "approved"}
-GOOD |= {"answered", "won", "enabled"}
+GOOD |= {"answered", "won", "enabled", "connected"}
 WARN = {"created", "accepted", "submitting", "open", "unresolved", "waiting", "pending"}
 WARN |= {"authorized", "completing", "partially_refunded", "inquiry"}
 WARN |= {"waiting_for_buyer", "waiting_for_provider"}

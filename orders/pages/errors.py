@@ -39,6 +39,16 @@ def bad_request(request: HttpRequest) -> HttpResponse:
     )
 
 
+def file_too_large(request: HttpRequest, *, megabytes: int) -> HttpResponse:
+    return error_page(
+        413,
+        "This file is too large",
+        [f"Split it into files of at most {megabytes} MB. Nothing was imported."],
+        request_id=_id_of(request),
+        links={"Choose another file": request.path},
+    )
+
+
 def forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
     """Return the 403, which names who may where the exception's text is a permission."""
     return error_page(

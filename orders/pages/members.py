@@ -38,6 +38,8 @@ MANAGERS = EVERY_MEMBER | {
     "orders.add_intendedrepeat",
     "orders.stop_mandate",
     "orders.freeze_card",
+    "orders.retry_store_order",
+    "orders.change_product",
     WIDEN,
 }
 

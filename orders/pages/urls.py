@@ -20,6 +20,7 @@ from orders.pages.evidence import evidence
 from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
 from orders.pages.members import for_viewers
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
+from orders.pages.store.urls import STORE
 from orders.pages.what_happened import asked
 from orders.people.email import own_email
 from orders.people.forms.claims import INTENT
@@ -81,6 +82,7 @@ BENEFICIARY = "spending/beneficiaries/<ben-id:beneficiary_id>"
 
 urlpatterns = [
     *shared_paths(for_viewers),
+    *(path(route, for_viewers(view), name=name) for route, name, view in STORE),
     path("sign-in", SignIn.as_view(), name="sign-in"),
     path("sign-in/code", ShowCode.as_view(), name="second-step"),
     path("second-factor", SetUpSecondFactor.as_view(), name="second-factor"),

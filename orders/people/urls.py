@@ -19,6 +19,7 @@ from orders.people.purchases.purchase_page import purchase
 from orders.people.purchases.repeats import confirm
 from orders.people.purchases.search_page import search_page
 from orders.people.spending.urls import SPENDING
+from orders.people.stores.retry_step import RetryStoreOrder, find_store_order
 from orders.people.totals import totals
 from orders.people.viewer import Guard, SharedView, Viewer
 
@@ -66,6 +67,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
         (f"<order-id:order_id>/{step.verb}", step.verb, StepView(step, _order))
         for step in ORDER_STEPS
     ),
+    ("<order-id:order_id>/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
     ("", "purchases", purchase_list.purchases),
     ("export", "export", purchase_export.export),
     ("views", "purchase-views", saved_views.views),

@@ -18,6 +18,8 @@ from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
 from orders.models import CheckoutSession, Operation, Order
+from orders.purchases.store_history import store_entry
+from orders.stores.results import ACTOR as STORE
 
 Type = Operation.Type
 BEING_CHECKED = "It is being looked up, and is not sent a second time meanwhile."
@@ -34,6 +36,7 @@ MOVEMENTS = {VERBS[kind].trail for kind in Type.values}
 # What somebody tried that was not possible.
 ATTEMPTS = {
     **{verb.trail: verb.entry for verb in VERBS.values()},
+    "update_checkout": "Changing the checkout",
     "cancel_checkout": "Cancelling the checkout",
     "cancel_operation": "Cancelling it",
     "resolve_operation": "Settling it by hand",
@@ -99,6 +102,8 @@ def actor_name(actor: str) -> str:
     kind, _, name = actor.partition(":")
     if actor == "system:hand-off":
         return "The buyer"
+    if actor == STORE:
+        return "Store sync"
     if kind == "system":
         return provider_name(name.removesuffix("-event")) if name.endswith("-event") else "Sarvex"
     if name.endswith(PEOPLE):
@@ -108,7 +113,9 @@ def actor_name(actor: str) -> str:
 
 
 def opened(checkout: CheckoutSession) -> str:
-    """Return that a checkout was opened, and for how much."""
+    """Return that a checkout was opened, and for how much unless it has changed since."""
+    if checkout.version > 1:
+        return "Checkout opened"
     return f"Checkout of {format_amount(checkout.amount_total, checkout.currency)} opened"
 
 
@@ -204,6 +211,8 @@ def reason_of(operation: Operation) -> str:
 
 def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
     """Return what a line of the audit log says about an order or a checkout."""
+    if entry := store_entry(line):
+        return Sentence(*entry)
     if line.mutation_type in DECISIONS:
         return _decision(line)
     if line.mutation_type.startswith("external_"):
@@ -219,7 +228,10 @@ def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
         return Sentence("Free order placed")
     if line.order_id and line.to_status in STATUSES and line.local_status == "succeeded":
         is_shipped = line.to_status == Order.Status.SHIPPED
-        return Sentence(STATUSES[line.to_status], _shipment(order) if is_shipped else "")
+        title = STATUSES[line.to_status]
+        if is_shipped and line.actor == STORE:
+            title = "Order shipped in the store"
+        return Sentence(title, _shipment(order) if is_shipped else "")
     name = line.mutation_type.replace("_", " ").capitalize()
     if line.local_status == "refused":
         attempt = ATTEMPTS.get(line.mutation_type, name)

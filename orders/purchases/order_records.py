@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
+from datetime import datetime, timedelta
 
 from audit.models import MutationAttempt
-from audit.queries import lines_of_keys, lines_of_order
+from audit.queries import lines_of_checkout, lines_of_keys, lines_of_order
 from idempotency.models import OutboxEvent
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent, WebhookDelivery
 
 MOST = 500  # of each
+CLOCK_MARGIN = timedelta(minutes=5)
 
 
 def trail_lines(
@@ -21,10 +23,24 @@ def trail_lines(
     of_keys = lines_of_keys(checkout.merchant_id, keys - {""}, at_most=MOST)
     lines = {
         line.id: line
-        for line in [*of_orders, *of_keys]
+        for line in [*of_orders, *of_keys, *_changes(checkout)]
         if line.checkout_session_id in {"", checkout.id}
     }
     return list(lines.values())
+
+
+def _changes(checkout: CheckoutSession) -> list[MutationAttempt]:
+    """Return the changes of a store-priced checkout, which need no idempotency key."""
+    if checkout.pricing is None or checkout.version <= 1:
+        return []
+    lines = lines_of_checkout(
+        checkout.merchant_id,
+        checkout.id,
+        begin=checkout.created_at - CLOCK_MARGIN,
+        end=datetime.fromisoformat(checkout.pricing["quoted_at"]) + CLOCK_MARGIN,
+        at_most=MOST,
+    )
+    return [line for line in lines if line.mutation_type == "update_checkout"]
 
 
 def provider_events(

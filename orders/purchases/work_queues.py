@@ -15,17 +15,25 @@ from django.db.models import F, Q, QuerySet
 from django.utils import timezone
 
 from orders.anomalies.anomalies import anomalies
-from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, TWO_PAYMENTS
+from orders.anomalies.anomaly_kinds import (
+    LIKELY_DUPLICATE,
+    STORE_ORDER_DOUBLED,
+    TWO_PAYMENTS,
+    UNSYNCED,
+)
+from orders.anomalies.store_anomalies import MAX_SYNC_DELAY, unsynced_store_orders
 from orders.base.inline import Inline
 from orders.core.pending import unfunded_refunds
 from orders.core.purchase_signs import Sign
 from orders.models import (
     ExternalMovement,
+    Finding,
     Merchant,
     Operation,
     Order,
     OrphanCharge,
     RefundRequest,
+    StoreOrder,
 )
 from orders.payments.absences import NO_PROOF
 from orders.purchases.comments import due_follow_ups
@@ -206,6 +214,19 @@ def _unprovable(merchants: Sequence[str] | None, is_staff: bool) -> set[str]:
     return set(_of(rows, merchants).values_list("checkout_id", flat=True)[:FEW])
 
 
+def _store_problems(merchants: Sequence[str] | None, is_staff: bool) -> set[str]:
+    """Return the purchases that are late, rejected, missing, different or doubled in a store."""
+    is_recent = Q(state=StoreOrder.State.PENDING, pending_since__gt=timezone.now() - MAX_SYNC_DELAY)
+    closed = _of(Finding.present(), merchants).filter(kind__in=UNSYNCED, closed_at__isnull=False)
+    unsynced = unsynced_store_orders().exclude(is_recent).exclude(pk__in=closed.values("subject"))
+    if merchants is not None:
+        unsynced = unsynced.filter(store__merchant__in=merchants)
+    findings = _of(Finding.still_open(), merchants).filter(kind=STORE_ORDER_DOUBLED)
+    doubled = Order.objects.filter(pk__in=findings.values("subject")).values_list("checkout")
+    rows = unsynced.values_list("order__checkout").union(doubled)
+    return {checkout_id for (checkout_id,) in rows[:FEW]}
+
+
 QUEUES = [
     WorkQueue(
         name="fraud_warning",
@@ -215,6 +236,12 @@ QUEUES = [
     ),
     WorkQueue(
         name="top_up", words="Top-up needed", checkout_ids=_unfunded, is_hidden_when_empty=True
+    ),
+    WorkQueue(
+        name="store_problems",
+        words="Store problems",
+        checkout_ids=_store_problems,
+        is_hidden_when_empty=True,
     ),
     WorkQueue(
         name="to_confirm",

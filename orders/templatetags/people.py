@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from datetime import datetime
+from decimal import Decimal
 
 from django import template
 
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.people.spending import labels, links
+from orders.people.stores.sync_status import store_label
 from orders.people.viewer import Viewer
 from orders.purchases.history_words import actor_name
 
@@ -20,6 +22,7 @@ register.filter("actor_name", actor_name)
 register.filter("mandate_name", labels.mandate_name)
 register.filter("card_name", labels.card_name)
 register.filter("spending_state", labels.state_of)
+register.filter("store_label", store_label)
 register.simple_tag(links.url_of, name="url_of")
 
 
@@ -39,6 +42,11 @@ def message(viewer: Viewer, text: str) -> str:
 def address(viewer: Viewer, name: str, **named: str) -> str:
     """Return where a shared page is in the viewer's face."""
     return viewer.address(name, **named)
+
+
+@register.filter
+def percent(value: Decimal) -> str:
+    return f"{value.normalize():f}%"
 
 
 @register.filter

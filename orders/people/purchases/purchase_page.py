@@ -11,6 +11,7 @@ from django.views.decorators.http import require_safe
 
 from audit.snapshot import one_moment
 from orders.anomalies.likely_duplicates import intended_repeats_of
+from orders.core.line_items import line_subtotal
 from orders.core.money import MoneyPosition, money_position
 from orders.core.purchase_signs import NOTHING_TAKEN, Sign
 from orders.core.purchase_states import PurchaseState
@@ -26,9 +27,11 @@ from orders.people.purchases.movements import movement_rows, movements_of
 from orders.people.purchases.purchase_history import history_of
 from orders.people.purchases.purchase_named import purchase_named, title_of
 from orders.people.purchases.repeats import repeat_of
+from orders.people.stores.sync_card import sync_context
 from orders.people.viewer import Viewer
 from orders.purchases.charged_twice import Answer, was_charged_twice
 from orders.purchases.purchases import Purchase
+from orders.stores.quotes import Quote
 
 # The states in which the next step brings the order to its buyer.
 LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.INQUIRY}
@@ -70,6 +73,8 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
             "metadata": _metadata(found.order or found.checkout),
             "names": _names(found),
             "mandates": _mandates(found.checkout),
+            "awaits_stock": _awaits_catalogue_stock(found),
+            **sync_context(viewer, found.order),
             "list_address": viewer.address("purchases"),
             "customer_address": viewer.address("customer", purchase_id=found.id),
             **_evidence(found, viewer),
@@ -145,20 +150,37 @@ def _goods(checkout: CheckoutSession) -> list[dict[str, Any]]:
             "sku": item.get("sku", ""),
             "quantity": item["quantity"],
             "each": format_amount(item["unit_amount"], currency),
-            "sum": format_amount(item["quantity"] * item["unit_amount"], currency),
+            "sum": format_amount(line_subtotal(item), currency),
         }
         for item in checkout.line_items
     ]
 
 
-def _sums(checkout: CheckoutSession) -> list[tuple[str, str]]:
-    """Return what was added to the goods' prices."""
+def _sums(checkout: CheckoutSession) -> list[tuple[str, str, str]]:
+    """Return what was added to the goods' prices, as (label, amount, the buyer's choice)."""
+    option = codes = ""
+    if checkout.pricing:
+        quote = Quote.load(checkout.pricing["quote"])
+        names = {rate.id: rate.name for rate in quote.shipping_options}
+        option = names.get(quote.shipping_option, quote.shipping_option)
+        codes = ", ".join(discount.code for discount in quote.discounts)
     extras = [
-        ("Shipping", checkout.shipping_amount),
-        ("Tax", checkout.tax_amount),
-        ("Discount", -checkout.discount_amount),
+        ("Shipping", checkout.shipping_amount, option),
+        ("Tax", checkout.tax_amount, ""),
+        ("Discount", -checkout.discount_amount, codes),
     ]
-    return [(words, format_amount(amount, checkout.currency)) for words, amount in extras if amount]
+    return [
+        (label, format_amount(amount, checkout.currency), choice)
+        for label, amount, choice in extras
+        if amount or choice
+    ]
+
+
+def _awaits_catalogue_stock(purchase: Purchase) -> bool:
+    checkout, order = purchase.checkout, purchase.order
+    if order is None or checkout.pricing is None or checkout.pricing_store_id is not None:
+        return False
+    return order.status == Order.Status.CREATED and not order.stock_available
 
 
 def _metadata(bought: Order | CheckoutSession) -> list[tuple[str, Any]]:

@@ -14,7 +14,7 @@ from django.urls import URLPattern, URLResolver
 
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.admin.office import back_office
-from orders.models import ApiKey, Member, Merchant, RefundRequest
+from orders.models import ApiKey, Member, Merchant, RefundRequest, StoreOrder
 from orders.people.spending.urls import SPENDING
 from orders.sandbox.client import SandboxControl
 from tests.cards import new_card
@@ -24,6 +24,7 @@ from tests.orders.models.findings import a_finding
 from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.refund_requests import a_refund_request
 from tests.orders.models.webhooks import a_delivery
+from tests.orders.pages.store.rows import connect_store
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, new_key
 
@@ -36,6 +37,7 @@ DEEDS: dict[str, set[str]] = {
     "confirm": {"support", "finance"},
     "ship": {"support", "finance"},
     "receipt": {"support", "finance"},
+    "retry-sync": {"support", "finance"},
     "orders_operation_look-up": {"support", "finance"},
     "orders_operation_settle": {"finance"},
     "orders_operation_repeat": {"finance"},
@@ -65,6 +67,7 @@ EXPORTS = [
 def rows(acme: Shop, stripe: SandboxControl) -> dict[str, str]:
     """Have a row of everything that something can be done to; return their addresses."""
     order_id = order_of(acme, capture="manual")
+    StoreOrder.objects.create(order_id=order_id, store=connect_store(acme))
     request = a_refund_request()
     event = OutboxEvent.objects.filter(merchant=acme.id)[0]
     webhook = a_delivery()
@@ -251,6 +254,8 @@ class TestASecret:
             ("/admin/idempotency/idempotencyrecord/", ["answer_body"]),
             ("/admin/orders/webhookendpoint/", ["secret_sealed"]),
             ("/admin/orders/webhookdelivery/", ["secret_sealed"]),
+            ("/admin/orders/store/", ["sealed"]),
+            ("/admin/orders/storeorder/", ["sealed"]),
         ):
             asked: list[str] = []
             with connection.execute_wrapper(

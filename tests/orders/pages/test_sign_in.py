@@ -22,6 +22,7 @@ from django.urls import URLPattern
 from audit.models import MutationAttempt
 from orders.models import ApiKey, Merchant, Order, WebhookDelivery, WebhookEndpoint
 from orders.pages import urls
+from orders.pages.store.urls import STORE
 from orders.people.sign_in.hashing import PRIORITY
 from orders.people.spending.urls import SPENDING
 from orders.sandbox.client import SandboxControl
@@ -82,6 +83,9 @@ def addresses(shop: Shop, order_id: str) -> dict[str, str]:
         "<comment-id:comment_id>": f"com_{'0' * 32}",
         "<verb:verb>/<intent:intent>": f"refund/{'a' * 32}",
         "<int:view_id>": "0",
+        "<uuid:import_id>": str(UUID(int=0)),
+        "<product-id:entry_id>": "0",
+        "<entry-id:entry_id>": f"shp_{'0' * 32}",
         "<uuid:intent>": str(UUID(int=0)),
     }
     found = {}
@@ -155,6 +159,8 @@ class TestEveryPage:
             if name in OPEN or name == "export":  # which viewers may, and the audit log says so
                 continue
             if name in {name for _, name, _ in SPENDING}:  # see people/spending/test_access.py
+                continue
+            if name in {"retry-sync", *(name for _, name, _ in STORE)}:  # see store/test_access.py
                 continue
             response = viewer.post(
                 address, {"amount": "35.00", "role": "merchant", "intent": "b" * 32}

@@ -1,0 +1,110 @@
+"""Remote stores and the sync state of their orders. These pages read no credentials."""
+
+from __future__ import annotations
+
+from django.db.models import QuerySet
+from django.urls import reverse
+from django.utils import timezone
+from django.utils.html import format_html
+from django.utils.safestring import SafeString
+
+from orders.admin.lists import Column, Filters, Looking, PurchaseList, merchant_field, one_of
+from orders.admin.showing import code, merchant_link, moment, narrowed, state
+from orders.admin.webhooks import OF_MERCHANT
+from orders.base.inline import Inline
+from orders.models import Store, StoreOrder
+from orders.people.stores.sync_status import store_label, sync_status
+
+NOT_SYNCED = "not_synced"
+
+
+def _health(store: Store) -> SafeString:
+    if store.failing_since:
+        return state("failing")
+    return state("connected" if store.merchant.store_id == store.id else "disconnected")
+
+
+def _orders_link(store: Store) -> SafeString | str:
+    url = reverse("admin:orders_storeorder_changelist")
+    return narrowed(url, "merchant", store.merchant_id, text="its merchant's store orders")
+
+
+class StoreFilters(Filters):
+    merchant = merchant_field()
+    state = one_of("State", ["failing"])
+
+    def narrow(self, rows: QuerySet[Store]) -> QuerySet[Store]:
+        if merchant := self.cleaned_data["merchant"]:
+            rows = rows.filter(merchant=merchant)
+        return rows.filter(failing_since__isnull=False) if self.cleaned_data["state"] else rows
+
+
+class Stores(Looking):
+    columns = ("location", "merchant", "system", "health", "failing", "reconciled")
+    filters = StoreFilters
+    joined = ("merchant",)
+    unread = ("sealed", *OF_MERCHANT)
+    explanation = "Merchants without a connected store use the built-in catalogue."
+    facts = (
+        "url",
+        "merchant",
+        "system",
+        "health",
+        "failing",
+        "last_error",
+        "paused",
+        "reconciled",
+        "created",
+        "store_orders",
+    )
+
+    column = Column[Store]
+    location = column(
+        "Store", lambda row: format_html('<span class="cut" title="{0}">{0}</span>', row.url)
+    )
+    system = column("System", store_label)
+    health = column("State", _health)
+    failing = column("Failing since", lambda row: moment(row.failing_since))
+    paused = column("Paused until", lambda row: moment(row.paused_until))
+    reconciled = column("Last reconciled", lambda row: moment(row.reconciled_at))
+    created = column("Connected", lambda row: moment(row.created_at))
+    store_orders = column("Orders", _orders_link)
+
+
+def _sync_state(row: StoreOrder) -> SafeString:
+    shown = sync_status(row, now=timezone.now()).state
+    return format_html('<span class="state {}">{}</span>', shown.tone, shown.word.lower())
+
+
+def _cause(row: StoreOrder) -> SafeString | str:
+    cause = sync_status(row, now=timezone.now()).cause
+    return cause and format_html('<span class="cut" title="{0}">{0}</span>', cause)
+
+
+class StoreOrderFilters(Filters):
+    merchant = merchant_field()
+    state = one_of("State", [NOT_SYNCED, *StoreOrder.State.values])
+
+    def narrow(self, rows: QuerySet[StoreOrder]) -> QuerySet[StoreOrder]:
+        if merchant := self.cleaned_data["merchant"]:
+            rows = rows.filter(store__merchant=merchant)
+        if (wanted := self.cleaned_data["state"]) == NOT_SYNCED:
+            return rows.exclude(state=Inline(StoreOrder.State.SYNCED))
+        return rows.filter(state=Inline(wanted)) if wanted else rows
+
+
+class StoreOrders(PurchaseList):
+    columns = ("purchase", "owner", "number", "sync_state", "cause", "synced")
+    keyset = ("-order_id",)
+    filters = StoreOrderFilters
+    joined = ("store", "order")
+    unread = ("store__sealed",)
+    explanation = "Orders that Sarvex writes to a merchant's store. Open one to retry its sync."
+
+    column = Column[StoreOrder]
+    purchase = column("Order", lambda row: code(row.order_id))
+    owner = column("Merchant", lambda row: merchant_link(row.store.merchant_id))
+    number = column("Store order", lambda row: row.order.merchant_order_id)
+    sync_state = column("State", _sync_state)
+    cause = column("Cause", _cause)
+    synced = column("Last synced", lambda row: moment(row.synced_at))

@@ -1,0 +1,189 @@
+"""Create, edit and delete catalogue entries. Each form acts once, however often it is sent."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+import orjson
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.utils import timezone
+from django.utils.http import urlencode
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from orders.core.answers import done
+from orders.errors import NotFound
+from orders.models import Merchant, Product
+from orders.pages.store.forms import EntryForm
+from orders.pages.store.tabs import PERMISSION, SECTION, TABS
+from orders.payments.keys import Change, respond_once
+from orders.people.forms.claims import earlier_request, is_intent
+from orders.people.forms.step_forms import StepForm
+from orders.people.forms.steps import Button, Step, serve
+from orders.people.spending.lists import PAGE_SIZE, find
+from orders.people.spending.steps import own_merchant
+from orders.people.viewer import Viewer
+from orders.stores.catalogue.entries import (
+    Entry,
+    create_entry,
+    delete_entry,
+    entry_type,
+    update_entry,
+)
+
+
+@dataclass(frozen=True)
+class EntryPages:
+    """The form views of one kind of entry. `tab` is the URL name of its list."""
+
+    model: type[Entry]
+    form_class: type[EntryForm]
+    tab: str
+
+    @property
+    def noun(self) -> str:
+        return str(self.model._meta.verbose_name)
+
+    def create(self, request: HttpRequest, viewer: Viewer) -> HttpResponse:
+        return serve(request, SaveEntry(viewer, self, None))
+
+    def edit(self, request: HttpRequest, viewer: Viewer, entry_id: str) -> HttpResponse:
+        return serve(request, SaveEntry(viewer, self, self._find(viewer, entry_id)))
+
+    def delete(self, request: HttpRequest, viewer: Viewer, entry_id: str) -> HttpResponse:
+        try:
+            entry = self._find(viewer, entry_id)
+        except NotFound:
+            # A double click or the Back button returns to the form of an entry that is gone.
+            intent = request.POST.get("intent") or request.GET.get("intent", "")
+            if not (is_intent(intent) and earlier_request(viewer, own_merchant(viewer).id, intent)):
+                raise
+            messages.info(request, f"The {self.noun} is deleted.")
+            return redirect(viewer.address(self.tab))
+        return serve(request, DeleteEntry(viewer, self, entry))
+
+    def _find(self, viewer: Viewer, entry_id: str) -> Entry:
+        rows: Any = self.model._default_manager.all()
+        entry: Entry = find(viewer, rows, entry_id)
+        return entry
+
+
+class EntryStep(Step[Merchant]):
+    """An action on the merchant's catalogue. `entry` is None when one is being created."""
+
+    permission, section, template = PERMISSION, SECTION, "pages/store/entry_form.html"
+
+    def __init__(self, viewer: Viewer, pages: EntryPages, entry: Entry | None) -> None:
+        super().__init__(viewer, own_merchant(viewer))
+        self.pages, self.entry = pages, entry
+
+    @property
+    def verb(self) -> str:
+        raise NotImplementedError
+
+    @property
+    def route(self) -> str:  # type: ignore[override]
+        return f"{self.verb}_{entry_type(self.pages.model)}"
+
+    @property
+    def merchant_id(self) -> str:
+        return self.row.id
+
+    @property
+    def back(self) -> str:
+        return self.viewer.address(self.pages.tab)
+
+    @property
+    def about(self) -> str:
+        return TABS[self.pages.tab]
+
+    def write(self, values: dict[str, Any], claim: Claim) -> Entry:
+        raise NotImplementedError
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        def change(key: ClaimedKey | None) -> Change:
+            values = {name: value for name, value in form_data.items() if name != "intent"}
+            entry = self.write(values, claim)
+            return Change(answer=done({"sku": entry.sku if isinstance(entry, Product) else None}))
+
+        return respond_once(claim, change, now=timezone.now())
+
+
+class SaveEntry(EntryStep):
+    @property
+    def form_class(self) -> type[EntryForm]:  # type: ignore[override]
+        return self.pages.form_class
+
+    @property
+    def verb(self) -> str:
+        return "update" if self.entry else "create"
+
+    @property
+    def title(self) -> str:
+        return f"Edit {self.entry}" if self.entry else f"New {self.pages.noun}"
+
+    @property
+    def delete_url(self) -> str:
+        name = f"delete-{self.pages.tab}"
+        return self.viewer.address(name, entry_id=str(self.entry.pk)) if self.entry else ""
+
+    def initial(self) -> dict[str, Any]:
+        return self.form_class.values_of(self.entry) if self.entry else {}
+
+    def button(self, form: StepForm) -> Button:
+        """Ask again if an amount can be read in two ways."""
+        assert isinstance(form, EntryForm)
+        if amounts := form.ambiguous_amounts():
+            return Button(
+                words=f"Save with {' and '.join(amounts)}", explanation="Check the amount."
+            )
+        return Button(words="Save")
+
+    def write(self, values: dict[str, Any], claim: Claim) -> Entry:
+        actor, now, model = claim.actor, timezone.now(), self.pages.model
+        if self.entry:
+            return update_entry(self.entry, changes=values, actor=actor, now=now, claim=claim)
+        return create_entry(
+            model, merchant=self.row, values=values, actor=actor, now=now, claim=claim
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"The {self.pages.noun} is saved."
+
+    def next_url(self, response: Answer | str, claim: Claim) -> str:
+        """Return to the page of products that has this one, among however many."""
+        assert isinstance(response, Answer)
+        sku = orjson.loads(response.body)["sku"]
+        if sku and self.row.products.filter(sku__lt=sku)[PAGE_SIZE - 1 :].exists():
+            before = self.row.products.filter(sku__lt=sku).latest("sku")
+            return f"{self.back}?{urlencode({'after': before.sku})}"
+        return self.back
+
+
+class DeleteEntry(EntryStep):
+    verb, is_grave = "delete", True
+
+    @property
+    def title(self) -> str:
+        return f"Delete {self.entry}"
+
+    @property
+    def button_words(self) -> str:
+        return f"Delete the {self.pages.noun}"
+
+    def sentences(self) -> list[str]:
+        sentences = ["New and open checkouts can no longer use it. Existing orders do not change."]
+        if isinstance(self.entry, Product):
+            sentences.append("To stop selling it for a while, edit it and clear “For sale”.")
+        return sentences
+
+    def write(self, values: dict[str, Any], claim: Claim) -> Entry:
+        assert self.entry is not None
+        delete_entry(self.entry, actor=claim.actor, now=timezone.now())
+        return self.entry
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"The {self.pages.noun} is deleted."

@@ -1,0 +1,175 @@
+"""Forms for catalogue entries. They parse what was typed; the catalogue checks the values."""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime
+from decimal import Decimal
+from typing import Any
+from zoneinfo import ZoneInfo
+
+from django import forms
+from django.utils import timezone
+
+from orders.currencies import decimal_text, format_amount, row_of
+from orders.people.forms.fields import AmountField
+from orders.people.forms.step_forms import StepForm
+from orders.people.spending.mandate_form import TIME_FORMAT, TimeField
+from orders.stores.catalogue.entries import Entry
+
+COUNT = re.compile(r"-?([0-9]{1,15}|[0-9]{1,3}([.,'\s][0-9]{3}){1,4})")
+# One separator before three digits: thousands to some people, decimals to others.
+AMBIGUOUS = re.compile(r"\D*[0-9]{1,3}[.,][0-9]{3}\D*")
+
+
+class CountField(forms.CharField):
+    """A whole number, with or without thousands separators; None if empty."""
+
+    widget = forms.TextInput({"inputmode": "numeric", "autocomplete": "off"})
+
+    def clean(self, value: Any) -> int | None:
+        text = super().clean(value)
+        if text and not COUNT.fullmatch(text):
+            raise forms.ValidationError("Enter a whole number.")
+        return int(re.sub(r"[^-0-9]", "", text)) if text else None
+
+
+class PercentageField(forms.CharField):
+    """A percentage such as `8,875 %`, returned as `8.875`; None if empty."""
+
+    widget = forms.TextInput({"inputmode": "decimal", "autocomplete": "off"})
+
+    def clean(self, value: Any) -> str | None:
+        text: str = super().clean(value)
+        return text.removesuffix("%").strip().replace(",", ".") if text else None
+
+
+class CountriesField(forms.CharField):
+    def clean(self, value: Any) -> list[str]:
+        return re.findall(r"[^\s,;]+", super().clean(value))
+
+
+class EntryForm(StepForm):
+    """An edit form carries the values that it first showed, so only changed fields are saved."""
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        for name, field in self.fields.items():
+            field.show_hidden_initial = self.step.entry is not None and name != "intent"
+            if isinstance(field, AmountField):
+                field.in_currency(self.step.row.currency)
+            if not field.required and not isinstance(field, forms.BooleanField):
+                field.label = f"{field.label} (optional)"
+
+    def full_clean(self) -> None:
+        """Read times in the merchant's time zone, and drop the fields that were not edited."""
+        with timezone.override(self.step.viewer.clock.zone):
+            super().full_clean()
+            if self.is_bound and self.step.entry is not None:
+                kept = {"intent", *self.changed_data}
+                values = self.cleaned_data.items()
+                self.cleaned_data = {name: value for name, value in values if name in kept}
+
+    def body(self) -> dict[str, Any]:
+        entry = self.step.entry
+        values = {name: str(value) for name, value in super().body().items()}
+        return values | {"entry": str(entry.pk) if entry else ""}
+
+    def typed(self) -> dict[str, Any]:
+        """Start an edit again from the stored values: typed ones would count as unchanged."""
+        return {} if self.step.entry else super().typed()
+
+    def ambiguous_amounts(self) -> list[str]:
+        """Return how amounts such as `1.000` in USD were read."""
+        currency = self.step.row.currency
+        if row_of(currency).decimals == 0 or not self.is_valid():
+            return []
+        return [
+            format_amount(amount, currency)
+            for name, amount in self.cleaned_data.items()
+            if isinstance(self.fields[name], AmountField)
+            and AMBIGUOUS.fullmatch(typed := self.data.get(name, "").strip())
+            and typed != decimal_text(amount, currency)
+        ]
+
+    @classmethod
+    def values_of(cls, entry: Entry) -> dict[str, Any]:
+        """Return an entry's values as they are typed."""
+        merchant, values = entry.merchant, {}
+        for name, field in cls.base_fields.items():
+            value = getattr(entry, name, None)
+            if value is None:
+                continue
+            if isinstance(field, AmountField):
+                value = decimal_text(value, merchant.currency)
+            elif isinstance(value, Decimal):
+                value = f"{value.normalize():f}"
+            elif isinstance(value, list):
+                value = ", ".join(value)
+            elif isinstance(value, datetime):
+                value = f"{value.astimezone(ZoneInfo(merchant.time_zone)):{TIME_FORMAT}}"
+            values[name] = value
+        return values
+
+
+class ProductForm(EntryForm):
+    sku = forms.CharField(label="SKU", help_text="Agents order by it. It cannot be changed later.")
+    name = forms.CharField()
+    unit_amount = AmountField(label="Price")
+    stock = CountField(
+        label="Stock",
+        required=False,
+        help_text="Unsold items, including held ones. Leave it empty for unlimited stock.",
+    )
+    description = forms.CharField(
+        label="Description", required=False, widget=forms.Textarea({"rows": 3})
+    )
+    image_url = forms.CharField(label="Image URL", required=False)
+    is_active = forms.BooleanField(label="For sale", required=False, initial=True)
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        if self.step.entry:
+            del self.fields["sku"]
+
+
+class ShippingOptionForm(EntryForm):
+    name = forms.CharField(help_text="Buyers see it, such as Standard.")
+    amount = AmountField(label="Price")
+    description = forms.CharField(
+        label="Description", required=False, help_text="Such as 3 to 5 working days."
+    )
+    countries = CountriesField(
+        label="Countries",
+        required=False,
+        help_text="Two-letter codes, such as US, CA. Leave it empty to ship everywhere.",
+    )
+    free_from = AmountField(
+        label="Free from",
+        required=False,
+        help_text="Shipping is free from this subtotal, after discounts.",
+    )
+
+
+class TaxRateForm(EntryForm):
+    country = forms.CharField(help_text="A two-letter code, such as US or DE.")
+    state = forms.CharField(
+        label="State", required=False, help_text="Such as NY. Its rate replaces the country's."
+    )
+    percentage = PercentageField(label="Rate in percent")
+    included_in_prices = forms.BooleanField(label="Prices include this tax", required=False)
+    applies_to_shipping = forms.BooleanField(label="Tax shipping too", required=False)
+
+
+class DiscountCodeForm(EntryForm):
+    code = forms.CharField(help_text="Buyers can type it in upper or lower case.")
+    percent_off = PercentageField(
+        label="Percent off", required=False, help_text="Enter either this or an amount."
+    )
+    amount_off = AmountField(label="Amount off", required=False)
+    minimum_subtotal = AmountField(label="Minimum subtotal", required=False)
+    expires_at = TimeField(label="Expires")
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        self.fields["expires_at"].help_text = f"In {self.step.row.time_zone}."

@@ -1,0 +1,54 @@
+"""The lists of the built-in catalogue."""
+
+from __future__ import annotations
+
+from django.http import HttpRequest, HttpResponse
+from django.utils import timezone
+from django.views.decorators.http import require_safe
+
+from orders.models import StockHold
+from orders.pages.store.imports import current_imports
+from orders.pages.store.tabs import render_tab
+from orders.people.spending.lists import paginate
+from orders.people.spending.steps import own_merchant
+from orders.people.viewer import Viewer
+from orders.stores.catalogue.storefront import search_products
+
+
+@require_safe
+def products(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    merchant = own_merchant(viewer)
+    # `q` belongs to the search box in the header.
+    query = request.GET.get("search", "").replace("\0", "").strip()
+    rows = search_products(merchant, query)
+    page = paginate(request, rows, order="sku", parameter="after")
+    # With a connected store, holds are on that store's stock.
+    held = {} if merchant.store_id else StockHold.held(merchant, [row.sku for row in page.rows])
+    return render_tab(
+        request,
+        viewer,
+        "products",
+        page=page,
+        rows=[(product, held.get(product.sku, 0)) for product in page.rows],
+        query=query,
+        unfinished=current_imports(merchant).filter(done__gt=0, finished_at=None),
+    )
+
+
+@require_safe
+def shipping_options(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    page = paginate(request, own_merchant(viewer).shipping_options.all(), order="id")
+    return render_tab(request, viewer, "shipping-options", page=page)
+
+
+@require_safe
+def tax_rates(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    """List all rates: there is at most one for each region."""
+    rows = own_merchant(viewer).tax_rates.order_by("country", "state")
+    return render_tab(request, viewer, "tax-rates", rows=rows)
+
+
+@require_safe
+def discount_codes(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    page = paginate(request, own_merchant(viewer).discount_codes.all())
+    return render_tab(request, viewer, "discount-codes", page=page, now=timezone.now())

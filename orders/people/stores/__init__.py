@@ -1,0 +1,1 @@
+"""An order's sync with its store, as both UIs show it."""

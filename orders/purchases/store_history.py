@@ -1,0 +1,25 @@
+"""History entries for store-priced checkouts and for an order's sync with its store."""
+
+from __future__ import annotations
+
+from audit.models import MutationAttempt
+from orders.currencies import format_amount
+from orders.models import StoreOrder
+
+
+def store_entry(line: MutationAttempt) -> tuple[str, str] | None:
+    """Return the title and detail of an audit entry about a store, or None for any other."""
+    facts = line.handler_response
+    if line.local_status != "succeeded":
+        return None
+    match line.mutation_type:
+        case "update_checkout":
+            total = format_amount(facts["amount_total"], facts["currency"])
+            return "Checkout changed", f"The total is {total}."
+        case "store_order":
+            return f"Written to the store as order {facts['number']}", ""
+        case "retry_store_order" if facts["state"] == StoreOrder.State.MISSING:
+            return "Store sync retried", "The order was deleted there, and is to be written again."
+        case "retry_store_order":
+            return "Store sync retried", ""
+    return None

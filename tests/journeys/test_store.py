@@ -1,0 +1,112 @@
+"""A manager fills the catalogue in a browser, and follows orders into a connected store."""
+
+import pytest
+
+from orders.models import StoreOrder
+from orders.stores.sender import sync_due
+from tests.http_store import http_store  # noqa: F401
+from tests.journeys.browser import WIDTHS
+from tests.orders.people.spending.pages import ASYNC
+from tests.people import member_of, staff_of
+from tests.shop import new_key, open_shop
+from tests.stores import items, open_cart
+
+pytestmark = [pytest.mark.parametrize("size", WIDTHS), pytest.mark.timeout(360)]
+PRODUCTS = """SKU;Name;Price;Stock
+LAMP-BRASS;Brass table lamp;129,00;14
+CANDLE-6;Beeswax candles, set of six;18,50;240
+GUIDE-PDF;Lighting guide (PDF);9;
+SHADE-L;Linen lampshade, large;42;0
+"""
+ADDRESS = {"name": "Ada", "line1": "1 Main St", "city": "Albany", "postal_code": "12207"}
+ADDRESS |= {"state": "NY", "country": "US"}
+
+
+def inspect(browser, name, text):
+    browser.see(text)
+    browser.show(f"store-{name}")
+    browser.examine()
+
+
+def upload(browser, content):
+    file = {"name": "products.csv", "mimeType": "text/csv", "buffer": content.encode()}
+    browser.page.get_by_label("CSV file").set_input_files(file)
+    browser.press("Preview")
+
+
+def create(browser, tab, noun, fields):
+    browser.follow(tab)
+    browser.follow(f"New {noun}")
+    for label, value in fields.items():
+        browser.fill(label, value)
+    inspect(browser, f"{noun.split()[0]}-form", f"New {noun}")
+    browser.press("Save")
+    inspect(browser, noun.split()[0], f"The {noun} is saved.")
+
+
+class TestEveryPage:
+    """`make screenshots` selects this class by its name."""
+
+    def test_a_manager_sells_from_the_catalogue_and_then_from_a_store(
+        self,
+        visit,
+        stripe,
+        size,
+        http_store,  # noqa: F811
+    ):
+        shop, browser = open_shop("nordljus", time_zone="Europe/Stockholm"), visit(size=size)
+        member_of(shop, "manager").enter(browser)
+        browser.follow("Store")
+        inspect(browser, "catalogue", "Built-in catalogue")
+        browser.follow("Products")
+        browser.follow("Import CSV")
+        upload(browser, PRODUCTS.replace("42", "ask us"))
+        inspect(browser, "errors", "Row 5")
+        upload(browser, PRODUCTS)
+        inspect(browser, "preview", "Import 4 products?")
+        browser.press("Import")
+        browser.follow("See the products")
+
+        create(browser, "Shipping", "shipping option", {"Name": "Standard", "Price in USD": "4,90"})
+        create(browser, "Tax rates", "tax rate", {"Country": "US", "Rate in percent": "8,875"})
+        discount = {"Code": "welcome", "Percent off (optional)": "10"}
+        create(browser, "Discount codes", "discount code", discount)
+
+        browser.follow("Products")
+        browser.follow("Brass table lamp")
+        cart = {"shipping_address": ADDRESS, "discount_codes": ["welcome"]}
+        lamps = items(**{"LAMP-BRASS": 2})
+        sold = shop.complete(open_cart(shop, lamps, **cart), new_key()).json()["order_id"]
+        browser.fill("Price in USD", "119")
+        inspect(browser, "product-form", "Edit LAMP-BRASS")
+        browser.press("Save")
+        browser.see("The product is saved.")
+        assert shop.get("{m}/products/LAMP-BRASS").json()["stock"] == 12
+        shop.complete(open_cart(shop, lamps, **cart), new_key(), headers=ASYNC)
+        browser.follow("Products")
+        inspect(browser, "products", "119.00 USD")
+        browser.go(f"/orders/{sold}")
+        inspect(browser, "priced-order", "WELCOME")
+
+        http_store.connect(shop)
+        order_id = shop.bought(buyer={"name": "Åsa Lindqvist", "email": "asa@example.com"})
+        sync_due()
+        http_store.set_status(order_id, "deleted")
+        StoreOrder.wake(StoreOrder.objects.filter(order_id=order_id))
+        sync_due()
+        staff = visit(size=size)
+        staff_of("support").enter(staff)
+        for name, text in (("store", "use the built-in"), ("storeorder", "Open one to retry")):
+            staff.go(f"/admin/orders/{name}/?merchant={shop.id}")
+            inspect(staff, f"office-{name}", text)
+        browser.follow("Store")
+        inspect(browser, "overview", "Deleted in the store")
+        browser.follow("1001")
+        inspect(browser, "missing-order", "Deleted in the store")
+        browser.follow("Write it to the store again")
+        inspect(browser, "retry", "This writes the order to the store again")
+        browser.press("Write the order to the store again")
+        browser.see("Store sync retried")
+        sync_due()
+        browser.page.reload()
+        inspect(browser, "synced-order", "In sync")

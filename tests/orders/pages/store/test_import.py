@@ -1,0 +1,138 @@
+"""Uploading, previewing and confirming a product file."""
+
+from datetime import timedelta
+
+import pytest
+from django.core.files.uploadedfile import SimpleUploadedFile
+from django.test import Client
+from django.test.client import BOUNDARY, MULTIPART_CONTENT, encode_multipart
+from django.utils import timezone
+
+from orders.models import Product, ProductImport
+from orders.pages.store import imports
+from tests.orders.pages.store.rows import BASE
+from tests.orders.people.spending.pages import section, text
+from tests.people import member_of
+from tests.stores import add_product
+
+UPLOAD = f"{BASE}/products/import"
+
+
+def csv_file(content):
+    return {"file": SimpleUploadedFile("stock.csv", content.encode())}
+
+
+def many_rows(count):
+    rows = (f"P-{number:06},Product {number} {'x' * 100},1.50,3\n" for number in range(count))
+    return "sku,name,price,stock\n" + "".join(rows)
+
+
+def preview(person, content):
+    """Upload a file, and return the URL of its preview."""
+    return person.client.post(UPLOAD, csv_file(content)).headers["Location"]
+
+
+def products(shop):
+    return Product.objects.filter(merchant_id=shop.id).order_by("sku")
+
+
+def test_previews_a_file_and_imports_it_once(acme, manager):
+    add_product(acme, "MUG", stock=10)
+    add_product(acme, "TEE", stock=1)
+    content = "\ufeffSKU;Name;Price;Stock\nMUG;The mug;16,50;7\nCUP;<b>Cup;4;\nTEE;The tee;15;1\n"
+    url = preview(manager, content)
+
+    page = text(manager.see(url))
+    assert "Import 2 products?" in page
+    assert "File stock.csv New 1 Changed 1 Unchanged 1" in page
+    assert "<b>Cup" in page
+    assert "price 15.00 USD → 16.50 USD" in page
+    assert products(acme).count() == 2
+
+    assert "Import finished" in manager.send(url, {}).text
+    products(acme).filter(sku="MUG").update(stock=6)
+    manager.send(url, {})
+
+    stored = list(products(acme).values_list("sku", "unit_amount", "stock"))
+    assert stored == [("CUP", 400, None), ("MUG", 1650, 6), ("TEE", 1500, 1)]
+
+
+def test_names_the_row_of_each_error_and_imports_nothing(acme, manager):
+    response = manager.send(UPLOAD, csv_file("sku,name,price\nA,Ant,1\nB,Bee,cheap\nC,,2\n"))
+
+    errors = section(response.text, "errors")
+    assert response.status_code == 422
+    assert "The file has 2 errors" in response.text
+    assert "Row 3, column C (price)" in errors
+    assert "Row 4, column B (name)" in errors
+    assert not ProductImport.objects.filter(merchant=acme.id).exists()
+
+
+def test_says_when_a_file_changes_nothing(acme, manager):
+    add_product(acme, stock=10)
+
+    page = manager.see(preview(manager, "sku,stock\nMUG,10\n"))
+
+    assert "Nothing to import" in page
+    assert ">Import</button>" not in page
+
+
+def test_takes_a_file_above_the_form_limit_and_shows_progress(acme, manager, monkeypatch, settings):
+    monkeypatch.setattr(imports, "TIME_PER_REQUEST", timedelta(0))
+    content = many_rows(2100)
+    assert len(content) > settings.DATA_UPLOAD_MAX_MEMORY_SIZE
+    url = preview(manager, content)
+    assert "data-continue" not in manager.see(url)
+
+    page = manager.send(url, {}).text
+
+    assert "1,000 of 2,100 products are imported" in page
+    assert "data-continue" in page
+    assert url in manager.see(f"{BASE}/products")
+    manager.send(url, {})
+    assert "Import finished" in manager.send(url, {}).text
+    assert products(acme).count() == 2100
+    assert url not in manager.see(f"{BASE}/products")
+
+
+def test_refuses_a_preview_that_is_a_day_old(acme, manager):
+    url = preview(manager, many_rows(1))
+    yesterday = timezone.now() - timedelta(hours=25)
+    ProductImport.objects.filter(merchant=acme.id).update(created_at=yesterday)
+
+    assert manager.send(url, {}).status_code == 404
+    assert not products(acme).exists()
+
+
+@pytest.mark.parametrize("missing", [len(BOUNDARY) + 8, 200])
+def test_does_not_preview_a_file_whose_end_did_not_arrive(manager, missing):
+    body = encode_multipart(BOUNDARY, csv_file(many_rows(5)))
+
+    response = manager.client.generic("POST", UPLOAD, body[:-missing], MULTIPART_CONTENT)
+
+    assert (response.status_code, "Choose a file." in response.text) == (422, True)
+
+
+def test_limits_the_size_of_uploads(manager, monkeypatch):
+    large = many_rows(2100)
+
+    assert Client().post(UPLOAD, csv_file(large)).status_code == 400
+    assert manager.send(f"{BASE}/products/new", csv_file(large)).status_code == 400
+    monkeypatch.setattr("sarvex.middleware.MAX_UPLOAD_SIZE", 1000)
+    response = manager.send(UPLOAD, csv_file(large))
+    assert (response.status_code, "This file is too large" in response.text) == (413, True)
+
+
+def test_is_for_the_merchants_own_managers(acme, rival, manager):
+    url, viewer = preview(manager, many_rows(1)), member_of(acme, "viewer")
+    stranger, strict = member_of(rival, "manager"), Client(enforce_csrf_checks=True)
+    strict.cookies = manager.client.cookies
+
+    for path in (UPLOAD, url):
+        viewer.see(path, status=403)
+        assert viewer.send(path, csv_file(many_rows(1))).status_code == 403
+        assert strict.post(path, csv_file(many_rows(1))).status_code == 403
+    stranger.see(url, status=404)
+    assert stranger.send(url, {}).status_code == 404
+    assert UPLOAD not in viewer.see(f"{BASE}/products")
+    assert not products(acme).exists()

@@ -1,0 +1,63 @@
+"""The purchase page of a checkout that the catalogue priced."""
+
+import pytest
+
+from orders.models import DiscountCode, Product, ShippingOption, TaxRate
+from tests.cards import run_outbox
+from tests.orders.people.spending.pages import ASYNC, section, text
+from tests.shop import new_key
+from tests.stores import add_product, change_cart, items, open_cart
+
+pytestmark = pytest.mark.usefixtures("stripe")
+ADDRESS = {"name": "Ada", "line1": "Weg 1", "city": "Köln", "postal_code": "50667", "country": "DE"}
+
+
+def test_shows_the_shipping_option_and_the_codes_that_applied(acme, manager):
+    add_product(acme)
+    ShippingOption.objects.create(merchant_id=acme.id, name="Pick-up", amount=0)
+    DiscountCode.objects.create(merchant_id=acme.id, code="TEN", percent_off=10)
+    checkout_id = open_cart(acme, shipping_address=ADDRESS, discount_codes=["ten", "OLD"])
+
+    goods = section(manager.see(f"/orders/{checkout_id}"), "bought")
+
+    assert "ShippingPick-up 0.00 USD DiscountTEN" in goods
+    assert "OLD" not in goods
+
+
+def test_shows_a_line_sum_that_its_quantity_does_not_divide(acme, manager):
+    add_product(acme, price=1000)
+    TaxRate.objects.create(
+        merchant_id=acme.id, country="DE", percentage=19, included_in_prices=True
+    )
+    checkout_id = open_cart(acme, items(MUG=3), shipping_address=ADDRESS)
+
+    goods = section(manager.see(f"/orders/{checkout_id}"), "bought")
+
+    assert "8.40 USD × 3 25.21 USD Tax 4.79 USD Total 30.00 USD" in goods
+
+
+def test_lists_each_change_with_or_without_an_idempotency_key(acme, manager):
+    add_product(acme)
+    checkout_id, other_id = open_cart(acme), open_cart(acme)
+    change_cart(acme, other_id, line_items=items(MUG=9))
+    change_cart(acme, checkout_id, line_items=items(MUG=3))
+    change_cart(acme, checkout_id, line_items=items(MUG=1), key=new_key())
+
+    history = section(manager.see(f"/orders/{checkout_id}"), "history")
+
+    assert history.count("Checkout changed") == 2
+    assert history.index("The total is 15.00 USD.") < history.index("The total is 45.00 USD.")
+    assert "Checkout opened" in history
+
+
+def test_explains_an_order_that_was_paid_after_the_catalogue_ran_out(acme, manager):
+    add_product(acme, stock=2)
+    checkout_id = open_cart(acme)
+    assert acme.complete(checkout_id, new_key(), headers=ASYNC).status == 202
+    Product.objects.filter(merchant_id=acme.id).update(stock=0)
+    run_outbox(acme)
+
+    page = text(manager.see(f"/orders/{checkout_id}"))
+
+    assert "The goods are not in stock. Confirm the order when they are there, or refund" in page
+    assert "A payment can succeed after the catalogue has run out" in page
