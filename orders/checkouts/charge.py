@@ -8,7 +8,7 @@ from typing import Any
 
 from idempotency.answers import Claim
 from idempotency.rows import Rows
-from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer
+from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
 from orders.core import locks
 from orders.core.charge_details import Payment, describe
@@ -80,7 +80,7 @@ class Charge:
         """Lock the checkout and read its state.
 
         Raises:
-            NotFound, NothingToCharge, StoreNotReached, CheckoutNotReady
+            NotFound, NothingToCharge, StoreNotReached, CheckoutNotReady, KeyReused
             CheckoutInProgress: the checkout was paid for and then lost in a restore.
         """
         claim, earlier = turn.claim, turn.earlier
@@ -94,13 +94,15 @@ class Charge:
         if locked is None:
             raise no_such_checkout(claim)
         checkout = locked.checkout
-        if not checkout.amount_total:
+        if earlier:
+            _refuse_if_changed_since(earlier, checkout)
+        needs_recovery = may_be_paid_already(turn, locked)
+        if not checkout.amount_total and not (checkout.pricing and needs_recovery):
             raise NothingToCharge
         if locked.is_order_id_taken:
             planned_order_id = _free_order_id(turn)
         is_open = checkout.status == CheckoutSession.Status.OPEN
         paid_by = paid_by_another(checkout) if is_open else None
-        needs_recovery = may_be_paid_already(turn, locked)
         needs_offer = checkout.pricing is not None and not needs_recovery
         return ChargeSnapshot(
             actor=claim.actor,
@@ -120,13 +122,13 @@ class Charge:
         Raises:
             NeedsRecovery, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
             CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid,
-            MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady, KeyReused
+            MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady
         """
         if seen.needs_recovery:
             raise NeedsRecovery
         checkout = seen.checkout.checkout
         refuse_unless_open(seen.checkout, actor=seen.actor, now=self.now)
-        refuse_other_amount(checkout, self.expected_amount_total)
+        refuse_other_amount(checkout, self.expected_amount_total, actor=seen.actor)
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
         refuse_without_mandate(self.mandate_id, seen.mandate, is_required=self.requires_mandate)
@@ -137,8 +139,6 @@ class Charge:
 
     def _plan(self, seen: ChargeSnapshot, holds: Rows) -> Plan:
         checkout = seen.checkout.checkout
-        if seen.earlier:
-            _refuse_if_changed_since(seen.earlier, checkout)
         details = {
             "buyer": self.buyer,
             "method": self.payment.method,
@@ -169,6 +169,7 @@ class Charge:
 
     def note(self, claim: Claim, refusal: Refusal) -> None:
         """Record a state conflict in the audit log."""
+        withdraw_quote(claim, refusal, self.quoter)
         keys.note_checkout_refusal(
             claim,
             refusal,

@@ -12,7 +12,7 @@ from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from idempotency.rows import write
 from orders.base.constraints import violated_rule
-from orders.checkouts.offers import new_quoter, read_offer, take_offer
+from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote
 from orders.core import audit_lines, locks
 from orders.core.answers import done
 from orders.core.checkout_rules import (
@@ -67,7 +67,7 @@ def complete_free_checkout(
                 "payment: This field is required.", errors={"payment": ["This field is required."]}
             )
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
-        refuse_other_amount(checkout, expected_amount_total)
+        refuse_other_amount(checkout, expected_amount_total, actor=claim.actor)
         if paid_by := paid_by_another(checkout):
             refuse_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)
         mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
@@ -111,6 +111,7 @@ def complete_free_checkout(
             response = keys.change_once(claim, complete, mandate_id=mandate_id, now=now)
             return keys.finish(claim, response, now=now)
         except Refusal as error:
+            withdraw_quote(claim, error, quoter)
             order_id = error.members.get("order_id") or ""
             keys.note_checkout_refusal(
                 claim, error, mutation_type="create", order_id=order_id, now=now

@@ -5,12 +5,18 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from idempotency.rows import Rows
+from django.db import transaction
+
+from idempotency.answers import Claim
+from idempotency.rows import Rows, write
 from orders.checkouts import pricing
 from orders.checkouts.quoter import DatedQuote, Quoter, StoreNotReached
 from orders.clock import database_now
+from orders.core import locks
 from orders.core.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
+from orders.core.restore_rules import refuse_after_restore
 from orders.currencies import format_amount
+from orders.errors import Refusal
 from orders.models import CheckoutSession
 from orders.payments import stock
 from orders.stores.base import UnknownProducts
@@ -39,9 +45,11 @@ def read_offer(checkout: CheckoutSession, quoter: Quoter, *, now: datetime) -> O
 
     Raises:
         AskFirst, StoreNotReached, CheckoutNotReady
+        ClosedAfterRestore: its own lost payment may be what took the stock or used the code.
     """
     if checkout.pricing is None or checkout.status_at(now) != CheckoutSession.Status.OPEN:
         return None
+    refuse_after_restore(checkout.merchant)
     try:
         dated = quoter.quote(checkout.merchant, pricing.cart_of(checkout))
     except UnknownProducts as error:
@@ -52,7 +60,8 @@ def read_offer(checkout: CheckoutSession, quoter: Quoter, *, now: datetime) -> O
     except StoreNotReached:
         quoted_at = datetime.fromisoformat(checkout.pricing["quoted_at"])
         is_same_store = checkout.pricing_store_id == checkout.merchant.store_id
-        if not is_same_store or database_now() - quoted_at > QUOTE_LIFETIME:
+        is_recent = database_now() - quoted_at <= QUOTE_LIFETIME
+        if checkout.pricing["is_withdrawn"] or not (is_same_store and is_recent):
             raise
         dated = DatedQuote(quote=Quote.load(checkout.pricing["quote"]), quoted_at=quoted_at)
     counts = pricing.stock_counts(dated.quote)
@@ -87,10 +96,20 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
         pricing.cart_of(checkout),
         offer.dated,
         store_id=checkout.merchant.store_id,
-        created_by=checkout.pricing["created_by"],
+        agent=checkout.pricing["agent"],
         available=offer.available,
     )
     return stock.holds(checkout, offer.available)
+
+
+def withdraw_quote(claim: Claim, error: Refusal, quoter: Quoter) -> None:
+    """Remember a store's objection, so that its silence at a retry does not revive the quote."""
+    if quoter.has_asked and isinstance(error, OutOfStock | CheckoutNotReady | AmountChanged):
+        with transaction.atomic(durable=True):
+            checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
+            if checkout and checkout.pricing:
+                checkout.pricing = checkout.pricing | {"is_withdrawn": True}
+                write([checkout])
 
 
 def _price(quote: Quote) -> tuple[object, ...]:

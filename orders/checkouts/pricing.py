@@ -59,18 +59,19 @@ def pricing_of(
     dated: DatedQuote,
     *,
     store_id: int | None,
-    created_by: str,
+    agent: str,
     available: Mapping[str, int],
 ) -> dict[str, Any]:
-    """Return the value of `CheckoutSession.pricing`."""
+    """Return the value of `CheckoutSession.pricing`. `agent` created or changed the cart."""
     messages = [*dated.quote.messages, *shortages(dated.quote, available)]
     pricing = {
         "store_id": store_id,
-        "created_by": created_by,
+        "agent": agent,
         "shipping_option": cart.shipping_option,
         "discount_codes": cart.discount_codes,
         "quote": asdict(dated.quote),
         "quoted_at": dated.quoted_at,
+        "is_withdrawn": False,
         "messages": messages,
     }
     as_stored: dict[str, Any] = orjson.loads(orjson.dumps(pricing))

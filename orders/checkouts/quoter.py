@@ -44,6 +44,11 @@ class Quoter:
         self._timeout = timeout
         self._results: list[tuple[int, Cart, DatedQuote | Exception]] = []
 
+    @property
+    def has_asked(self) -> bool:
+        """Whether a remote store was called."""
+        return bool(self._results)
+
     def quote(self, merchant: Merchant, cart: Cart) -> DatedQuote:
         """Return the price at the merchant's current store.
 

@@ -40,6 +40,12 @@ VERSIONED = (
 )
 
 
+class MerchantsCart(Refusal):
+    """An agent may pay for this checkout, but not choose what it buys."""
+
+    code = "forbidden"
+
+
 def create_store_checkout(*, claim: Claim, fields: Mapping[str, Any], now: datetime) -> Answer:
     """Open a checkout at the store's prices; 201 with the session. `fields` are the API's.
 
@@ -65,7 +71,7 @@ def create_store_checkout(*, claim: Claim, fields: Mapping[str, Any], now: datet
         if merchant.store_id and checkout.merchant_order_id:
             message = "The store assigns the order number, so merchant_order_id cannot be set."
             raise Invalid(message, errors={"metadata": [message]})
-        _price(checkout, Cart(items=()), fields, quoter=quoter, created_by=claim.actor)
+        _price(checkout, Cart(items=()), fields, quoter=quoter, actor=claim.actor)
         return open_checkout(claim, checkout, now=now)
 
     return keys.respond_once(claim, create, now=now)
@@ -80,14 +86,14 @@ def update_checkout(*, claim: Claim, changes: Mapping[str, Any], now: datetime) 
         NotFound: also for another agent's checkout.
         Invalid: the merchant set the prices, or as for `create_store_checkout`.
         CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutCanceled, CheckoutExpired,
-        ClosedAfterRestore, StoreNotReached, KeyReused
+        ClosedAfterRestore, MerchantsCart, StoreNotReached, KeyReused
     """
     quoter = _quoter()
 
     def update(key: ClaimedKey | None) -> Change:
-        checkout, created_by = _lock_changeable(claim, now=now)
+        checkout = _lock_changeable(claim, now=now)
         before = _terms(checkout)
-        _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter, created_by=created_by)
+        _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter, actor=claim.actor)
         rows: Rows = [checkout]
         if _terms(checkout) != before:
             checkout.version += 1
@@ -117,8 +123,8 @@ def _quoter() -> Quoter:
     return Quoter(timeout=settings.SARVEX_PROVIDER_TIMEOUT.total_seconds())
 
 
-def _lock_changeable(claim: Claim, *, now: datetime) -> tuple[CheckoutSession, str]:
-    """Return the locked checkout and its creator, if the claim's actor may change it now."""
+def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
+    """Return the locked checkout, if the claim's actor may change it now."""
     checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
     if checkout is None:
         raise NotFound("No such checkout.")
@@ -126,13 +132,19 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> tuple[CheckoutSession, s
         raise Invalid(
             "The merchant set this checkout's prices, so it cannot be changed. Create a new one."
         )
-    created_by: str = checkout.pricing["created_by"]
-    are_agents = created_by.startswith("agent:") and claim.actor.startswith("agent:")
-    if are_agents and created_by != claim.actor:
+    if checkout.belongs_to_other_agent_than(claim.actor):
         raise NotFound("No such checkout.")
+    is_merchants = checkout.merchant_order_id or checkout.provider_customers
+    if is_merchants and claim.actor.startswith("agent:"):
+        raise MerchantsCart(
+            "This checkout is for the merchant's own order or customer, so only an API key with"
+            " the merchant role can change it."
+        )
     refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
     refuse_after_restore(checkout.merchant)
-    return checkout, created_by
+    if checkout.orders.exists():  # whose amounts and quote are read from it
+        raise Invalid("This checkout has had an order, so it cannot be changed. Create a new one.")
+    return checkout
 
 
 def _terms(checkout: CheckoutSession) -> list[Any]:
@@ -147,7 +159,7 @@ def _price(
     changes: Mapping[str, Any],
     *,
     quoter: Quoter,
-    created_by: str,
+    actor: str,
 ) -> None:
     """Set the checkout's cart and amounts from the store's quote for the changed cart."""
     merchant, cart = checkout.merchant, pricing.changed_cart(cart, changes)
@@ -171,7 +183,7 @@ def _price(
         cart,
         dated,
         store_id=merchant.store_id,
-        created_by=created_by,
+        agent=actor if actor.startswith("agent:") else (checkout.pricing or {}).get("agent", ""),
         available={sku: count - held.get(sku, 0) for sku, count in counts.items()},
     )
 

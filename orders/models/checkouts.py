@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from hashlib import sha256
 
+import orjson
 import uuid6
 from django.contrib.postgres.indexes import GinIndex
 from django.contrib.postgres.search import SearchVectorField
@@ -170,19 +171,33 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
 
     @property
     def shop_order_digits(self) -> str:
-        """What a payment carries of the merchant's own order; empty where there is none.
+        """A digest that a payment carries of the merchant's own order, or else of its cart.
 
-        By it the order is recognised where the database has lost the checkout too.
+        After a restore it shows what a payment was for. Empty if there is neither.
         """
-        if self.merchant_order_id is None:
+        if self.merchant_order_id is not None:
+            name = f"{self.merchant_id}:{self.merchant_order_id}".encode()  # ids have no colon
+        elif self.pricing is not None:
+            option = self.pricing["quote"]["shipping_option"]
+            cart = [self.id, self.line_items, self.shipping_address, option]
+            name = orjson.dumps(cart, option=orjson.OPT_SORT_KEYS)
+        else:
             return ""
-        spelt = f"{self.merchant_id}:{self.merchant_order_id}"  # no merchant's id has a colon
-        return sha256(spelt.encode()).hexdigest()[:16]
+        return sha256(name).hexdigest()[:16]
+
+    def has_other_cart_than(self, shop_order_digits: str) -> bool:
+        """Whether a payment was for this checkout after a change that the database has lost."""
+        return self.pricing is not None and shop_order_digits not in ("", self.shop_order_digits)
 
     @property
     def pricing_store_id(self) -> int | None:
         """The remote store that priced it; None if the catalogue or the merchant did."""
         return self.pricing["store_id"] if self.pricing else None
+
+    def belongs_to_other_agent_than(self, actor: str) -> bool:
+        """Whether `actor` is an agent, and another one has created or changed the cart."""
+        agent = self.pricing["agent"] if self.pricing else ""
+        return actor.startswith("agent:") and agent not in ("", actor)
 
     @property
     def skus(self) -> list[str]:

@@ -114,13 +114,21 @@ def held_for_another(operation: Operation, outcome: Outcome) -> Outcome:
 def _orphan(operation: Operation) -> LostRequest | None:
     """Return the charge if a comparison with the provider has found it, however old it is."""
     orphan = _orphans(operation).filter(request_digits=digits_of(operation)).first()
-    if orphan is None or orphan.checkout_session_id not in ("", operation.checkout_id):
+    if orphan is None or not _is_for(
+        operation, orphan.checkout_session_id, orphan.shop_order_digits
+    ):
         return None
     return LostRequest(
         reference=orphan.reference,
         operation_id=orphan.operation_name,
         order_id=orphan.planned_order_id,
     )
+
+
+def _is_for(operation: Operation, checkout_id: str, shop_order_digits: str) -> bool:
+    """Whether a payment with these names can be for the operation's checkout and cart."""
+    is_same_checkout = checkout_id in ("", operation.checkout_id)
+    return is_same_checkout and not operation.purchase.has_other_cart_than(shop_order_digits)
 
 
 def _orphans(operation: Operation) -> QuerySet[OrphanCharge]:
@@ -137,7 +145,7 @@ def _lost_charge(operation: Operation, handler: Handler, *, now: datetime) -> Lo
         is_paid_by_another = payment.checkout_id == operation.checkout_id
         if not (is_own or is_paid_by_another) or not _is_lost(operation, payment):
             continue
-        if is_own and payment.checkout_id in ("", operation.checkout_id):
+        if is_own and _is_for(operation, payment.checkout_id, payment.shop_order_digits):
             return LostRequest(
                 reference=payment.reference,
                 operation_id=payment.operation_id,

@@ -101,7 +101,8 @@ def lost_charge(
             "This idempotency key paid for a different checkout or for an abandoned purchase. Use"
             " a new key for a new purchase."
         )
-    if (orphan.amount, orphan.currency) != (checkout.amount_total, checkout.currency):
+    is_same_price = (orphan.amount, orphan.currency) == (checkout.amount_total, checkout.currency)
+    if not is_same_price or checkout.has_other_cart_than(orphan.shop_order_digits):
         _refuse_held(orphan)
     return Operation(
         merchant_id=claim.merchant,

@@ -45,9 +45,8 @@ def record_copy(lease: Lease, snapshot: OrderSnapshot, stored: StoredOrder | Non
     if stored is not None and stored.status != StoredStatus.DELETED:
         _take_number(order, stored)
         _take_shipment(order, stored)
-        if stored.is_paid or stored.status != StoredStatus.OPEN:
-            holds = StockHold.objects.filter(checkout_id=order.checkout_id, taken_at=None)
-            holds.filter(store_id=row.store_id).update(taken_at=Now())
+    if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
+        _end_holds(order)
     if stored is not None:
         row.stored_id, row.stored_digest = stored.id, digest(stored)
     now = timezone.now()
@@ -89,6 +88,8 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
         lease_until=None,
         pending_since=Coalesce("pending_since", Now()),
     )
+    if order.payment_status == Order.Payment.REFUNDED:
+        _end_holds(order)
     if is_own and stored is not None:
         _take_number(order, stored)
         _take_shipment(order, stored)
@@ -121,6 +122,13 @@ def verdict(snapshot: OrderSnapshot, stored: StoredOrder | None) -> tuple[str, s
         return State.MISSING, f"The order {where}."
     sentences = differences(snapshot, stored)
     return (State.DIFFERS, " ".join(sentences)) if sentences else (State.SYNCED, "")
+
+
+def _end_holds(order: Order) -> None:
+    """Stop subtracting the order from the store's count, which has it now or never will."""
+    if order.status != Order.Status.CANCELLED:  # then the holds are those of a later purchase
+        holds = StockHold.objects.filter(checkout_id=order.checkout_id, taken_at=None)
+        holds.update(taken_at=Now())
 
 
 def _origin() -> Origin:

@@ -79,6 +79,8 @@ class TestCompleting:
         store.set_product("MUG", price, stock)
 
         assert acme.complete(checkout, new_key()).json()["code"] == code
+        store.go_down()
+        assert acme.complete(checkout, new_key()).json()["code"] == "store_unavailable"
         assert stripe.summary(acme.account).charges == 0
 
     def test_relies_on_a_recent_quote_while_the_store_is_down(self, acme, store, monkeypatch):
@@ -111,6 +113,14 @@ class TestCompleting:
         sync_due()
 
         assert acme.complete(open_cart(acme, items(POSTER=1), **HOME), new_key()).status == 200
+
+    def test_stops_counting_a_refunded_sale_that_the_store_never_took(self, acme, store):
+        order = acme.complete(open_cart(acme, items(POSTER=3), **HOME), new_key()).json()
+        acme.ask(order["order_id"], "refund")
+        store.reject("order.create")
+        sync_due()
+
+        assert acme.complete(open_cart(acme, items(POSTER=3), **HOME), new_key()).status == 200
 
 
 class TestWriting:

@@ -1,11 +1,23 @@
 """Checkouts that the built-in catalogue prices."""
 
 import pytest
+from django.db.models.functions import Now
 
-from orders.models import DiscountCode, Operation, Order, Product, ShippingOption, TaxRate
+from orders.models import (
+    CheckoutSession,
+    DiscountCode,
+    Merchant,
+    Operation,
+    Order,
+    Product,
+    ShippingOption,
+    TaxRate,
+)
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver, give_up
+from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
+from tests.restores import lose_purchase
 from tests.shop import BASKET, Shop, new_key, open_shop
 from tests.stores import add_product, change_cart, create_cart, items, open_cart, stock_of
 from tests.threads import Threads, at_once
@@ -183,6 +195,22 @@ class TestChanging:
         assert change_cart(acme, checkout, role="merchant").status == 200
         assert change_cart(acme, open_cart(acme, role="merchant"), token=other).status == 200
 
+    @pytest.mark.parametrize(
+        "fields",
+        [{"metadata": {"merchant_order_id": "1001"}}, {"provider_customers": {"stripe": "cus_1"}}],
+    )
+    def test_is_not_for_an_agent_if_the_cart_is_the_merchants_own(self, acme, fields):
+        checkout = open_cart(acme, role="merchant", **fields)
+
+        assert change_cart(acme, checkout, line_items=items(MUG=1)).status == 403
+
+    def test_by_one_agent_cannot_surprise_another(self, acme):
+        checkout, other = open_cart(acme, role="merchant"), acme.another_key("agent", "other")
+        change_cart(acme, checkout, token=other, line_items=items(MUG=9))
+
+        assert acme.complete(checkout, new_key()).json()["code"] == "amount_changed"
+        assert acme.complete(checkout, new_key(), expected_amount_total=13500).status == 200
+
     def test_refuses_a_merchant_priced_checkout(self, acme):
         assert change_cart(acme, acme.checkout(), line_items=items(MUG=1)).status == 400
 
@@ -275,6 +303,49 @@ class TestCompleting:
             "checkout_in_progress"
         }
         assert charges(acme, stripe) == len(acme.get("{m}/anomalies").json()["data"]) == 1
+
+    def test_reports_a_late_charge_for_a_cart_that_is_free_now(self, acme, stripe):
+        add_product(acme, "GIFT", price=0)
+        checkout, key = open_cart(acme), new_key()
+
+        pay_late(
+            acme,
+            stripe,
+            checkout,
+            key,
+            lambda: change_cart(acme, checkout, line_items=items(GIFT=1)),
+        )
+
+        assert acme.complete(checkout, key).json()["code"] == "checkout_in_progress"
+
+
+@pytest.mark.usefixtures("alone")
+class TestAfterARestore:
+    def test_a_sold_out_item_is_not_proof_that_nothing_was_charged(self, acme):
+        checkout = open_cart(acme)
+        restock(acme, 0)
+        Merchant.objects.filter(id=acme.id).update(restored_since=Now())
+
+        assert acme.complete(checkout, new_key()).json()["code"] == "service_unavailable"
+
+    @pytest.mark.parametrize("is_reconciled", [True, False])
+    @pytest.mark.parametrize("was_changed", [True, False])
+    def test_a_lost_payment_buys_only_the_cart_it_was_for(
+        self, acme, stripe, was_changed, is_reconciled
+    ):
+        restock(acme, None)
+        checkout, key = open_cart(acme), new_key()
+        if was_changed:
+            change_cart(acme, checkout, shipping_address=PORTLAND)
+        acme.complete(checkout, key)
+        lose_purchase(checkout)
+        CheckoutSession.objects.filter(id=checkout).update(shipping_address=None)
+        if is_reconciled:
+            reconciled(acme)
+
+        acme.complete(checkout, key)
+
+        assert (len(acme.orders()), charges(acme, stripe)) == (0 if was_changed else 1, 1)
 
 
 class TestStock:
