@@ -11,6 +11,7 @@ from typing import Any
 import urllib3
 import uuid6
 
+from orders.sandbox.arrivals import KEPT
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
 from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, PAYMENT, Goods
@@ -129,7 +130,7 @@ def _buy(goods: Goods, merchant: Merchant, seconds: float) -> tuple[dict[str, fl
 def _paid_at(store: ShopControl) -> dict[str, float]:
     """Read from the store's own request log when each order became paid."""
     times: dict[str, float] = {}
-    for request in store.requests(method="PUT", status=200):
+    for request in store.requests(method="PUT", status=200, limit=KEPT):
         order = json.loads(request["response"])
         meta = {entry["key"]: entry["value"] for entry in order["meta_data"]}
         if order["status"] == "processing":
