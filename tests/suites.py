@@ -21,6 +21,7 @@ SYSTEM = (
     "tests/crashes/test_last_items.py",
     "tests/crashes/test_matrix.py",
     "tests/crashes/test_order_pages.py",
+    "tests/crashes/test_store_sync.py",
     "tests/dev/",
     "tests/idempotency/test_later.py::TestProcess",
     "tests/idempotency/test_stopping.py",

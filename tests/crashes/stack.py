@@ -41,6 +41,7 @@ class CrashStack:
     stripe: SandboxControl
     web: subprocess.Popen[bytes]
     worker: subprocess.Popen[bytes]
+    beat: subprocess.Popen[bytes]
     crash_file: Path
     _pause: int | None = field(default=None, init=False)
 
@@ -54,6 +55,15 @@ class CrashStack:
         if self._pause is not None:
             os.close(self._pause)
             self._pause = None
+
+    @contextmanager
+    def without_beat(self) -> Iterator[None]:
+        """Start no periodic task in this block. At the tests' pace they take much of a core."""
+        self.beat.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.beat.send_signal(signal.SIGCONT)
 
     def arm(self, point: str) -> None:
         """Let the first process that comes to the point die of it."""
@@ -143,8 +153,8 @@ def crash_stack(
         )
         late = _at(env, worker_clock)
         working = stack.enter_context(running(worker, url=up, log=folder / "worker.log", env=late))
-        stack.enter_context(running(beat, url=up, log=folder / "beat.log", env=env))
-        yield CrashStack(url, SandboxControl(stripe), started, working, crash_file)
+        beating = stack.enter_context(running(beat, url=up, log=folder / "beat.log", env=env))
+        yield CrashStack(url, SandboxControl(stripe), started, working, beating, crash_file)
 
 
 @contextmanager

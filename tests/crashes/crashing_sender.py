@@ -1,0 +1,17 @@
+"""The `webhooks` process, restarted whenever it dies: `python -m tests.crashes.crashing_sender`."""
+
+from __future__ import annotations
+
+import django
+from django.conf import settings
+from django.core.management import call_command, load_command_class
+from django.utils.module_loading import import_string
+
+from tests.crashes.again_and_again import again_and_again
+
+if __name__ == "__main__":
+    django.setup()
+    command = load_command_class("orders", "deliver_webhooks")
+    for path in (*settings.STORE_CONNECTORS.values(), f"{settings.ROOT_URLCONF}.urlpatterns"):
+        import_string(path)
+    again_and_again(lambda: call_command(command))
