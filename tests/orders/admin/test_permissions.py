@@ -24,7 +24,7 @@ from tests.orders.models.findings import a_finding
 from tests.orders.models.orphan_charges import an_orphan_charge
 from tests.orders.models.refund_requests import a_refund_request
 from tests.orders.models.webhooks import a_delivery
-from tests.orders.pages.store.rows import connect_store
+from tests.orders.pages.store.rows import connect_store, forget_stores
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, new_key
 
@@ -64,7 +64,7 @@ EXPORTS = [
 
 
 @pytest.fixture
-def rows(acme: Shop, stripe: SandboxControl) -> dict[str, str]:
+def rows(acme: Shop, stripe: SandboxControl) -> Iterator[dict[str, str]]:
     """Have a row of everything that something can be done to; return their addresses."""
     order_id = order_of(acme, capture="manual")
     StoreOrder.objects.create(order_id=order_id, store=connect_store(acme))
@@ -72,7 +72,7 @@ def rows(acme: Shop, stripe: SandboxControl) -> dict[str, str]:
     event = OutboxEvent.objects.filter(merchant=acme.id)[0]
     webhook = a_delivery()
     member = Member.objects.get(user__username=member_of(acme, "viewer").username)
-    return {
+    yield {
         "orders_order": f"/admin/orders/order/{order_id}/",
         "": f"/admin/purchases/{order_id}/",
         "orders_operation": f"/admin/orders/operation/{acme.operations()[0]['id']}/",
@@ -85,6 +85,7 @@ def rows(acme: Shop, stripe: SandboxControl) -> dict[str, str]:
         "orders_webhookdelivery": f"/admin/orders/webhookdelivery/{webhook.id}/",
         "idempotency_outboxevent": f"/admin/idempotency/outboxevent/{event.pk}/",
     }
+    forget_stores()
 
 
 def address(deed: str, rows: dict[str, str]) -> str:

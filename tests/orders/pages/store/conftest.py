@@ -1,7 +1,14 @@
 import pytest
 
 from tests.http_store import http_store  # noqa: F401
+from tests.orders.pages.store.rows import forget_stores
 from tests.people import member_of
+
+
+@pytest.fixture(autouse=True)
+def no_stores_left():
+    yield
+    forget_stores()
 
 
 @pytest.fixture

@@ -16,11 +16,10 @@ from orders.models import (
     StoreOrder,
     TaxRate,
 )
-from orders.models.secrets import encrypt
 
 BASE = "/orders/store"
 SECRET = "cs_kept_secret"
-# Nothing calls this URL: its rows are never due when a sender looks.
+# Nothing can call this URL, because the store's credentials cannot be decrypted.
 STORE_URL = "http://127.0.0.1:9/shop"
 
 
@@ -33,11 +32,18 @@ def connect_store(shop, **fields):
         merchant_id=shop.id,
         kind="woocommerce",
         url=STORE_URL,
-        sealed={"consumer_key": encrypt("ck_1"), "consumer_secret": encrypt(SECRET)},
+        sealed={"consumer_secret": SECRET},
         **{"poll_due_at": later(), "reconcile_due_at": later(), **fields},
     )
     Merchant.objects.filter(id=shop.id).update(store=store)
     return store
+
+
+def forget_stores():
+    """Leave nothing for the senders and anomaly checks of later tests."""
+    StoreOrder.objects.filter(store__url=STORE_URL).delete()
+    Merchant.objects.filter(store__url=STORE_URL).update(store=None)
+    Store.objects.filter(url=STORE_URL).delete()
 
 
 def store_order(order_id, store, *, number=None, **fields):

@@ -65,9 +65,7 @@ def retries(order_id):
 
 @pytest.fixture
 def order_id(acme, stripe):
-    """Buy something, and leave no row that a later test's sender would take."""
-    yield (order_id := acme.bought())
-    StoreOrder.objects.filter(order_id=order_id).delete()
+    return acme.bought()
 
 
 class TestPurchasePage:
