@@ -47,7 +47,8 @@ class FaultyHandler(example_store.Handler):
         self.send_response(status)
         self.send_header("Content-Length", str(len(content)))
         self.end_headers()
-        self.wfile.write(content)
+        if content:  # otherwise the client may have closed the connection already
+            self.wfile.write(content)
 
     def log_message(self, *args):
         pass

@@ -6,9 +6,10 @@ import json
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from datetime import timedelta
 from io import BytesIO, StringIO, TextIOWrapper
-from threading import Barrier
+from threading import Barrier, BrokenBarrierError
 
 import pytest
 from django.core.management import CommandError, call_command
@@ -17,6 +18,7 @@ from django.utils import timezone
 
 from orders.models import Merchant, Store, StoreOrder
 from orders.models.webhooks import new_webhook_secret
+from orders.stores import connect
 from tests.http_store import running_store
 
 
@@ -91,18 +93,26 @@ class TestFirstStore:
         assert current(acme)
         assert store.requests == []
 
-    def test_is_saved_once_by_simultaneous_calls(self, acme, store):
-        barrier = Barrier(4)
+    def test_is_saved_once_by_simultaneous_calls(self, acme, store, monkeypatch):
+        barrier, known_store = Barrier(2), connect._known_store
 
-        def connect(_):
-            barrier.wait()
+        def look_and_wait(*arguments):
+            found = known_store(*arguments)
+            with suppress(BrokenBarrierError):  # the lock keeps the other call from arriving
+                barrier.wait(0.5)
+            return found
+
+        def set_store(_):
             try:
-                return store.connect(acme).id
+                return store.connect(acme)
             finally:
                 connection.close()
 
-        with ThreadPoolExecutor(4) as pool:
-            assert len(set(pool.map(connect, range(4)))) == 1
+        monkeypatch.setattr(connect, "_known_store", look_and_wait)
+        with ThreadPoolExecutor(2) as pool:
+            list(pool.map(set_store, range(2)))
+
+        assert Store.objects.filter(merchant=acme.id).count() == 1
 
 
 class TestAnError:
