@@ -63,3 +63,22 @@ def test_the_example_store_receives_and_ships_an_order(walk_through, acme, strip
 
     assert [order["amount_total"] for order in acme.orders()] == [5900]
     assert stripe.summary(acme.account).charges == 1
+
+
+def test_woocommerce_receives_its_first_order(walk_through, acme, woo):
+    woo.add_product("MUG-1", "25.00", stock=10)
+    woo.add_shipping("Flat rate", "5.00")
+    keys = woo.credentials()
+
+    walk_through(
+        "stores.md",
+        "Sync your first order",
+        SHOP_URL=keys["url"],
+        CONSUMER_KEY=keys["consumer_key"],
+        CONSUMER_SECRET=keys["consumer_secret"],
+        SKU="MUG-1",
+    )
+
+    [order], [copy] = acme.orders(), woo.orders()
+    assert (copy["status"], copy["total"]) == ("processing", "55.00")
+    assert (order["merchant_order_id"], order["amount_total"]) == (copy["number"], 5500)
