@@ -91,11 +91,6 @@ def describe_order(row: StoreOrder, kind: str) -> str:
     return f"{SENTENCES[kind].format(name=name)} {row.detail}".strip()
 
 
-def store_name(store: Store) -> str:
-    """Return the URL without its query string, which may hold a token."""
-    return store.url.partition("?")[0]
-
-
 def _overdue(now: datetime) -> QuerySet[StoreOrder]:
     rows = unsynced_store_orders().filter(state=State.PENDING)
     return rows.filter(pending_since__lte=now - MAX_SYNC_DELAY)
@@ -133,7 +128,7 @@ def _about_store(store: Store, stalled_at: datetime, *, now: datetime) -> Anomal
         merchant_id=store.merchant_id,
         key="",
         at=stalled_at,
-        detail=f"Orders cannot be synced with {store_name(store)}, and stay queued.{cause}",
+        detail=f"Orders cannot be synced with {store.public_url}, and stay queued.{cause}",
         order_ids=[order_id for order_id, _ in oldest],
         checkout_ids=[checkout_id for _, checkout_id in oldest],
     )

@@ -41,7 +41,12 @@ class Store(models.Model):
     created_at = models.DateTimeField(db_default=Now())
 
     def __str__(self) -> str:
-        return f"{self.merchant_id} at {self.url}"
+        return f"{self.merchant_id} at {self.public_url}"
+
+    @property
+    def public_url(self) -> str:
+        """The URL without its query string, which may hold a token."""
+        return self.url.partition("?")[0]
 
     def secrets(self) -> dict[str, str]:
         """Return the decrypted settings. Raises `SecretUnreadable`."""

@@ -18,8 +18,10 @@ def store_entry(line: MutationAttempt) -> tuple[str, str] | None:
             return "Checkout changed", f"The total is {total}."
         case "store_order":
             return f"Written to the store as order {facts['number']}", ""
+        case "add_tracking":
+            return "Tracking number added from the store", facts["tracking_number"]
         case "retry_store_order" if facts["state"] == StoreOrder.State.MISSING:
-            return "Store sync retried", "The order was deleted there, and is to be written again."
+            return "Store sync retried", "The order was deleted there."
         case "retry_store_order":
             return "Store sync retried", ""
     return None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from hashlib import sha256
 
 from orders.currencies import format_amount, is_currency
@@ -23,13 +24,19 @@ def differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
 def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
     """Return the refunds to write, oldest first.
 
-    They never take the store's sum above the real one: its staff may have entered a refund by
-    hand, and a refund that the bank returned stays recorded.
+    The store's staff may have entered a refund by hand, and one that the bank returned stays
+    recorded. Either stands for a refund of its amount, and the store's sum never exceeds ours.
     """
+    ours = {refund.reference for refund in order.refunds}
     recorded = {refund.reference for refund in stored.refunds}
+    others = Counter(refund.amount for refund in stored.refunds if refund.reference not in ours)
     room, missing = order.refunded - stored.refunded, []
     for refund in order.refunds:
-        if refund.reference not in recorded and refund.amount <= room:
+        if refund.reference in recorded:
+            continue
+        if others[refund.amount]:
+            others[refund.amount] -= 1
+        elif refund.amount <= room:
             missing.append(refund)
             room -= refund.amount
     return missing
@@ -38,7 +45,8 @@ def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund
 def digest(stored: StoredOrder) -> str:
     """Return a value that changes whenever a sync could come to another result."""
     facts = (stored.number, stored.status.value, stored.is_paid, stored.currency, stored.total)
-    return sha256(repr((*facts, stored.refunded)).encode()).hexdigest()[:32]
+    parcel = (stored.carrier, stored.tracking_number)
+    return sha256(repr((*facts, stored.refunded, *parcel)).encode()).hexdigest()[:32]
 
 
 def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
@@ -68,6 +76,8 @@ def _status_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
         return f"The order is cancelled in the store, but the payment has not been {undone}."
     if order.is_cancelled:
         return f"The payment was voided, but the order is {stored.status} in the store."
+    if stored.status == StoredStatus.REFUNDED and order.total and not is_closed(order):
+        return "The order is marked as refunded in the store, but the buyer is still charged."
     if not order.is_paid and (stored.is_paid or stored.status == StoredStatus.SHIPPED):
         state = "shipped" if stored.status == StoredStatus.SHIPPED else "paid"
         return f"The order is {state} in the store, but the payment has not been captured."

@@ -82,7 +82,7 @@ def set_store(
 
 
 def _left_behind(previous: Store, kind: str) -> list[str]:
-    warnings, url = [], _public_url(previous.url)
+    warnings, url = [], previous.public_url
     if count := _unsynced(previous).count():
         warnings.append(
             f"Orders that are not synced yet ({count}) stay with the previous store, at {url}."
@@ -192,9 +192,4 @@ def _unsynced(store: Store) -> QuerySet[StoreOrder]:
 def _describe(store: Store | None) -> dict[str, object]:
     if store is None:
         return {"kind": CATALOGUE}
-    return {"kind": store.kind, "id": store.id, "url": _public_url(store.url)}
-
-
-def _public_url(url: str) -> str:
-    """Drop the query string, which may hold a token."""
-    return url.partition("?")[0]
+    return {"kind": store.kind, "id": store.id, "url": store.public_url}

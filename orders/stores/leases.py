@@ -39,7 +39,7 @@ WITH open AS (
         SELECT order_id FROM orders_storeorder
         WHERE store_id = open.id AND due_at <= statement_timestamp()
             AND (lease_until IS NULL OR lease_until <= statement_timestamp())
-        ORDER BY due_at
+        ORDER BY failures > 0, due_at
         LIMIT greatest(open.room, 0)
         FOR NO KEY UPDATE SKIP LOCKED
     ) AS next

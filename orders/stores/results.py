@@ -17,7 +17,7 @@ from orders.core.audit_lines import Origin
 from orders.models import Order, StockHold, StoreOrder
 from orders.models.orders import is_captured
 from orders.payments import balance
-from orders.search.searchable_fields import order_number_search
+from orders.search.searchable_fields import order_number_search, shipping_search
 from orders.stores import health
 from orders.stores.compare import differences, digest, is_closed
 from orders.stores.leases import Lease
@@ -68,7 +68,9 @@ def record_failure(lease: Lease, error: str) -> None:
     """End a sync that the store did not complete, and try again soon."""
     error = storable.text(error, most=MAX_DETAIL)
     _postpone(lease, Now() + _backoff(lease), error)
-    health.record_failure(lease.row.store, error)
+    # An order that keeps failing by itself must not pause a store that takes other orders.
+    if not lease.row.failures or lease.row.store.failures >= health.FAILURES_BEFORE_PAUSE:
+        health.record_failure(lease.row.store, error)
 
 
 def record_waiting(lease: Lease) -> None:
@@ -154,7 +156,13 @@ def _take_shipment(order: Order, stored: StoredOrder) -> None:
     if order.status == Order.Status.CREATED:
         order.stock_available = True
         write(balance.confirm(order, origin=origin))
+    carrier = storable.text(stored.carrier, most=100) or None
+    tracking_number = storable.text(stored.tracking_number, most=200) or None
     if order.status == Order.Status.CONFIRMED:
-        carrier = storable.text(stored.carrier, most=100) or None
-        tracking_number = storable.text(stored.tracking_number, most=200) or None
         write(balance.ship(order, carrier, tracking_number, origin=origin))
+    elif order.status == Order.Status.SHIPPED and tracking_number and not order.tracking_number:
+        order.carrier, order.tracking_number = carrier or order.carrier, tracking_number
+        order.search = shipping_search(order)
+        facts = {"carrier": order.carrier, "tracking_number": tracking_number}
+        entry = audit_lines.of_order(order, "add_tracking", origin=origin, handler_response=facts)
+        write([entry, *events.order_updated(order, origin=origin)])

@@ -12,14 +12,15 @@ from audit.record import record
 from orders.core import audit_lines, locks
 from orders.core.audit_lines import Origin
 from orders.errors import NotFound
-from orders.models import Store, StoreOrder
+from orders.models import Order, Store, StoreOrder
 
 
 @transaction.atomic(durable=True)
 def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
     """Sync an order now. A `missing` one is searched for, and written again if it is not there.
 
-    This never shortens the wait after an unconfirmed write.
+    One that has shipped is only read again, since a new copy would be packed again. This never
+    shortens the wait after an unconfirmed write.
 
     Raises:
         NotFound: the order has no store.
@@ -29,7 +30,7 @@ def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
     row = rows.select_for_update(no_key=True).first()
     if row is None:
         raise NotFound("The order is not written to a store.")
-    if row.state == StoreOrder.State.MISSING:
+    if row.state == StoreOrder.State.MISSING and order.status != Order.Status.SHIPPED:
         rows.update(
             state=StoreOrder.State.PENDING,
             detail="",

@@ -9,7 +9,6 @@ from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from orders.anomalies.store_anomalies import store_name
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Merchant, Store
 from orders.reconciliation.compare_store import WINDOW, StoreCounts, compare_store
@@ -57,7 +56,7 @@ class Command(BaseCommand):
 
     def _reconcile(self, store: Store, window: timedelta) -> str:
         """Print a store's progress, findings and summary, and return any error."""
-        name, counts = store_name(store), StoreCounts()
+        name, counts = store.public_url, StoreCounts()
         self.stderr.write(f"{name}: listing the orders of the last {window.days} days")
         try:
             for counts in compare_store(store, window=window):

@@ -8,7 +8,7 @@ from django.utils import timezone
 
 from idempotency.answers import Claim
 from orders.errors import NotFound
-from orders.models import StoreOrder
+from orders.models import Order, StoreOrder
 from orders.people.forms.step_forms import StepForm
 from orders.people.forms.steps import Button, Step
 from orders.people.stores.sync_status import store_label, store_orders, sync_status
@@ -33,7 +33,9 @@ class RetryStoreOrder(Step[StoreOrder]):
 
     @property
     def is_missing(self) -> bool:
-        return self.row.state == StoreOrder.State.MISSING
+        """Whether a retry writes the order again, which it never does for one that has shipped."""
+        has_shipped = self.row.order.status == Order.Status.SHIPPED
+        return self.row.state == StoreOrder.State.MISSING and not has_shipped
 
     @property
     def merchant_id(self) -> str:
@@ -55,7 +57,7 @@ class RetryStoreOrder(Step[StoreOrder]):
         status, store = sync_status(self.row, now=timezone.now()), self.row.store
         facts = [
             ("Merchant", self.merchant_id if self.viewer.is_staff else ""),
-            ("Store", f"{store_label(store)} at {store.url}"),
+            ("Store", f"{store_label(store)} at {store.public_url}"),
             ("State", status.state.word),
             ("Cause", status.cause),
         ]
@@ -67,6 +69,8 @@ class RetryStoreOrder(Step[StoreOrder]):
                 "This writes the order to the store again, with its payment and refunds.",
                 "No money moves. The store may renumber it, deduct stock and email the buyer.",
             ]
+        if self.row.state == StoreOrder.State.MISSING:
+            return ["The order has shipped, so it is not written again. Restore it in the store."]
         return ["Sarvex reads the store's copy and writes only what is missing. No money moves."]
 
     def button(self, form: StepForm) -> Button:

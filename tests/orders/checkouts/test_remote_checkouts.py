@@ -3,10 +3,13 @@
 from datetime import timedelta
 
 import pytest
+from django.core.management import call_command
 from django.db import connection
+from django.db.models.functions import Now
+from django.utils import timezone
 
 from orders.checkouts import offers
-from orders.models import StoreOrder
+from orders.models import Store, StoreOrder
 from orders.stores.retry import retry_store_order
 from orders.stores.sender import sync_due
 from tests.http_store import http_store  # noqa: F401
@@ -146,12 +149,35 @@ class TestWriting:
 
         assert StoreOrder.objects.get(order_id=order_id).state == "synced"
 
-    def test_reads_tracking_details_back(self, acme, store):
+    def test_that_keeps_failing_for_one_order_does_not_pause_the_store(self, acme, store):
+        acme.complete(open_cart(acme, **HOME), new_key())
+        store.reply("order.create", 500, times=4)
+        Store.objects.update(poll_due_at=Now() + timedelta(days=1))
+
+        for _ in range(4):
+            StoreOrder.wake(StoreOrder.objects.filter(order__merchant=acme.id))
+            sync_due()
+
+        assert Store.objects.get(merchant=acme.id).failures == 1
+
+    def test_is_not_repeated_for_a_deleted_order_that_has_shipped(self, acme, store):
+        order_id = acme.complete(open_cart(acme, **HOME), new_key()).json()["order_id"]
+        acme.ask(order_id, "ship")
+        sync_due()
+        store.erase(order_id)
+
+        for _ in range(2):
+            retry_store_order(order_id=order_id, actor="staff:sam", now=timezone.now())
+            sync_due()
+
+        assert (StoreOrder.objects.get(order_id=order_id).state, store.orders()) == ("missing", [])
+
+    def test_reads_tracking_details_back_also_after_the_shipment(self, acme, store):
         order_id = acme.complete(open_cart(acme, **HOME), new_key()).json()["order_id"]
         sync_due()
-        store.ship(order_id, "UPS", "1Z999")
-        acme.ask(order_id, "refund", {"amount": 100})
 
-        sync_due()
+        for parcel in ((), ("UPS", "1Z999")):
+            store.ship(order_id, *parcel)
+            call_command("sync_stores", acme.id)
 
         assert acme.order(order_id)["shipping"] == {"carrier": "UPS", "tracking_number": "1Z999"}

@@ -8,6 +8,7 @@ from orders.stores.compare import differences, unrecorded_refunds
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
 
 A, B, BY_HAND = (Refund(reference=name, amount=500) for name in ("op_a", "op_b", ""))
+LARGE = Refund(reference="op_c", amount=2000)
 AUTHORISED = {"is_paid": False, "kept": 0}
 VOIDED = {**AUTHORISED, "is_cancelled": True}
 REFUNDED = {"kept": 0, "refunded": 3000}
@@ -36,6 +37,7 @@ def a_copy(**changes):
         ({}, {"refunds": (A,)}, "5.00 USD as refunded, but it should be 0.00 USD"),
         ({}, {"is_paid": False}, "not marked the order as paid"),
         ({}, CANCELLED, "has not been refunded"),
+        ({}, {"status": StoredStatus.REFUNDED}, "still charged"),
         ({}, DELETED, "trash"),
         (AUTHORISED, {"is_paid": False}, ""),
         (AUTHORISED, {}, "has not been captured"),
@@ -57,11 +59,13 @@ def test_differences(order, copy, words):
         ((A, B), (), [A, B]),
         ((A, B), (B,), [A]),
         ((A,), (BY_HAND,), []),
-        ((A, B), (BY_HAND,), [A]),
+        ((A, B), (BY_HAND,), [B]),
+        ((A, LARGE), (BY_HAND,), [LARGE]),
+        ((A, LARGE), (LARGE, Refund(reference="", amount=100)), []),
         ((B,), (A,), []),  # the bank returned the first, and it was sent again
     ],
 )
 def test_unrecorded_refunds(refunds, recorded, expected):
-    order = an_order(refunds=refunds, refunded=500 * len(refunds))
+    order = an_order(refunds=refunds, refunded=sum(refund.amount for refund in refunds))
 
     assert unrecorded_refunds(order, a_copy(refunds=recorded)) == expected

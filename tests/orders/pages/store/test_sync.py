@@ -117,7 +117,7 @@ class TestPurchasePage:
         first, second = (manager.send(url, form_of(page)).text for _ in range(2))
 
         assert "This writes the order to the store again" in page
-        assert "is to be written again" in section(first, "history")
+        assert "was deleted there" in section(first, "history")
         assert "The sync is queued" in second
         assert StoreOrder.objects.get(order_id=order_id).state == "pending"
 
