@@ -177,6 +177,7 @@ class TestWriting:
         sync_due()
 
         for parcel in ((), ("UPS", "1Z999")):
+            store.set_status(order_id, "open")  # the example store ships only open orders
             store.ship(order_id, *parcel)
             call_command("sync_stores", acme.id)
 
