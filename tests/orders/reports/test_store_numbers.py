@@ -1,0 +1,62 @@
+"""A store's order number and line amounts, wherever people read them."""
+
+from __future__ import annotations
+
+from io import BytesIO
+from zipfile import ZipFile
+
+import pytest
+
+from orders.mails.receipts import receipt
+from orders.models import Order
+from orders.search.named_orders import orders_by_name
+from orders.stores.sender import sync_due
+from tests.orders.people import test_exports
+from tests.orders.reconciliation.test_stores import connect
+from tests.orders.reports import test_evidence
+from tests.orders.search.test_search import found
+from tests.shop import new_key
+from tests.stores import items, open_cart
+
+pytestmark = pytest.mark.usefixtures("alone")
+
+
+@pytest.fixture
+def order(acme, woo):
+    """Buy three items at 10.00 including 19% tax, which is 25.21 without it."""
+    woo.configure(prices_include_tax=True, order_number_prefix="WC-", tax_based_on="base")
+    woo.add_tax_rate("19", country="US")
+    woo.add_product("MUG", "10.00", virtual=True)
+    connect(acme, woo)
+    order_id = acme.complete(open_cart(acme, items(MUG=3)), new_key()).json()["order_id"]
+    sync_due()
+    order = Order.objects.get(id=order_id)
+    assert order.merchant_order_id.startswith("WC-")
+    return order
+
+
+def test_the_number_finds_its_order(acme, order):
+    number = order.merchant_order_id
+
+    for text in (number, number.lower(), f"{number} mug"):
+        assert found(text, acme) == [order.checkout_id]
+    assert [row["order_id"] for row in acme.orders(q=number)] == [order.id]
+    assert orders_by_name([number], merchants=[acme.id]) == {number: [order]}
+
+
+@pytest.mark.parametrize("file", ["orders", "money-movements"])
+def test_exports_have_the_number(acme, order, file):
+    [row] = test_exports.lines(test_exports.taken("finance", acme, file=file))
+
+    assert row["merchant_order_id"] == order.merchant_order_id
+
+
+def test_the_receipt_and_the_evidence_have_the_number_and_the_stores_subtotal(acme, order):
+    letter = receipt(order)
+    with ZipFile(BytesIO(test_evidence.taken(acme, order.id))) as archive:
+        page = archive.read("evidence.html").decode()
+
+    assert letter.subject.endswith(f"order {order.merchant_order_id}")
+    assert "25.21" in letter.context["items"][0]["amount"]
+    assert order.merchant_order_id in page
+    assert "25.21" in page
