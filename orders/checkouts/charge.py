@@ -17,6 +17,7 @@ from orders.core.checkout_rules import (
     CheckoutSeen,
     paid_before_change,
     refuse_other_amount,
+    refuse_others_cart,
     refuse_second_payment,
     refuse_unless_open,
     refuse_unsupported_payment,
@@ -122,13 +123,14 @@ class Charge:
         Raises:
             NeedsRecovery, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
             CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid,
-            MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady
+            MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady, NotYourCart
         """
         if seen.needs_recovery:
             raise NeedsRecovery
         checkout = seen.checkout.checkout
         refuse_unless_open(seen.checkout, actor=seen.actor, now=self.now)
-        refuse_other_amount(checkout, self.expected_amount_total, actor=seen.actor)
+        refuse_others_cart(checkout, actor=seen.actor)
+        refuse_other_amount(checkout, self.expected_amount_total)
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
         refuse_without_mandate(self.mandate_id, seen.mandate, is_required=self.requires_mandate)

@@ -18,6 +18,7 @@ from orders.core.answers import done
 from orders.core.checkout_rules import (
     PASSED,
     refuse_other_amount,
+    refuse_others_cart,
     refuse_second_payment,
     refuse_unless_open,
 )
@@ -67,7 +68,8 @@ def complete_free_checkout(
                 "payment: This field is required.", errors={"payment": ["This field is required."]}
             )
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
-        refuse_other_amount(checkout, expected_amount_total, actor=claim.actor)
+        refuse_others_cart(checkout, actor=claim.actor)
+        refuse_other_amount(checkout, expected_amount_total)
         if paid_by := paid_by_another(checkout):
             refuse_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)
         mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)

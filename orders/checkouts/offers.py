@@ -28,6 +28,10 @@ QUOTE_TIMEOUT = 5.0  # seconds
 QUOTE_LIFETIME = timedelta(minutes=15)
 
 
+class PriceChanged(AmountChanged):
+    """The store no longer has the prices that the checkout was last returned with."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Offer:
     """The store's current quote, and the locked stock that no other purchase holds."""
@@ -76,7 +80,7 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
     may not have seen.
 
     Raises:
-        OutOfStock, CheckoutNotReady, AmountChanged
+        OutOfStock, CheckoutNotReady, PriceChanged
     """
     assert checkout.pricing is not None, "only a store-priced checkout has an offer"
     quote = offer.dated.quote
@@ -85,7 +89,7 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
     if errors := [message for message in quote.messages if message.type == "error"]:
         raise CheckoutNotReady(_summary(errors), errors=_by_field(errors))
     if _price(quote) != _price(Quote.load(checkout.pricing["quote"])):
-        raise AmountChanged(
+        raise PriceChanged(
             f"The store's prices have changed, and the total is now"
             f" {format_amount(quote.total, quote.currency)}. Nothing was charged. To accept them,"
             f" send POST /checkout/{checkout.id} with {{}}, then complete the checkout again.",
@@ -104,7 +108,7 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
 
 def withdraw_quote(claim: Claim, error: Refusal, quoter: Quoter) -> None:
     """Remember a store's objection, so that its silence at a retry does not revive the quote."""
-    if quoter.has_asked and isinstance(error, OutOfStock | CheckoutNotReady | AmountChanged):
+    if quoter.has_response and isinstance(error, OutOfStock | CheckoutNotReady | PriceChanged):
         with transaction.atomic(durable=True):
             checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
             if checkout and checkout.pricing:

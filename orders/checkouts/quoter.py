@@ -45,9 +45,9 @@ class Quoter:
         self._results: list[tuple[int, Cart, DatedQuote | Exception]] = []
 
     @property
-    def has_asked(self) -> bool:
-        """Whether a remote store was called."""
-        return bool(self._results)
+    def has_response(self) -> bool:
+        """Whether a remote store has responded with a quote or an objection."""
+        return any(not isinstance(result, StoreNotReached) for *_, result in self._results)
 
     def quote(self, merchant: Merchant, cart: Cart) -> DatedQuote:
         """Return the price at the merchant's current store.

@@ -16,7 +16,7 @@ from orders.checkouts.create_checkout import open_checkout, refuse_unchargeable
 from orders.checkouts.quoter import Quoter
 from orders.core import audit_lines, locks
 from orders.core.answers import done
-from orders.core.checkout_rules import refuse_unless_open
+from orders.core.checkout_rules import NotYourCart, refuse_unless_open
 from orders.core.checkouts import checkout_as_it_stands, read_checkout
 from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
@@ -38,12 +38,6 @@ VERSIONED = (
     "shipping_address",
     "buyer",
 )
-
-
-class MerchantsCart(Refusal):
-    """An agent may pay for this checkout, but not choose what it buys."""
-
-    code = "forbidden"
 
 
 def create_store_checkout(*, claim: Claim, fields: Mapping[str, Any], now: datetime) -> Answer:
@@ -71,7 +65,8 @@ def create_store_checkout(*, claim: Claim, fields: Mapping[str, Any], now: datet
         if merchant.store_id and checkout.merchant_order_id:
             message = "The store assigns the order number, so merchant_order_id cannot be set."
             raise Invalid(message, errors={"metadata": [message]})
-        _price(checkout, Cart(items=()), fields, quoter=quoter, actor=claim.actor)
+        _price(checkout, Cart(items=()), fields, quoter=quoter)
+        _assign(checkout, claim.actor)
         return open_checkout(claim, checkout, now=now)
 
     return keys.respond_once(claim, create, now=now)
@@ -86,17 +81,18 @@ def update_checkout(*, claim: Claim, changes: Mapping[str, Any], now: datetime) 
         NotFound: also for another agent's checkout.
         Invalid: the merchant set the prices, or as for `create_store_checkout`.
         CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutCanceled, CheckoutExpired,
-        ClosedAfterRestore, MerchantsCart, StoreNotReached, KeyReused
+        ClosedAfterRestore, NotYourCart, StoreNotReached, KeyReused
     """
     quoter = _quoter()
 
     def update(key: ClaimedKey | None) -> Change:
         checkout = _lock_changeable(claim, now=now)
         before = _terms(checkout)
-        _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter, actor=claim.actor)
+        _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter)
         rows: Rows = [checkout]
         if _terms(checkout) != before:
             checkout.version += 1
+            _assign(checkout, claim.actor)
             add_checkout_search(checkout)
             note_names([checkout.buyer.get("name")])
             entry = audit_lines.of_checkout(
@@ -136,7 +132,7 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
         raise NotFound("No such checkout.")
     is_merchants = checkout.merchant_order_id or checkout.provider_customers
     if is_merchants and claim.actor.startswith("agent:"):
-        raise MerchantsCart(
+        raise NotYourCart(
             "This checkout is for the merchant's own order or customer, so only an API key with"
             " the merchant role can change it."
         )
@@ -147,6 +143,12 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
     return checkout
 
 
+def _assign(checkout: CheckoutSession, actor: str) -> None:
+    """Give the cart to the agent that has just chosen its contents."""
+    if checkout.pricing is not None and actor.startswith("agent:"):
+        checkout.pricing = checkout.pricing | {"agent": actor}
+
+
 def _terms(checkout: CheckoutSession) -> list[Any]:
     assert checkout.pricing is not None
     choices = checkout.pricing["quote"]["shipping_option"], checkout.pricing["discount_codes"]
@@ -154,12 +156,7 @@ def _terms(checkout: CheckoutSession) -> list[Any]:
 
 
 def _price(
-    checkout: CheckoutSession,
-    cart: Cart,
-    changes: Mapping[str, Any],
-    *,
-    quoter: Quoter,
-    actor: str,
+    checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, quoter: Quoter
 ) -> None:
     """Set the checkout's cart and amounts from the store's quote for the changed cart."""
     merchant, cart = checkout.merchant, pricing.changed_cart(cart, changes)
@@ -183,7 +180,7 @@ def _price(
         cart,
         dated,
         store_id=merchant.store_id,
-        agent=actor if actor.startswith("agent:") else (checkout.pricing or {}).get("agent", ""),
+        agent=(checkout.pricing or {}).get("agent", ""),
         available={sku: count - held.get(sku, 0) for sku, count in counts.items()},
     )
 

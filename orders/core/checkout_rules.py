@@ -68,6 +68,12 @@ class CheckoutNotReady(Refusal):
     code = "checkout_not_ready"
 
 
+class NotYourCart(Refusal):
+    """The contents of the checkout are another agent's choice, or the merchant's."""
+
+    code = "forbidden"
+
+
 PRECONDITIONS = (
     "checkout_open",
     "not_expired",
@@ -181,16 +187,17 @@ def _as_seen_by(actor: str, operation: Operation) -> dict[str, Any]:
     return OperationSummaryDocument.of(operation)
 
 
-def refuse_other_amount(
-    checkout: CheckoutSession, expected: int | None, *, actor: str = ""
-) -> None:
-    """Raise `AmountChanged` if the caller expects another total, or may not have seen this one."""
-    if expected is None and checkout.version > 1 and checkout.belongs_to_other_agent_than(actor):
-        raise AmountChanged(
-            "Another agent has changed this checkout. Nothing was charged. Retrieve it, and send"
-            " its total as expected_amount_total.",
-            amount_total=checkout.amount_total,
+def refuse_others_cart(checkout: CheckoutSession, *, actor: str) -> None:
+    """Raise `NotYourCart` if another agent may have changed what the caller means to pay for."""
+    if checkout.version > 1 and checkout.belongs_to_other_agent_than(actor):
+        raise NotYourCart(
+            "Another agent has changed this checkout, so only that agent or the merchant can"
+            " complete it. Nothing was charged."
         )
+
+
+def refuse_other_amount(checkout: CheckoutSession, expected: int | None) -> None:
+    """Raise `AmountChanged` when the caller expects another total."""
     if expected is not None and expected != checkout.amount_total:
         total, other = (
             format_amount(amount, checkout.currency) for amount in (checkout.amount_total, expected)

@@ -179,7 +179,7 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
             name = f"{self.merchant_id}:{self.merchant_order_id}".encode()  # ids have no colon
         elif self.pricing is not None:
             option = self.pricing["quote"]["shipping_option"]
-            cart = [self.id, self.line_items, self.shipping_address, option]
+            cart = [self.id, self.line_items, self.buyer, self.shipping_address, option]
             name = orjson.dumps(cart, option=orjson.OPT_SORT_KEYS)
         else:
             return ""

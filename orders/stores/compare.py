@@ -25,17 +25,21 @@ def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund
     """Return the refunds to write, oldest first.
 
     The store's staff may have entered a refund by hand, and one that the bank returned stays
-    recorded. Either stands for a refund of its amount, and the store's sum never exceeds ours.
+    recorded. Either stands for our refunds of that sum, so the store's never exceeds ours.
     """
     ours = {refund.reference for refund in order.refunds}
     recorded = {refund.reference for refund in stored.refunds}
     others = Counter(refund.amount for refund in stored.refunds if refund.reference not in ours)
-    room, missing = order.refunded - stored.refunded, []
-    for refund in order.refunds:
-        if refund.reference in recorded:
-            continue
+    unmatched = []
+    for refund in (refund for refund in order.refunds if refund.reference not in recorded):
         if others[refund.amount]:
             others[refund.amount] -= 1
+        else:
+            unmatched.append(refund)
+    combined, room, missing = sum(others.elements()), order.refunded - stored.refunded, []
+    for refund in unmatched:
+        if refund.amount <= combined:
+            combined -= refund.amount
         elif refund.amount <= room:
             missing.append(refund)
             room -= refund.amount

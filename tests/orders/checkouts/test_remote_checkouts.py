@@ -90,6 +90,7 @@ class TestCompleting:
         recent, old, not_ready = open_cart(acme, **HOME), open_cart(acme, **HOME), open_cart(acme)
         store.go_down()
 
+        assert acme.complete(recent, new_key(), expected_amount_total=1).status == 409
         assert acme.complete(recent, new_key()).status == 200
         assert acme.complete(not_ready, new_key()).json()["code"] == "checkout_not_ready"
         monkeypatch.setattr(offers, "QUOTE_LIFETIME", timedelta(0))

@@ -206,10 +206,16 @@ class TestChanging:
 
     def test_by_one_agent_cannot_surprise_another(self, acme):
         checkout, other = open_cart(acme, role="merchant"), acme.another_key("agent", "other")
-        change_cart(acme, checkout, token=other, line_items=items(MUG=9))
+        change_cart(acme, checkout, token=other, shipping_address=PORTLAND)
 
-        assert acme.complete(checkout, new_key()).json()["code"] == "amount_changed"
-        assert acme.complete(checkout, new_key(), expected_amount_total=13500).status == 200
+        assert acme.complete(checkout, new_key(), expected_amount_total=3000).status == 403
+        assert acme.complete(checkout, new_key(), token=other).status == 200
+
+    def test_of_nothing_does_not_take_the_cart(self, acme):
+        checkout, other = open_cart(acme, role="merchant"), acme.another_key("agent", "other")
+        change_cart(acme, checkout, token=other)
+
+        assert change_cart(acme, checkout, line_items=items(MUG=1)).status == 200
 
     def test_refuses_a_merchant_priced_checkout(self, acme):
         assert change_cart(acme, acme.checkout(), line_items=items(MUG=1)).status == 400

@@ -62,6 +62,7 @@ def test_differences(order, copy, words):
         ((A, B), (BY_HAND,), [B]),
         ((A, LARGE), (BY_HAND,), [LARGE]),
         ((A, LARGE), (LARGE, Refund(reference="", amount=100)), []),
+        ((A, B, LARGE), (Refund(reference="", amount=1000),), [LARGE]),
         ((B,), (A,), []),  # the bank returned the first, and it was sent again
     ],
 )
