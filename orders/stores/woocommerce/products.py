@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import html
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from decimal import Decimal
 from itertools import count
@@ -76,7 +76,7 @@ def find(client: Client, *, query: str, sku: str, cursor: str, limit: int) -> Pr
     if sku or exact:
         return ProductPage(products=(exact,) if exact else ())
     products: list[ListedProduct] = []
-    for resume_at, product in _walk(client, query, currency, position):
+    for resume_at, product in _walk(client, query, currency, position, limit):
         if product is None or len(products) == limit:
             return ProductPage(products=tuple(products), next_cursor=resume_at)
         products.append(product)
@@ -124,12 +124,13 @@ def _find_exact(client: Client, sku: str, currency: str) -> ListedProduct | None
 
 
 def _walk(
-    client: Client, query: str, currency: str, position: tuple[int, int]
+    client: Client, query: str, currency: str, position: tuple[int, int], limit: int
 ) -> Iterator[tuple[str, ListedProduct | None]]:
     """Yield each product with the cursor that starts at it. None asks to end the page there."""
     offset, skip = position
     search = {"search": query} if query.strip() else {}
-    parents = _page(client, "products", offset, search)
+    size = min(limit + 10, PAGE_SIZE)  # A few will not be for sale.
+    parents = _page(client, "products", {**search, "offset": offset, "per_page": size})
     expanded = 0
     for index, parent in enumerate(parents, offset):
         first, skip = skip, 0
@@ -142,15 +143,16 @@ def _walk(
                 yield f"{index}.{number}", _listed_variation(variation, parent, currency)
         elif parent["type"] not in CONTAINERS and parent["sku"] and parent["purchasable"]:
             yield f"{index}.0", _listed(parent, parent, plain_name(parent["name"]), currency)
-    if len(parents) == PAGE_SIZE:
-        yield f"{offset + PAGE_SIZE}.0", None
+    if len(parents) == size:
+        yield f"{offset + size}.0", None
 
 
 def _variations(
     client: Client, parent: dict[str, Any], first: int
 ) -> Iterator[tuple[int, dict[str, Any]]]:
     for offset in count(first, PAGE_SIZE):
-        records = _page(client, f"products/{int(parent['id'])}/variations", offset, {})
+        route = f"products/{int(parent['id'])}/variations"
+        records = _page(client, route, {"offset": offset, "per_page": PAGE_SIZE})
         for number, record in enumerate(records, offset):
             # A variation without a SKU of its own shows its parent's.
             if record["purchasable"] and record["sku"] not in ("", parent["sku"]):
@@ -159,9 +161,9 @@ def _variations(
             return
 
 
-def _page(client: Client, route: str, offset: int, search: dict[str, str]) -> list[dict[str, Any]]:
+def _page(client: Client, route: str, filters: Mapping[str, object]) -> list[dict[str, Any]]:
     query = {"status": "publish", "orderby": "id", "order": "asc", "_fields": LIST_FIELDS}
-    return client.get_list(route, {**query, **search, "per_page": PAGE_SIZE, "offset": offset})
+    return client.get_list(route, {**query, **filters})
 
 
 def _read_cursor(cursor: str) -> tuple[int, int]:

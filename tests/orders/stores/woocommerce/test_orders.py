@@ -57,7 +57,10 @@ class TestCreate:
         }
         assert woo.stock("M") == 2
 
-    def test_keeps_items_that_the_store_does_not_have(self, woo, store):
+    @pytest.mark.parametrize("rejects_unknown_products", [False, True])
+    def test_keeps_items_that_the_store_does_not_have(self, woo, store, rejects_unknown_products):
+        woo.configure(rejects_unknown_products=rejects_unknown_products)
+
         assert store.create_order(merchant_order(*UNKNOWN_ITEMS)).total == 1050
 
         lines = woo.orders()[0]["line_items"]

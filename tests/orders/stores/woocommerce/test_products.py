@@ -58,10 +58,21 @@ class TestBySku:
         woo.add_product("DRAFT", "1.00", status="draft")
         woo.add_product("PRIVATE", "1.00", status="private")
         woo.add_product("UNPRICED", "")
+        woo.add_product("LOCKED", "1.00", post_password="x")
         add_shirt(woo)
         add_shirt(woo, "OLD", status="draft")
 
-        for sku in ["mug", "MUG,X", "NONE", "DRAFT", "PRIVATE", "UNPRICED", "TEE", "OLD-M"]:
+        for sku in [
+            "mug",
+            "MUG,X",
+            "NONE",
+            "DRAFT",
+            "PRIVATE",
+            "UNPRICED",
+            "LOCKED",
+            "TEE",
+            "OLD-M",
+        ]:
             assert skus(store, sku=sku) == []
             with pytest.raises(UnknownProducts) as failure:
                 store.quote(cart({"MUG": 1, sku: 1}))

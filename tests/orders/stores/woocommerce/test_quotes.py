@@ -4,7 +4,7 @@ import pytest
 
 from orders.stores.base import StoreUnavailable
 from orders.stores.quotes import AppliedDiscount, ShippingRate
-from tests.orders.stores.woocommerce.samples import ADDRESS, cart, quoted_order, write_paid
+from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, cart, quoted_order, write_paid
 
 
 def codes(quote):
@@ -169,17 +169,11 @@ class TestShipping:
 
         assert store.quote(cart(address={"line1": "1 Main St", "country": "US"})).tax_amount == 0
 
-    def test_chooses_a_rate_if_the_store_does_not(self, woo, proxy, proxied):
+    def test_chooses_pickup_if_there_is_nothing_else(self, woo, store):
+        woo.add_shipping("Abroad", "9.00", regions=["DE"])
         pickup = woo.add_shipping("Pickup", "1.00", method="local_pickup")
 
-        def choose_none(body):
-            if not proxy.count("POST", "v1/batch"):
-                for package in body["shipping_rates"]:
-                    package["shipping_rates"][0]["selected"] = False
-
-        edit_carts(proxy, choose_none)
-
-        quote = proxied.quote(cart(address=ADDRESS))
+        quote = store.quote(cart(address=ADDRESS))
 
         assert (quote.shipping_option, quote.total, quote.messages) == (pickup, 3100, ())
 
@@ -200,12 +194,11 @@ class TestCoupons:
     @pytest.mark.parametrize(
         ("email", "total"), [("new@buyer.example", 2700), ("ADA@buyer.example", 3000), ("", 3000)]
     )
-    def test_keep_their_limit_per_customer(self, woo, proxy, proxied, email, total):
-        woo.add_coupon("welcome", "10")
-        coupon = {"code": "welcome", "usage_limit_per_user": 1, "used_by": [7, "ada@buyer.example"]}
-        proxy.before(lambda exchange: exchange.respond([coupon]), "coupons")
+    def test_keep_their_limit_per_customer(self, woo, store, email, total):
+        woo.add_coupon("welcome", "10", usage_limit_per_user=1)
+        write_paid(store, quoted_order(store, discount_codes=("welcome",), email=BUYER["email"]))
 
-        assert proxied.quote(cart(discount_codes=("WELCOME",), email=email)).total == total
+        assert store.quote(cart(discount_codes=("WELCOME",), email=email)).total == total
 
     def test_apply_although_wordpress_rejects_the_email(self, woo, store):
         woo.add_coupon("save10", "10")
