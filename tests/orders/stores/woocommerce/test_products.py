@@ -38,11 +38,18 @@ class TestBySku:
         assert [line.unit_amount for line in quote.lines] == list(range(100, 1100, 100))
         assert [skus(store, sku=sku) for sku in ODD_SKUS] == [[sku] for sku in ODD_SKUS]
 
-    def test_searches_for_a_sku_that_wordpress_would_rewrite(self, woo, store):
+    def test_searches_for_a_sku_that_wordpress_would_rewrite(self, woo, proxy, proxied):
         woo.add_product("SALE%20OFF", "1.00")
         woo.add_product("SALE", "2.00")
 
-        assert skus(store, sku="SALE%20OFF") == ["SALE%20OFF"]
+        assert skus(proxied, sku="SALE%20OFF") == ["SALE%20OFF"]
+        assert proxy.exchanges[-1].query["search_sku"] == "SALE"
+
+    def test_hides_a_drafts_variation_that_only_the_keys_user_can_buy(self, woo, proxy, proxied):
+        add_shirt(woo, status="draft")
+        proxy.after(lambda e: e.respond([e.json()[0] | {"purchasable": True}]), "products")
+
+        assert skus(proxied, sku="TEE-M") == []
 
     def test_returns_plain_text_and_minor_units(self, woo, store):
         woo.configure(currency="JPY", decimals=0)
