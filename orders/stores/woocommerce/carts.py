@@ -14,6 +14,8 @@ from orders.stores.woocommerce.products import Product
 from orders.stores.woocommerce.responses import ApiError
 
 BATCH_SIZE = 25
+NO_BATCHES = ("rest_no_route", "rest_batch_not_allowed")
+NOT_THE_BUYERS = (*NO_BATCHES, "rate_limit_exceeded")
 ADDRESS, EMAIL, ITEM, COUPON, RATE, TOTALS = "address", "email", "item", "coupon", "rate", "totals"
 ROUTES = {
     ADDRESS: "update-customer",
@@ -62,6 +64,8 @@ def fill(client: Client, cart: Cart, products: Mapping[str, Product]) -> StoreCa
     if cart.address:
         address = address_fields(cart.address)
         steps.append((ADDRESS, "", {"billing_address": address, "shipping_address": address}))
+        if error := _missing_tax_field(client, address):
+            store_cart.errors[ADDRESS, ""] = error
     if cart.email and cart.discount_codes:
         # A step of its own, so that an email that WordPress rejects does not lose the address.
         steps.append((EMAIL, "", {"billing_address": {"email": cart.email}}))
@@ -73,40 +77,64 @@ def fill(client: Client, cart: Cart, products: Mapping[str, Product]) -> StoreCa
     if cart.shipping_option:
         steps.append((RATE, "", {"rate_id": cart.shipping_option}))
     _run(client, store_cart, [*steps, (TOTALS, "", {})])
-    # The store does not choose a pickup location by itself.
-    _run(client, store_cart, _default_rates(store_cart))
+    _run(client, store_cart, _missing_selections(store_cart, cart.shipping_option))
     return store_cart
 
 
 def _run(client: Client, store_cart: StoreCart, steps: list[Step]) -> None:
     for start in range(0, len(steps), BATCH_SIZE):
         batch = steps[start : start + BATCH_SIZE]
-        requests = [
-            {
-                "method": "POST",
-                "path": f"/{STORE_API}cart/{ROUTES[kind]}",
-                "headers": {"Cart-Token": store_cart.token},
-                "body": body,
-            }
-            for kind, _, body in batch
-        ]
-        reply = client.cart("batch", token=store_cart.token, body={"requests": requests})
-        for (kind, subject, _), response in zip(batch, reply.body["responses"], strict=True):
-            error = ApiError.of(response["body"])
+        responses = _send_batch(client, store_cart.token, batch)
+        for (kind, subject, _), (status, body) in zip(batch, responses, strict=True):
+            error = ApiError.of(body)
             if error is None:
-                store_cart.contents = response["body"]
-            elif response["status"] in (400, 404, 409) and error.code != "rest_no_route":
+                store_cart.contents = body
+            elif status in (400, 404, 409) and error.code not in NOT_THE_BUYERS:
                 store_cart.errors[kind, subject] = error
             else:
                 raise StoreUnavailable(f"The store's cart returned {error.code}: {error.message}")
 
 
-def _default_rates(store_cart: StoreCart) -> list[Step]:
-    return [
-        (RATE, "", {"package_id": package["package_id"], "rate_id": rates[0]["rate_id"]})
-        for package in store_cart.packages
-        if (rates := package["shipping_rates"]) and not any(rate["selected"] for rate in rates)
+def _send_batch(client: Client, token: str, steps: list[Step]) -> list[tuple[int, Any]]:
+    """Return each step's status and body. Some security plugins turn batches off."""
+    calls = [(f"cart/{ROUTES[kind]}", body) for kind, _, body in steps]
+    headers = {"Cart-Token": token}
+    requests = [
+        {"method": "POST", "path": f"/{STORE_API}{route}", "headers": headers, "body": body}
+        for route, body in calls
     ]
+    reply = client.cart("batch", token=token, body={"requests": requests}, any_error=True)
+    if reply.error and reply.code not in NO_BATCHES:
+        raise StoreUnavailable(client.describe(reply))
+    results = [] if reply.error else [(r["status"], r["body"]) for r in reply.body["responses"]]
+    if not all(body.get("code") in NO_BATCHES for _, body in results):
+        return results
+    replies = [client.cart(route, token=token, body=body, any_error=True) for route, body in calls]
+    return [(reply.status, reply.body) for reply in replies]
+
+
+def _missing_selections(store_cart: StoreCart, chosen: str) -> list[Step]:
+    """The store resets the choice when its rates change, and never defaults to a pickup."""
+    steps: list[Step] = []
+    for package in store_cart.packages:
+        rates = {rate["rate_id"]: rate["selected"] for rate in package["shipping_rates"]}
+        wanted = chosen if chosen in rates else max(rates, key=rates.__getitem__, default="")
+        if wanted and not rates[wanted]:
+            steps.append((RATE, "", {"package_id": package["package_id"], "rate_id": wanted}))
+    return steps
+
+
+def _missing_tax_field(client: Client, address: Mapping[str, str]) -> ApiError | None:
+    """Find an empty field that the store's tax rates depend on. A cart requires none."""
+    labels = {"state": "state", "postcode": "postal code"}
+    if not (missing := [name for name in labels if not address[name]]):
+        return None
+    rates = client.get_list("taxes", {"per_page": 100, "_fields": "country,state,postcode"})
+    for name in missing:
+        if any(rate["country"] == address["country"] and rate.get(name) for rate in rates):
+            message = f"Its tax depends on the {labels[name]}."
+            return ApiError(code=f"missing_{name}", message=message, details={})
+    return None
 
 
 def _spent_coupons(client: Client, cart: Cart) -> dict[str, ApiError]:

@@ -53,6 +53,10 @@ REJECTIONS = frozenset(
 )
 
 
+# By API root, the root to sign for where the default authentication did not work.
+_known_auth: dict[str, str] = {}
+
+
 class Rejected(WriteRejected):
     def __init__(self, message: str, error: ApiError) -> None:
         super().__init__(message)
@@ -65,8 +69,6 @@ class Client:
         self._root = f"{site.rstrip('/')}/wp-json/"
         self._key, self._secret = key, secret
         self.is_encrypted = url.lower().startswith("https:")
-        # BASIC, or the API root to sign for.
-        self._auth = BASIC if self.is_encrypted else self._root
 
     def get(self, route: str, query: Mapping[str, object], *, allow: str = "") -> Reply:
         """Read from the REST API. `allow` is an error code to return instead of raising."""
@@ -75,11 +77,14 @@ class Client:
     def get_list(self, route: str, query: Mapping[str, object]) -> list[dict[str, Any]]:
         return as_list(self.get(route, query))
 
-    def cart(self, route: str, *, token: str = "", body: object = None) -> Reply:
+    def cart(
+        self, route: str, *, token: str = "", body: object = None, any_error: bool = False
+    ) -> Reply:
         """Call the Store API as a guest. It changes no order, so every call counts as a read."""
         headers = {"Cart-Token": token} if token else {}
         method = "GET" if body is None else "POST"
-        return self._readable(self._send(method, STORE_API + route, _unique({}), headers, body))
+        reply = self._send(method, STORE_API + route, _unique({}), headers, body)
+        return self._readable(reply, reply.code if any_error else "")
 
     def write(self, method: str, route: str, query: Mapping[str, object], body: object) -> Any:
         """Change an order, and return the response's JSON.
@@ -107,13 +112,16 @@ class Client:
         is_write: bool = False,
     ) -> Reply:
         """Send a request, and again with other authentication only if it was not let in."""
-        auth, tried, failures = self._auth, set(), []
+        default = BASIC if self.is_encrypted else self._root
+        auth, tried, failures = _known_auth.get(self._root, default), set(), list[Reply]()
         while True:
             headers, params = self._credentials(auth, method, route, _unique(query))
             reply = self._send(method, REST + route, params, headers, body, is_write=is_write)
             if reply.code not in UNAUTHORISED:
-                self._auth = auth
+                if failures:
+                    _known_auth[self._root] = auth
                 return reply
+            _known_auth.pop(self._root, None)
             tried.add(auth)
             failures.append(reply)
             untried = [root for root in self._roots(auth, failures[0], reply) if root not in tried]
@@ -140,6 +148,8 @@ class Client:
             return []
         link = API_LINK.search(first.headers.get("Link", ""))
         address = (link[1] if link else self._root).partition("://")[2]
+        if "/index.php/" not in self._root:
+            address = address.replace("/index.php/", "/")  # The requested path is what counts.
         schemes = ("https", "http") if self.is_encrypted else ("http",)
         return [f"{scheme}://{address}" for scheme in schemes]
 

@@ -11,6 +11,7 @@ from itertools import count
 from typing import Any
 
 from orders.core.paging import own_cursors_only
+from orders.stores.base import StoreUnavailable
 from orders.stores.quotes import ListedProduct, ProductPage
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.values import decimal, minor, plain_name, plain_text
@@ -76,10 +77,17 @@ def find(client: Client, *, query: str, sku: str, cursor: str, limit: int) -> Pr
     if sku or exact:
         return ProductPage(products=(exact,) if exact else ())
     products: list[ListedProduct] = []
-    for resume_at, product in _walk(client, query, currency, position, limit):
-        if product is None or len(products) == limit:
-            return ProductPage(products=tuple(products), next_cursor=resume_at)
-        products.append(product)
+    resume_at = cursor
+    try:
+        for resume_at, product in _walk(client, query, currency, position, limit):
+            if product is None or len(products) == limit:
+                return ProductPage(products=tuple(products), next_cursor=resume_at)
+            products.append(product)
+    except StoreUnavailable:
+        if len(products) < 2:
+            raise
+        # The time may have run out. The next page starts at the last product that was read.
+        return ProductPage(products=tuple(products[:-1]), next_cursor=resume_at)
     return ProductPage(products=tuple(products))
 
 
@@ -150,10 +158,13 @@ def _walk(
 def _variations(
     client: Client, parent: dict[str, Any], first: int
 ) -> Iterator[tuple[int, dict[str, Any]]]:
+    choices = sum(bool(attribute.get("variation")) for attribute in parent.get("attributes") or ())
     for offset in count(first, PAGE_SIZE):
         route = f"products/{int(parent['id'])}/variations"
         records = _page(client, route, {"offset": offset, "per_page": PAGE_SIZE})
         for number, record in enumerate(records, offset):
+            if len(record.get("attributes") or ()) < choices:
+                continue  # An attribute is set to "Any", so the SKU does not say what to pack.
             # A variation without a SKU of its own shows its parent's.
             if record["purchasable"] and record["sku"] not in ("", parent["sku"]):
                 yield number, record

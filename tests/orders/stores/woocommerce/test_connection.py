@@ -78,6 +78,7 @@ class TestOAuth:
 
     def test_signs_for_the_shops_own_address_behind_a_proxy(self, woo, proxy, proxied):
         write_paid(proxied, merchant_order())
+        connect(woo, url=proxy.url).check()
 
         assert [order["status"] for order in woo.orders()] == ["processing"]
         assert [exchange.status for exchange in proxy.exchanges].count(401) == 1

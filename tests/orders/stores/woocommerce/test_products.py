@@ -120,6 +120,20 @@ class TestListing:
         assert len(store.find_products().products) == 4
         assert len(skus(store)) == 7
 
+    def test_returns_what_it_has_when_the_store_stops_responding(self, woo, store):
+        add_shirt(woo)
+        woo.fault("drop_before", route=f"products/{add_shirt(woo, 'TOP')}/variations")
+
+        assert skus(store) == ["MUG", "TEE-S", "TEE-M", "TEE-L", "TOP-S", "TOP-M", "TOP-L"]
+
+    def test_omits_a_variation_with_an_open_choice(self, woo, proxy, proxied):
+        woo.add_product("TEE-ANY", "20.00", parent=add_shirt(woo))
+        # The simulator does not list a parent's attributes.
+        size = {"attributes": [{"name": "Size", "variation": True, "options": list("SML")}]}
+        proxy.after(lambda e: e.respond([parent | size for parent in e.json()]), "products")
+
+        assert skus(proxied) == ["MUG", "TEE-S", "TEE-M", "TEE-L"]
+
     def test_searches_names_and_exact_skus(self, woo, store):
         add_shirt(woo)
 

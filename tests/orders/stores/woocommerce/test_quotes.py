@@ -164,10 +164,21 @@ class TestShipping:
 
         assert codes(store.quote(cart(**choices))) == [("error", code)]
 
-    def test_does_not_lend_the_stores_own_state_to_an_address(self, woo, store):
+    def test_needs_the_state_where_tax_depends_on_it(self, woo, store):
         woo.add_tax_rate("10", country="US", state="CA")
 
-        assert store.quote(cart(address={"line1": "1 Main St", "country": "US"})).tax_amount == 0
+        quote = store.quote(cart(address={"line1": "1 Main St", "country": "US"}))
+
+        assert (codes(quote), quote.tax_amount) == ([("error", "address_undeliverable")], 0)
+        assert codes(store.quote(cart(address={"line1": "Weg 1", "country": "DE"}))) == []
+
+    def test_and_coupons_work_without_batches(self, woo, proxy, proxied):
+        woo.add_shipping("Standard", "5.00")
+        proxy.before(lambda exchange: exchange.fail(404, "rest_no_route"), "v1/batch")
+
+        quote = proxied.quote(cart(address=ADDRESS, discount_codes=("nope",)))
+
+        assert (quote.total, codes(quote)) == (3500, [("warning", "discount_code_invalid")])
 
     def test_chooses_pickup_if_there_is_nothing_else(self, woo, store):
         woo.add_shipping("Abroad", "9.00", regions=["DE"])
