@@ -79,7 +79,7 @@ def is_cart(body: Any) -> bool:
 
 def merchant_only_fields(fields: dict[str, Any]) -> list[str]:
     """Return the names of the validated fields that an agent may not set."""
-    names = [name for name in ("capture", "provider_customers") if name in fields]
+    names: list[str] = [name for name in ("capture", "provider_customers") if name in fields]
     has_number = "merchant_order_id" in fields.get("metadata", {})
     return [*names, "metadata.merchant_order_id"] if has_number else names
 

@@ -27,9 +27,11 @@ PRICE_CHANGE = """
 class Migration(migrations.Migration):
     dependencies = [("orders", "0100_store_orders")]
     operations = [
-        # Django adds this beside the primary key when the previous migration ends.
+        # Django adds this beside the primary key when the previous migration ends. It is empty.
         migrations.RunSQL(
-            "DROP INDEX IF EXISTS orders_storeorder_order_id_0780826c_like", migrations.RunSQL.noop
+            "-- squawk-ignore require-concurrent-index-deletion\n"
+            "DROP INDEX IF EXISTS orders_storeorder_order_id_0780826c_like",
+            migrations.RunSQL.noop,
         ),
         migrations.AddField(
             model_name="checkoutsession",
