@@ -73,7 +73,7 @@ def sets_prices(body: Any) -> bool:
 def is_cart(body: Any) -> bool:
     """Whether a body that is not validated yet leaves the prices to the store."""
     items = _line_items(body)
-    only_skus = all("sku" in item and "name" not in item for item in items)
+    only_skus = all({"sku", "quantity"} <= item.keys() and "name" not in item for item in items)
     return bool(items) and only_skus and not sets_prices(body)
 
 

@@ -158,6 +158,8 @@ class TestAWrongMethod:
         path = path.format(m=quiet.id, checkout=checkout)
         trail = len(quiet.mutations())
         others = {"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "TRACE", "BREW"} - {allowed}
+        if path == f"/checkout/{checkout}":
+            others.remove("POST")  # which changes a checkout
 
         for method in others - ({"HEAD"} if allowed == "GET" else set()):
             response = quiet.call(method, path, PAY, role="merchant", key=new_key())

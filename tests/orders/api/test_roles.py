@@ -181,7 +181,9 @@ class TestARole:
                 expected = route.foreign if may else route.foreign_role
                 assert foreign.status == expected, (route, role, foreign.content)
                 if not may:
-                    roles = " or ".join(sorted(route.allowed))
+                    # An agent may use this route too, but not with the prices that are sent here.
+                    agents = {AGENT} if path == "/checkout" and role != AGENT else set()
+                    roles = " or ".join(sorted(route.allowed | agents))
                     assert f"requires an API key with the {roles} role." in own.json()["detail"]
                     problem(own, "forbidden")
                 assert order.encode() not in foreign.content
