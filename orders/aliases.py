@@ -232,6 +232,8 @@ ALIASES: dict[str, str] = {
     "orders.transitions": "orders.core.transitions",
     "orders.verbs": "orders.base.verbs",
     "orders.webhook_documents": "orders.webhooks.webhook_documents",
+    "orders.webhooks.post:CONNECT_TIMEOUT": "orders.webhooks.guarded_http:CONNECT_TIMEOUT",
+    "orders.webhooks.post:MOST_ADDRESSES": "orders.webhooks.guarded_http:MAX_ADDRESSES",
     # Paths of 0.1.0
     "audit.chain:Broken": "audit.verify:Broken",
     "audit.chain:PRUNED": "audit.prune:PRUNED",
