@@ -78,8 +78,7 @@ class StoreStorm:
     def run(self, count):
         """Make so many purchases, and return when nothing is left to do for them."""
         self._drop_requests()
-        with self.stack.without_beat():
-            self._buy_in_rounds(count)
+        self._buy_in_rounds(count)
         let_time_pass(self.stack, self.shop)
         come_to_rest(self.shop)
         self._finish_syncs()
@@ -96,7 +95,9 @@ class StoreStorm:
             calls += [partial(self._buy, purchase) for purchase in batch[1::2]]
             calls += [partial(self._end, purchase) for purchase in unended]
             self._random.shuffle(calls)
-            self._kill_sender_during(calls, write, when)
+            # Not while a worker is killed: one that starts slowly drops its expired wake-up.
+            with self.stack.without_beat():
+                self._kill_sender_during(calls, write, when)
             unended = batch[1::2]
         for purchase in unended:
             self._end(purchase)

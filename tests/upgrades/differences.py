@@ -68,8 +68,14 @@ def _schema_facts(document, schema, where):
     yield from ((where, "type", name) for name in ([types] if isinstance(types, str) else types))
     yield from ((where, "enum", value) for value in schema.get("enum", ()))
     yield from ((where, "requires", name) for name in schema.get("required", ()))
-    for part in (*schema.get("allOf", ()), *schema.get("oneOf", ()), *schema.get("anyOf", ())):
+    for part in schema.get("allOf", ()):
         yield from _schema_facts(document, part, where)
+    parts = (*schema.get("oneOf", ()), *schema.get("anyOf", ()))
+    alternatives = [set(_schema_facts(document, part, where)) for part in parts]
+    for fact in set().union(*alternatives):
+        # A client can choose an alternative, so a field is required only if all of them say so.
+        if fact[1] != "requires" or all(fact in facts for facts in alternatives):
+            yield fact
     for name, field in schema.get("properties", {}).items():
         yield where, "field", name
         yield from _schema_facts(document, field, f"{where}.{name}")
