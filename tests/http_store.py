@@ -13,11 +13,12 @@ from dataclasses import dataclass
 import pytest
 from django.utils import timezone
 
-from orders.models import Merchant
+from orders.models import Merchant, Store
 from orders.models.webhooks import new_webhook_secret
 from orders.stores.connect import set_store
 from orders.stores.http import example_store
 from orders.stores.http.connector import HttpStore
+from tests.stores import stop_calling
 
 
 @dataclass
@@ -189,3 +190,4 @@ def running_store(database):
 def http_store(tmp_path):
     with running_store(tmp_path / "store.sqlite3") as store:
         yield store
+    stop_calling(Store.objects.filter(url=store.url))

@@ -1,5 +1,9 @@
 """Catalogue products and store-priced checkouts for tests."""
 
+from datetime import timedelta
+
+from django.db.models.functions import Now
+
 from orders.models import Product, StockHold
 from tests.shop import Reply, Shop
 
@@ -34,3 +38,9 @@ def stock_of(shop: Shop, sku="MUG") -> tuple[int, int]:
     """Return a catalogue product's count, and how many of it are held."""
     product = Product.objects.select_related("merchant").get(merchant_id=shop.id, sku=sku)
     return product.stock, StockHold.held(product.merchant, [sku]).get(sku, 0)
+
+
+def stop_calling(stores) -> None:
+    """Keep later tests from syncing or polling these `Store` rows, whose servers are gone."""
+    never = Now() + timedelta(days=365)
+    stores.update(paused_until=never, poll_due_at=never, reconcile_due_at=never)

@@ -30,7 +30,7 @@ WITH open AS (
         WHERE store_id = store.id AND lease_until > statement_timestamp()
     ) AS room
     FROM orders_store AS store JOIN orders_merchant AS merchant ON merchant.id = store.merchant_id
-    WHERE merchant.restored_since IS NULL
+    WHERE merchant.restored_since IS NULL AND %(merchant)s IN ('', merchant.id)
         AND (paused_until IS NULL OR paused_until <= statement_timestamp())
         AND (failures < %(failing)s OR %(with_failing)s)
     ORDER BY failures >= %(failing)s, random()
@@ -68,11 +68,12 @@ class Lease:
         return snapshot_of(self.row.order)
 
 
-def claim_due(*, limit: int, with_failing: bool) -> list[Lease]:
+def claim_due(*, limit: int, with_failing: bool, merchant_id: str = "") -> list[Lease]:
     """Lease up to `limit` due orders. A failing store gets one, and only `with_failing`."""
     parameters = {
         "failing": FAILURES_BEFORE_PAUSE,
         "share": SHARE,
+        "merchant": merchant_id,
         "with_failing": with_failing,
         "limit": limit,
         "lease": LEASE,

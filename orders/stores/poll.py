@@ -33,12 +33,13 @@ HOLDS_KEPT_FOR = timedelta(hours=1)
 
 
 @transaction.atomic(durable=True)
-def claim_due(*, limit: int) -> list[tuple[Store, datetime]]:
+def claim_due(*, limit: int, merchant_id: str = "") -> list[tuple[Store, datetime]]:
     """Return the stores to poll now, each with the database's time."""
     recent = StoreOrder.objects.filter(store=OuterRef("id"), created_at__gte=Now() - ACTIVE_FOR)
     due = Store.objects.select_for_update(skip_locked=True, no_key=True).filter(
         Exists(recent), poll_due_at__lte=Now()
     )
+    due = due.filter(merchant_id=merchant_id) if merchant_id else due
     stores = list(due.order_by("poll_due_at")[:limit])
     if not stores:
         return []

@@ -34,7 +34,9 @@ GRACE = 2.0
 class StoreSender:
     """One process's store work. Any number of processes may run at once, anywhere."""
 
-    def __init__(self) -> None:
+    def __init__(self, merchant_id: str = "") -> None:
+        """Work for one merchant, or by default for all."""
+        self._merchant_id = merchant_id
         self._syncs: dict[Future[None], Lease] = {}
         self._polls: set[Future[None]] = set()
         self._threads = ThreadPoolExecutor(SYNC_THREADS + POLL_THREADS, "stores")
@@ -78,7 +80,8 @@ class StoreSender:
             return
         self._database(partial(leases.renew, list(self._syncs.values())))
         room = POLL_THREADS - len(self._polls)
-        for store, now in self._database(partial(poll.claim_due, limit=room)):
+        claim = partial(poll.claim_due, limit=room, merchant_id=self._merchant_id)
+        for store, now in self._database(claim):
             self._polls.add(self._threads.submit(poll.poll, store, now, self._database))
 
     def _start_syncs(self) -> int:
@@ -90,6 +93,7 @@ class StoreSender:
                 leases.claim_due,
                 limit=min(BATCH_SIZE, SYNC_THREADS - len(self._syncs)),
                 with_failing=failing < FAILING_THREADS,
+                merchant_id=self._merchant_id,
             )
         )
         for lease in claimed:
@@ -115,10 +119,10 @@ def _reconnecting(work: Callable[[], Result]) -> Result:
         raise
 
 
-def sync_due() -> int:
-    """Do all store work that is due now, and return the number of syncs."""
+def sync_due(merchant_id: str = "") -> int:
+    """Do the due store work of one merchant or of all, and return the number of syncs."""
     if not Store.objects.exists():
         return 0
     while publish_events():
         pass
-    return StoreSender().run(Event(), once=True)
+    return StoreSender(merchant_id).run(Event(), once=True)

@@ -9,7 +9,7 @@ from itertools import product
 import pytest
 from django.utils import timezone
 
-from orders.models import StoreOrder
+from orders.models import Store, StoreOrder
 from orders.stores.connect import set_store
 from orders.stores.leases import SHARE
 from orders.stores.sender import SYNC_THREADS
@@ -19,6 +19,7 @@ from tests.crashes.store_sender import STALE_AFTER, let_store_time_pass, store_s
 from tests.crashes.store_storm import PRICES, STOCK, StoreStorm
 from tests.orders.webhooks.receivers import receiver
 from tests.shop import new_key, open_shop
+from tests.stores import stop_calling
 from tests.threads import Threads
 
 
@@ -27,6 +28,7 @@ def sender(stack, stripe, tmp_path):
     stack.wait_until_up()
     with store_sender(stack, tmp_path) as running:
         yield running
+    stop_calling(Store.objects.filter(url__startswith=f"{stack.stripe.base_url}/"))
 
 
 def open_store(stack, name):

@@ -10,11 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from orders.models import Store
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.journeys.test_spending_walk_through import type_in
 from tests.journeys.test_tutorial import BLOCKS, Block, as_pattern, given
 from tests.processes import api_bases
+from tests.stores import stop_calling
 
 
 @pytest.fixture
@@ -61,6 +63,7 @@ def test_the_example_store_receives_and_ships_an_order(walk_through, acme, strip
 
     walk_through("stores/http.md", "Try the example store", STORE_PORT=str(port))
 
+    stop_calling(Store.objects.filter(merchant=acme.id))
     assert [order["amount_total"] for order in acme.orders()] == [5900]
     assert stripe.summary(acme.account).charges == 1
 

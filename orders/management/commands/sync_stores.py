@@ -29,7 +29,7 @@ class Command(BaseCommand):
             state=StoreOrder.State.SYNCED
         )
         self.stdout.write(f"Retrying {StoreOrder.wake(unsynced)} orders that are not synced.")
-        sync_due()
+        sync_due(merchant or "")
         counts = unsynced.values_list("state").annotate(Count("order")).order_by("state")
         left = ", ".join(f"{count} {state}" for state, count in counts)
         self.stdout.write(f"Not synced: {left}." if left else "All orders are synced.")

@@ -17,7 +17,7 @@ from orders.stores.sender import StoreSender, sync_due
 from orders.stores.sync import sync_order
 from tests.patience import PATIENCE, eventually
 from tests.shop import new_key, open_shop
-from tests.stores import items, open_cart
+from tests.stores import items, open_cart, stop_calling
 from tests.threads import Threads
 
 pytestmark = pytest.mark.usefixtures("alone")
@@ -39,8 +39,7 @@ def connect(shop, woo):
 def connected(alone, acme, woo):
     connect(acme, woo)
     yield
-    # Keep this test's stores out of the next one's rounds.
-    Store.objects.update(paused_until=Now() + timedelta(days=1), poll_due_at=Now() + timedelta(1))
+    stop_calling(Store.objects.all())
 
 
 @pytest.fixture
@@ -235,6 +234,17 @@ class TestAnUnconfirmedWrite:
             stalled.result(PATIENCE)
 
         assert (sync(order_id).state, summary(woo)) == ("synced", self.DONE)
+
+
+class TestSyncStores:
+    def test_for_one_merchant_leaves_the_others_alone(self, acme, woo, stripe):
+        other = open_shop("other")
+        connect(other, stripe.woocommerce(other.id))
+        order_ids = [buy(acme), buy(other)]
+
+        read_back(acme)
+
+        assert [row_of(order_id).state for order_id in order_ids] == ["synced", "pending"]
 
 
 class TestALostLease:
