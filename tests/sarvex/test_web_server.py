@@ -42,7 +42,7 @@ class TestAKeptConnection:
             (request("POST", "/checkout", BODY, headers={"Authorization": "Bearer no"}), 401),
             (
                 request(
-                    "POST", "/checkout", BODY, headers={"Authorization": bearer(shop, "agent")}
+                    "POST", "/checkout", BODY, headers={"Authorization": bearer(shop, "operator")}
                 ),
                 403,
             ),
