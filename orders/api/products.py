@@ -48,8 +48,8 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
         cause = "" if principal.is_agent else f" {error}"
         raise StoreNotReached(f"The merchant's store did not list its products.{cause}") from error
     counts = {product.sku: product.stock for product in found.products if product.stock is not None}
-    held = StockHold.held(merchant, list(counts), counted_at=counted_at)
-    available = {sku: max(count - held.get(sku, 0), 0) for sku, count in counts.items()}
+    left = StockHold.available(merchant, counts, counted_at=counted_at)
+    available = {sku: max(count, 0) for sku, count in left.items()}
     return {
         "data": [
             ListedProductDocument.of(product, stock=available.get(product.sku))

@@ -170,8 +170,6 @@ def _price(
         raise Invalid(message, errors={"currency": [message]})
     refuse_unchargeable(merchant.id, quote.total, quote.currency)
     counts = pricing.stock_counts(quote)
-    since = dated.quoted_at if merchant.store_id else None
-    held = StockHold.held(merchant, list(counts), counted_at=since)
     for name, value in pricing.priced_fields(quote).items():
         setattr(checkout, name, value)
     checkout.currency, checkout.shipping_address = quote.currency, cart.address
@@ -181,7 +179,7 @@ def _price(
         dated,
         store_id=merchant.store_id,
         agent=(checkout.pricing or {}).get("agent", ""),
-        available={sku: count - held.get(sku, 0) for sku, count in counts.items()},
+        available=StockHold.available(merchant, counts, counted_at=dated.quoted_at),
     )
 
 

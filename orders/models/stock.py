@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import datetime
 
 from django.db import models
@@ -57,10 +58,18 @@ class StockHold(models.Model):
 
         `counted_at` is when a remote store was asked for its count, by the database's clock.
         """
-        in_count = (
-            Q(taken_at=None) | Q(taken_at__gte=counted_at) if counted_at else Q(taken_at=None)
-        )
+        in_count = Q(taken_at=None)
+        if merchant.store_id and counted_at:
+            in_count |= Q(taken_at__gte=counted_at)
         holds = cls.objects.filter(
             in_count, merchant_id=merchant.id, store_id=merchant.store_id, sku__in=skus
         )
         return dict(holds.values_list("sku").annotate(Sum("quantity")))
+
+    @classmethod
+    def available(
+        cls, merchant: Merchant, counts: Mapping[str, int], *, counted_at: datetime | None
+    ) -> dict[str, int]:
+        """Return the store's `counts` less what is held. A result can be negative."""
+        held = cls.held(merchant, list(counts), counted_at=counted_at)
+        return {sku: count - held.get(sku, 0) for sku, count in counts.items()}

@@ -12,6 +12,8 @@ from orders.models.merchants import Merchant
 from orders.models.orders import Order
 from orders.models.secrets import decrypt
 
+FAILURES_BEFORE_PAUSE = 3
+
 
 class Store(models.Model):
     """A connection to a merchant's shop system.
@@ -28,7 +30,7 @@ class Store(models.Model):
     url = models.CharField(max_length=2000)
     # Setting name → ciphertext.
     sealed = models.JSONField(default=dict)
-    # Consecutive failed calls. From the third on, only one call is made at a time, after a pause.
+    # Consecutive failed calls. A failing store gets one call at a time, after a pause.
     failures = models.PositiveIntegerField(default=0)
     failing_since = models.DateTimeField(null=True)
     paused_until = models.DateTimeField(null=True)
@@ -47,6 +49,10 @@ class Store(models.Model):
     def public_url(self) -> str:
         """The URL without its query string, which may hold a token."""
         return self.url.partition("?")[0]
+
+    @property
+    def is_failing(self) -> bool:
+        return self.failures >= FAILURES_BEFORE_PAUSE
 
     def secrets(self) -> dict[str, str]:
         """Return the decrypted settings. Raises `SecretUnreadable`."""

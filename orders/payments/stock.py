@@ -41,12 +41,8 @@ def lock_available(
             for sku in sorted(counts):
                 name = f"stock:{merchant.store_id}:{sku}"
                 cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])
-    if not counts:
-        return {}
     # A separate statement, so that it sees the holds of whoever had the lock before.
-    since = counted_at if merchant.store_id else None
-    held = StockHold.held(merchant, list(counts), counted_at=since)
-    return {sku: count - held.get(sku, 0) for sku, count in counts.items()}
+    return StockHold.available(merchant, counts, counted_at=counted_at)
 
 
 def holds(checkout: CheckoutSession, tracked: Mapping[str, int]) -> Rows:

@@ -14,10 +14,11 @@ def is_closed(order: OrderSnapshot) -> bool:
     return order.is_cancelled or (order.refunded > 0 and order.kept <= 0)
 
 
-def differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
-    """Return one sentence for each way in which the store's copy is wrong."""
-    if stored.status == StoredStatus.DELETED:
-        return [] if is_closed(order) else ["The order is in the store's trash."]
+def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
+    """Return one sentence for each way in which the store's copy is wrong. None is no copy."""
+    if stored is None or stored.status == StoredStatus.DELETED:
+        where = "is in the store's trash" if stored else "was deleted in the store"
+        return [] if is_closed(order) else [f"The order {where}."]
     return [*_amount_differences(order, stored), *filter(None, [_status_difference(order, stored)])]
 
 

@@ -8,8 +8,8 @@ from django.db.models import F
 from django.db.models.functions import Coalesce, Now
 
 from orders.models import Store
+from orders.models.stores import FAILURES_BEFORE_PAUSE
 
-FAILURES_BEFORE_PAUSE = 3
 MAX_PAUSE = 15  # seconds
 
 

@@ -13,7 +13,7 @@ from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
 
 from orders.models import StoreOrder
-from orders.stores.health import FAILURES_BEFORE_PAUSE
+from orders.models.stores import FAILURES_BEFORE_PAUSE
 from orders.stores.records import OrderSnapshot
 from orders.stores.snapshots import snapshot_of
 

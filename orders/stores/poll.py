@@ -28,8 +28,6 @@ INTERVAL = timedelta(seconds=30)
 TIME_LIMIT = 25.0  # seconds
 # A store is polled for so long after its last order.
 ACTIVE_FOR = timedelta(days=180)
-# A deducted hold matters only to older quotes, and none is used for as long as this.
-HOLDS_KEPT_FOR = timedelta(hours=1)
 
 
 @transaction.atomic(durable=True)
@@ -77,6 +75,3 @@ def _record(store: Store, changes: Changes) -> None:
         poll_cursor=changes.cursor, **({"poll_due_at": Now()} if has_more else {})
     )
     health.record_success(store)
-    store.stock_holds.filter(
-        merchant_id=store.merchant_id, taken_at__lt=Now() - HOLDS_KEPT_FOR
-    ).delete()

@@ -19,7 +19,7 @@ from orders.models.orders import is_captured
 from orders.payments import balance
 from orders.search.searchable_fields import order_number_search, shipping_search
 from orders.stores import health
-from orders.stores.compare import differences, digest, is_closed
+from orders.stores.compare import differences, digest
 from orders.stores.leases import Lease
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
 
@@ -69,7 +69,7 @@ def record_failure(lease: Lease, error: str) -> None:
     error = storable.text(error, most=MAX_DETAIL)
     _postpone(lease, Now() + _backoff(lease), error)
     # An order that keeps failing by itself must not pause a store that takes other orders.
-    if not lease.row.failures or lease.row.store.failures >= health.FAILURES_BEFORE_PAUSE:
+    if not lease.row.failures or lease.row.store.is_failing:
         health.record_failure(lease.row.store, error)
 
 
@@ -117,13 +117,11 @@ def _backoff(lease: Lease) -> timedelta:
 
 def verdict(snapshot: OrderSnapshot, stored: StoredOrder | None) -> tuple[str, str]:
     """Return the state and its detail for a copy that has every write."""
-    if stored is None or stored.status == StoredStatus.DELETED:
-        if is_closed(snapshot):
-            return State.SYNCED, ""
-        where = "is in the store's trash" if stored else "was deleted in the store"
-        return State.MISSING, f"The order {where}."
     sentences = differences(snapshot, stored)
-    return (State.DIFFERS, " ".join(sentences)) if sentences else (State.SYNCED, "")
+    if not sentences:
+        return State.SYNCED, ""
+    is_deleted = stored is None or stored.status == StoredStatus.DELETED
+    return State.MISSING if is_deleted else State.DIFFERS, " ".join(sentences)
 
 
 def _end_holds(order: Order) -> None:

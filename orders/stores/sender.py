@@ -14,7 +14,6 @@ from django.db import Error, connection
 
 from orders.models import Store
 from orders.stores import leases, poll
-from orders.stores.health import FAILURES_BEFORE_PAUSE
 from orders.stores.leases import Lease
 from orders.stores.sync import sync_order
 from orders.webhooks.publish import publish_events
@@ -85,9 +84,7 @@ class StoreSender:
             self._polls.add(self._threads.submit(poll.poll, store, now, self._database))
 
     def _start_syncs(self) -> int:
-        failing = sum(
-            lease.row.store.failures >= FAILURES_BEFORE_PAUSE for lease in self._syncs.values()
-        )
+        failing = sum(lease.row.store.is_failing for lease in self._syncs.values())
         claimed = self._database(
             partial(
                 leases.claim_due,
