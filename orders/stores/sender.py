@@ -74,7 +74,7 @@ class StoreSender:
         return not all(future.done() for future in [*self._syncs, *self._polls])
 
     def _tick(self) -> None:
-        self._has_stores = self._has_stores or self._database(Store.objects.exists)
+        self._has_stores = self._has_stores or self._database(_any_store_exists)
         if not self._has_stores:
             return
         self._database(partial(leases.renew, list(self._syncs.values())))
@@ -106,6 +106,14 @@ class StoreSender:
 
     def _database(self, work: Callable[[], Result], /) -> Result:
         return self._database_thread.submit(_reconnecting, work).result()
+
+
+def _any_store_exists() -> bool:
+    """Check for a store, and keep the connection only if there is one."""
+    exists = Store.objects.exists()
+    if not exists:
+        connection.close()
+    return exists
 
 
 def _reconnecting(work: Callable[[], Result]) -> Result:

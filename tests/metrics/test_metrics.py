@@ -74,7 +74,13 @@ class TestProcesses:
 
         eventually(lambda: installation.scrape().value(CALLS, verb="charge") == before + 1)
 
-    def test_hold_no_more_connections_than_they_use(self, installation: Installation) -> None:
+    def test_hold_no_more_connections_than_they_use(
+        self, installation: Installation, shop: Shop
+    ) -> None:
+        shop.bought()
+        # An event is listed once the webhooks process has started and connected.
+        eventually(lambda: shop.get("{m}/events").json()["data"])
+
         eventually(lambda: installation.scrape().value("sarvex_database_connections_in_use") <= 1)
         assert installation.scrape().value("sarvex_database_connections_in_use") >= 0
 
