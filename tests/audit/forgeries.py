@@ -38,6 +38,8 @@ def three_sealed_lines() -> Lines:
 
 def as_owner(table: str, statement: str, *values: object, rows: int | None = 1) -> None:
     """Do at the prompt what only a table's owner can do: go round its triggers."""
+    # Sealing leaves a 200 ms timeout in the test's transaction; autovacuum yields after 1 s.
+    sql("SET LOCAL lock_timeout = DEFAULT")
     sql(f"ALTER TABLE {table} DISABLE TRIGGER USER")
     reached = sql(statement, *values)
     sql(f"ALTER TABLE {table} ENABLE TRIGGER USER")
