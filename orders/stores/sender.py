@@ -40,7 +40,6 @@ class StoreSender:
         self._polls: set[Future[None]] = set()
         self._threads = ThreadPoolExecutor(SYNC_THREADS + POLL_THREADS, "stores")
         self._database_thread = ThreadPoolExecutor(1, "stores-database")
-        self._has_stores = False
 
     def run(self, stop: Event, *, once: bool = False) -> int:
         """Work until told to stop, or with `once` until nothing is due; return how many syncs."""
@@ -50,7 +49,7 @@ class StoreSender:
                 if once or time.monotonic() >= next_tick:
                     next_tick = time.monotonic() + TICK
                     self._tick()
-                count += self._start_syncs() if self._has_stores else 0
+                count += self._start_syncs()
             except Error:
                 if once:
                     raise
@@ -74,9 +73,6 @@ class StoreSender:
         return not all(future.done() for future in [*self._syncs, *self._polls])
 
     def _tick(self) -> None:
-        self._has_stores = self._has_stores or self._database(_any_store_exists)
-        if not self._has_stores:
-            return
         self._database(partial(leases.renew, list(self._syncs.values())))
         room = POLL_THREADS - len(self._polls)
         claim = partial(poll.claim_due, limit=room, merchant_id=self._merchant_id)
@@ -106,14 +102,6 @@ class StoreSender:
 
     def _database(self, work: Callable[[], Result], /) -> Result:
         return self._database_thread.submit(_reconnecting, work).result()
-
-
-def _any_store_exists() -> bool:
-    """Check for a store, and keep the connection only if there is one."""
-    exists = Store.objects.exists()
-    if not exists:
-        connection.close()
-    return exists
 
 
 def _reconnecting(work: Callable[[], Result]) -> Result:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass
@@ -56,15 +57,19 @@ class Sender:
     def __init__(self) -> None:
         self._in_hand: dict[Future[WebhookAttempt | None], InHand] = {}
 
-    def run(self, stop: Event, *, once: bool = False) -> int:
+    def run(
+        self, stop: Event, *, once: bool = False, each_round: Callable[[], None] | None = None
+    ) -> int:
         """Number events and send what is due, until told to stop; return how much was sent.
 
-        With `once` it ends when nothing is due any more.
+        With `once` it ends when nothing is due any more. `each_round` shares its connection.
         """
         sent = 0
         threads = ThreadPoolExecutor(THREADS, "webhooks")
         while not stop.is_set():
             try:
+                if each_round:
+                    each_round()
                 published, claimed = publish_events(), self._claim()
             except DatabaseError:
                 # It comes back, and everything that is due is still there.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import time
 from threading import Event, Thread
 from typing import Any
 
@@ -12,7 +13,8 @@ from django.core.management.base import BaseCommand, CommandParser
 
 from idempotency.stopping import set_on_signals
 from orders.mails.deliver import Postman
-from orders.stores.sender import StoreSender, sync_due
+from orders.models import Store
+from orders.stores.sender import TICK, StoreSender, sync_due
 from orders.webhooks.send import Sender
 
 log = structlog.get_logger(__name__)
@@ -34,29 +36,42 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         """Send; when asked to stop, finish what is answered soon."""
         stop = Event()
-        stores = StoreSender()
-        store_thread = Thread(target=_sync_stores, args=(stores, stop), name="stores", daemon=True)
+        stores = _StoreThread(stop)
         if options["once"]:
             sync_due()
         else:
             set_on_signals(stop, signals=(signal.SIGTERM, signal.SIGINT))
-            store_thread.start()
         sender, postman = Sender(), Postman(stop, once=options["once"])
         postman.start()
-        sent = sender.run(stop, once=options["once"])
+        each_round = None if options["once"] else stores.start_if_needed
+        sent = sender.run(stop, once=options["once"], each_round=each_round)
         postman.finish()
-        if store_thread.is_alive():
-            store_thread.join(STORE_GRACE)
+        if stores.is_alive():
+            stores.join(STORE_GRACE)
         self.stdout.write(f"{sent} webhooks sent")
-        if sender.is_waiting or stores.is_waiting:
+        if sender.is_waiting or stores.sender.is_waiting:
             self.stdout.flush()
             os._exit(0)
 
 
-def _sync_stores(stores: StoreSender, stop: Event) -> None:
-    """End the process with its store sender, so that it is restarted rather than half alive."""
-    try:
-        stores.run(stop)
-    except Exception:
-        log.exception("store_sender_crashed")
-        os._exit(1)
+class _StoreThread(Thread):
+    """Runs the store sender, which holds a database connection, once a store exists."""
+
+    def __init__(self, stop: Event) -> None:
+        super().__init__(name="stores", daemon=True)
+        self.sender = StoreSender()
+        self._stopping, self._next_check = stop, 0.0
+
+    def start_if_needed(self) -> None:
+        if self.ident is None and time.monotonic() >= self._next_check:
+            self._next_check = time.monotonic() + TICK
+            if Store.objects.exists():
+                self.start()
+
+    def run(self) -> None:
+        """End the process on a crash, so that it is restarted rather than half alive."""
+        try:
+            self.sender.run(self._stopping)
+        except Exception:
+            log.exception("store_sender_crashed")
+            os._exit(1)
