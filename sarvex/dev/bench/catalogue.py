@@ -5,7 +5,7 @@ from __future__ import annotations
 import csv
 import json
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import product, repeat
 from pathlib import Path
 from statistics import median_high
@@ -15,11 +15,11 @@ from sarvex.dev.bench.goods import BUYER, LINE_ITEMS, MERCHANT, PAYMENT, Goods
 from sarvex.dev.bench.load import Result, post, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
 RATE = 50  # completions a second
-SLICES = 8  # of each round; short turns spread the machine's drift evenly over the rows
 CHECKOUTS: dict[str, dict[str, Any]] = {
     "merchant-priced": {"currency": "usd", "line_items": LINE_ITEMS},
     "catalogue-priced": {"line_items": [{"sku": "TEE-M", "quantity": 2}]},
@@ -27,19 +27,6 @@ CHECKOUTS: dict[str, dict[str, Any]] = {
 NEWEST = "SELECT id FROM orders_checkoutsession WHERE created_at >= %s"
 COLOURS = ("Black", "White", "Navy", "Olive", "Rust", "Sand", "Teal")
 ARTICLES = ("tee", "mug", "poster", "cap", "notebook", "tote bag", "hoodie", "pen", "lamp", "sock")
-
-
-@dataclass
-class Completions:
-    """Completions of one kind of checkout. `cpu` is the web server's and PostgreSQL's."""
-
-    name: str
-    result: Result = field(default_factory=Result)
-    cpu: float = 0.0
-
-    @property
-    def cpu_ms(self) -> float:
-        return 1000 * self.cpu / (self.result.answers or 1)
 
 
 @dataclass(frozen=True)
@@ -52,24 +39,23 @@ class Import:
     longest_silence: float
 
 
-def measure_completions(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Completions]:
+def measure_completions(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Cost]:
     """Buy the same items at both kinds of price, in turns. The product's stock is tracked."""
     file = stack.home / "product.csv"
     file.write_text("sku,name,price,stock\nTEE-M,Black tee,15.00,1000000\n")
     stack.manage("import_products", MERCHANT, str(file))
-    rows = [Completions(name) for name in CHECKOUTS]
+    rows = [Cost(name) for name in CHECKOUTS]
     count = int(RATE * (size.warm_up + size.rounds * size.seconds)) + 1
     requests = {name: _completions(goods, web, body, count) for name, body in CHECKOUTS.items()}
     for name in CHECKOUTS:
         pour(web.port, requests[name], seconds=size.warm_up, rate=RATE)
     goods.vacuum()
-    processes = [web, stack.processes["PostgreSQL"]]
-    for turn in range(size.rounds * SLICES):
-        for row in reversed(rows) if turn % 2 else rows:
-            before = sum(process.cpu() for process in processes)
-            seconds = size.seconds / SLICES
-            row.result.add(pour(web.port, requests[row.name], seconds=seconds, rate=RATE))
-            row.cpu += sum(process.cpu() for process in processes) - before
+
+    def send(row: Cost) -> Result:
+        return pour(web.port, requests[row.name], seconds=size.seconds / SLICES, rate=RATE)
+
+    for _ in range(size.rounds):
+        run_round(stack, web, rows, send)
     say(", ".join(f"{row.name} {row.cpu_ms:.2f} ms" for row in rows))
     return rows
 

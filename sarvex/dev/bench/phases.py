@@ -19,6 +19,7 @@ from sarvex.dev.bench import (
     redis_away,
     spending,
     store_sync,
+    turns,
     webhooks,
 )
 from sarvex.dev.bench.goods import ACCOUNT, COLD, FRESH, REPEATS, WARM, Goods
@@ -66,7 +67,7 @@ class Stores:
     """The first of `completions` is merchant-priced, and the first of `imports` is the smaller."""
 
     lags: store_sync.StoreLags
-    completions: list[catalogue.Completions]
+    completions: list[turns.Cost]
     imports: list[catalogue.Import]
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import product
 from typing import Any
 
@@ -18,6 +18,7 @@ from sarvex.dev.bench.goods import ACCOUNT, MERCHANT, WEBHOOK_SECRET, Goods
 from sarvex.dev.bench.load import Result, post, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
@@ -25,7 +26,6 @@ CONNECTIONS = 16
 # Requests a second. None sends as fast as they are answered, so they queue for the mandate.
 RATES = (50, None)
 MAX_PER_SECOND = 1_000
-SLICES = 8  # of each round; short turns spread the machine's drift evenly over the rows
 # Every limit is set, and none is reached.
 LIMITS = {
     f"max_{name}": 1_000_000_000
@@ -57,18 +57,11 @@ APPROVED = "SELECT count(*) FROM orders_operation WHERE type = 'card_spend'"
 
 
 @dataclass
-class Purchases:
-    """Purchases under one mandate, or none. `cpu` is the web server's and PostgreSQL's."""
+class Purchases(Cost):
+    """Purchases under one mandate, or none."""
 
-    name: str
     rate: int | None
     mandate: str
-    result: Result = field(default_factory=Result)
-    cpu: float = 0.0
-
-    @property
-    def cpu_ms(self) -> float:
-        return 1000 * self.cpu / (self.result.answers or 1)
 
 
 @dataclass(frozen=True)
@@ -116,18 +109,13 @@ def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size
 
 
 def _purchase(stack: Stack, goods: Goods, web: Server, rows: list[Purchases], size: Size) -> None:
-    processes = [web, stack.processes["PostgreSQL"]]
+    def send(row: Purchases) -> Result:
+        requests = goods.fresh(row.mandate)
+        return pour(web.port, requests, seconds=size.seconds / SLICES, rate=row.rate)
+
     goods.stock(int(MAX_PER_SECOND * size.seconds * len(rows)))
     goods.vacuum()
-    for turn in range(SLICES):
-        for row in reversed(rows) if turn % 2 else rows:
-            before = sum(process.cpu() for process in processes)
-            row.result.add(
-                pour(
-                    web.port, goods.fresh(row.mandate), seconds=size.seconds / SLICES, rate=row.rate
-                )
-            )
-            row.cpu += sum(process.cpu() for process in processes) - before
+    run_round(stack, web, rows, send)
 
 
 def _authorization_requests(
