@@ -89,7 +89,7 @@ class StoreOrderFilters(Filters):
         if merchant := self.cleaned_data["merchant"]:
             rows = rows.filter(store__merchant=merchant)
         if (wanted := self.cleaned_data["state"]) == NOT_SYNCED:
-            return rows.exclude(state=Inline(StoreOrder.State.SYNCED))
+            return rows & StoreOrder.unsynced()
         return rows.filter(state=Inline(wanted)) if wanted else rows
 
 

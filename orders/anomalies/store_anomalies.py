@@ -43,11 +43,6 @@ SENTENCES = {
 }
 
 
-def unsynced_store_orders() -> QuerySet[StoreOrder]:
-    """Return the rows of the partial index `store_orders_not_synced`."""
-    return StoreOrder.objects.exclude(state=Inline(State.SYNCED))
-
-
 def unsynced_orders(page: Page, *, kind: str) -> list[Anomaly]:
     """Return the orders with one of the `UNSYNCED` kinds.
 
@@ -56,7 +51,7 @@ def unsynced_orders(page: Page, *, kind: str) -> list[Anomaly]:
     findings = Finding.present().filter(
         merchant=OuterRef("merchant_id"), subject=OuterRef("pk"), kind__in=UNSYNCED
     )
-    rows = unsynced_store_orders().annotate(
+    rows = StoreOrder.unsynced().annotate(
         merchant_id=F("store__merchant_id"),
         found_kind=Coalesce(Subquery(findings.values("kind")[:1]), Value(STORE_ORDER_DELAYED)),
         found_detail=Subquery(findings.values("detail")[:1]),
@@ -93,7 +88,7 @@ def describe_order(row: StoreOrder, kind: str) -> str:
 
 
 def _overdue(now: datetime) -> QuerySet[StoreOrder]:
-    rows = unsynced_store_orders().filter(state=State.PENDING)
+    rows = StoreOrder.unsynced().filter(state=State.PENDING)
     return rows.filter(pending_since__lte=now - MAX_SYNC_DELAY)
 
 

@@ -8,6 +8,7 @@ from django.db import models
 from django.db.models import Case, F, Q, Value, When
 from django.db.models.functions import Now
 
+from orders.base.inline import Inline
 from orders.models.merchants import Merchant
 from orders.models.orders import Order
 from orders.models.secrets import decrypt
@@ -131,6 +132,11 @@ class StoreOrder(models.Model):
 
     def __str__(self) -> str:
         return f"{self.order_id} {self.state}"
+
+    @classmethod
+    def unsynced(cls) -> models.QuerySet[StoreOrder]:
+        """Return the rows of the partial index `store_orders_not_synced`."""
+        return cls.objects.exclude(state=Inline(cls.State.SYNCED))
 
     @classmethod
     def follow_changes(cls, order_ids: Iterable[str]) -> None:

@@ -21,7 +21,7 @@ from orders.anomalies.anomaly_kinds import (
     TWO_PAYMENTS,
     UNSYNCED,
 )
-from orders.anomalies.store_anomalies import MAX_SYNC_DELAY, unsynced_store_orders
+from orders.anomalies.store_anomalies import MAX_SYNC_DELAY
 from orders.base.inline import Inline
 from orders.core.pending import unfunded_refunds
 from orders.core.purchase_signs import Sign
@@ -218,7 +218,7 @@ def _store_problems(merchants: Sequence[str] | None, is_staff: bool) -> set[str]
     """Return the purchases that are late, rejected, missing, different or doubled in a store."""
     is_recent = Q(state=StoreOrder.State.PENDING, pending_since__gt=timezone.now() - MAX_SYNC_DELAY)
     closed = _of(Finding.present(), merchants).filter(kind__in=UNSYNCED, closed_at__isnull=False)
-    unsynced = unsynced_store_orders().exclude(is_recent).exclude(pk__in=closed.values("subject"))
+    unsynced = StoreOrder.unsynced().exclude(is_recent).exclude(pk__in=closed.values("subject"))
     if merchants is not None:
         unsynced = unsynced.filter(store__merchant__in=merchants)
     findings = _of(Finding.still_open(), merchants).filter(kind=STORE_ORDER_DOUBLED)

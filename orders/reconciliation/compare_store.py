@@ -17,7 +17,7 @@ from django.db.models import Exists, OuterRef
 
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED, STORE_ORDER_UNKNOWN
 from orders.anomalies.record import see
-from orders.anomalies.store_anomalies import KIND_BY_STATE, describe_order, unsynced_store_orders
+from orders.anomalies.store_anomalies import KIND_BY_STATE, describe_order
 from orders.base import storable
 from orders.clock import database_now
 from orders.core import locks
@@ -93,7 +93,7 @@ class _Run:
             subject=OuterRef("pk"),
             closed_at__isnull=False,
         )
-        unsynced = unsynced_store_orders().filter(~Exists(closed), store=self._store)
+        unsynced = StoreOrder.unsynced().filter(~Exists(closed), store=self._store)
         return {*recent.values_list("pk", flat=True), *unsynced.values_list("pk", flat=True)}
 
     def _compare_batch(self, order_ids: list[str]) -> None:

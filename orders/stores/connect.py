@@ -186,7 +186,7 @@ def _identity(url: str) -> tuple[object, ...]:
 
 
 def _unsynced(store: Store) -> QuerySet[StoreOrder]:
-    return store.orders.exclude(state=StoreOrder.State.SYNCED)
+    return StoreOrder.unsynced().filter(store=store)
 
 
 def _describe(store: Store | None) -> dict[str, object]:

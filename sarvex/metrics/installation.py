@@ -22,7 +22,7 @@ from audit.verify import is_whole, unsealed_since, whole_at
 from idempotency.models import OutboxEvent
 from orders.anomalies.anomaly_kinds import KINDS
 from orders.anomalies.attention import misconfigured_operations, queue_of
-from orders.anomalies.store_anomalies import IS_FAILING, unsynced_store_orders
+from orders.anomalies.store_anomalies import IS_FAILING
 from orders.base.inline import Inline
 from orders.clock import database_now
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BANK, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
@@ -190,7 +190,7 @@ def _stores(now: datetime) -> Iterator[Metric]:
         "Orders that are not in sync with their store.",
         labels=["state"],
     )
-    counts = dict(unsynced_store_orders().values_list("state").annotate(Count("pk")))
+    counts = dict(StoreOrder.unsynced().values_list("state").annotate(Count("pk")))
     for state in StoreOrder.State.values:
         if state != StoreOrder.State.SYNCED:
             unsynced.add_metric([state], counts.get(state, 0))
@@ -198,7 +198,7 @@ def _stores(now: datetime) -> Iterator[Metric]:
     yield _gauge(
         "sarvex_store_oldest_unsynced_age_seconds",
         "Age of the oldest change that has not been written to its store.",
-        _age(queue_of(unsynced_store_orders(), "pending_since").oldest_at, now),
+        _age(queue_of(StoreOrder.unsynced(), "pending_since").oldest_at, now),
     )
     stores = stores_in_use().aggregate(
         failing=Count("pk", filter=IS_FAILING), oldest=Min(Coalesce("reconciled_at", "created_at"))

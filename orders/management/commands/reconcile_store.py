@@ -10,7 +10,8 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from orders.anomalies.watch_anomalies import watch_anomalies
-from orders.models import Merchant, Store
+from orders.merchants.lookup import NoSuchMerchant, find_merchant
+from orders.models import Store
 from orders.reconciliation.compare_store import WINDOW, StoreCounts, compare_store
 from orders.stores.base import StoreError
 
@@ -36,9 +37,10 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         if not 1 <= options["days"] <= MAX_DAYS:
             raise CommandError(f"--days must be between 1 and {MAX_DAYS}")
-        merchant = Merchant.objects.filter(id=options["merchant"]).first()
-        if merchant is None:
-            raise CommandError(f"merchant {options['merchant']} does not exist")
+        try:
+            merchant = find_merchant(options["merchant"])
+        except NoSuchMerchant as missing:
+            raise CommandError(str(missing)) from missing
         window = timedelta(days=options["days"])
         stores = [
             store

@@ -25,9 +25,7 @@ class Command(BaseCommand):
         if merchant and not stores.exists():
             raise CommandError(f"The merchant {merchant!r} has no remote store.")
         stores.update(poll_due_at=Now(), paused_until=None)
-        unsynced = StoreOrder.objects.filter(store__in=stores).exclude(
-            state=StoreOrder.State.SYNCED
-        )
+        unsynced = StoreOrder.unsynced().filter(store__in=stores)
         self.stdout.write(f"Retrying {StoreOrder.wake(unsynced)} orders that are not synced.")
         sync_due(merchant or "")
         counts = unsynced.values_list("state").annotate(Count("order")).order_by("state")

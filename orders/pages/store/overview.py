@@ -9,7 +9,6 @@ from django.views.decorators.http import require_safe
 
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import EXTRA_COPIES, NEGATIVE_STOCK
-from orders.base.inline import Inline
 from orders.models import StoreOrder
 from orders.pages.store.tabs import render_tab
 from orders.people.spending.lists import paginate
@@ -27,7 +26,7 @@ def overview(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     merchant, now = own_merchant(viewer), timezone.now()
     # An order stays with the store that it was written to, so earlier stores count too.
     stores = {store.id: store for store in merchant.stores.defer("sealed")}
-    rows = store_orders().filter(store__in=stores).exclude(state=Inline(StoreOrder.State.SYNCED))
+    rows = store_orders().filter(store__in=stores) & StoreOrder.unsynced()
     counts = dict(rows.values_list("state").annotate(Count("pk")))
     if (state := request.GET.get("state", "")) in LABELS:
         rows = rows.filter(state=state)
