@@ -8,6 +8,7 @@ import os
 import secrets
 import sys
 import threading
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -29,6 +30,9 @@ SESSION = {
 }
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 MANDATE_REQUIRED = "mandate_required"
+UNAVAILABLE = "service_unavailable"
+BUSY = {"idempotency_request_in_progress", UNAVAILABLE}  # what a slow machine responds with
+RETRIES = 10
 
 
 @dataclass(frozen=True)
@@ -97,6 +101,16 @@ class Api:
             return Answer(0, str(error).encode())
         finally:
             connection.close()
+
+    def post_with_retries(self, path: str, body: bytes, headers: dict[str, str]) -> Answer:
+        """Send a request that has an idempotency key, and repeat it while Sarvex is busy."""
+        answer = self.ask("POST", path, body, headers)
+        for _ in range(RETRIES):
+            if answer.code not in BUSY:
+                break
+            time.sleep(1)
+            answer = self.ask("POST", path, body, headers)
+        return answer
 
     def read(self, method: str, path: str, **arguments: Any) -> dict[str, Any]:
         """Send one request that must succeed, and return its JSON."""
@@ -173,7 +187,7 @@ def _purchase(merchant: Api, agent: Api, payment: dict[str, Any]) -> tuple[Row, 
     path = f"/checkout/{session['id']}/complete"
     keyed_headers = headers | {"Idempotency-Key": key}
     pay = json.dumps(payment).encode()
-    answers = at_once(lambda _: agent.ask("POST", path, pay, keyed_headers))
+    answers = at_once(lambda _: agent.post_with_retries(path, pay, keyed_headers))
     if answers[0].code == MANDATE_REQUIRED:
         raise Failed("the demo agent needs a mandate: skipping the purchase demo", MANDATE_REQUIRED)
     paid = [answer for answer in answers if answer.status == 200]

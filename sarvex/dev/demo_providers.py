@@ -43,6 +43,7 @@ def prepare_spending(sandbox: SandboxControl, demo: Demo, *, service_url: str) -
         url=f"{service_url}/handlers/stripe/{MERCHANT}/authorizations",
         secret=demo.stripe_webhook_secret,
         delivery="normal",
+        timeout_ms=2000,  # Stripe's; an interrupted spending demo leaves a longer one
     )
     if all(known["id"] != demo.cardholder for known in issuing.list_all("issuing/cardholders")):
         demo.cardholder = issuing.create_cardholder()

@@ -7,13 +7,25 @@ import os
 import secrets
 import sys
 from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from sarvex.dev import demo
-from sarvex.dev.burst import AMOUNT, PAYMENT, REQUESTS, SESSION, Answer, Api, Failed, at_once
+from sarvex.dev.burst import (
+    AMOUNT,
+    PAYMENT,
+    REQUESTS,
+    SESSION,
+    UNAVAILABLE,
+    Answer,
+    Api,
+    Failed,
+    at_once,
+)
 from sarvex.dev.console import say, show
 from sarvex.dev.servers import default_home
 
@@ -21,6 +33,7 @@ ALLOWED = 3
 KINDS = ("purchases", "payouts", "cards")
 BASE = f"/merchants/{demo.MERCHANT}"
 SPENT, LIMIT_EXCEEDED = "spent", "mandate_limit_exceeded"
+CARD_DEADLINE_MS = 25_000  # less than a demo request waits for its response
 
 
 @dataclass(frozen=True)
@@ -48,10 +61,11 @@ class Spender:
         terms = {"agent": "default", "currency": "usd", "max_total": ALLOWED * AMOUNT}
         mandate = self.create(f"{BASE}/mandates", {**terms, "beneficiaries": [beneficiary]})["id"]
         card = self.create(f"{BASE}/cards", {"mandate": mandate, "cardholder": cardholder})
+        pay_by_card = self._card_payment(card["reference"])
         preparers = (
             partial(self._purchase, mandate),
             partial(self._payout, mandate, beneficiary),
-            partial(self._card_payment, card["reference"]),
+            lambda: pay_by_card,
         )
         spends = [preparers[number % len(KINDS)]() for number in range(REQUESTS)]
         answers: list[list[Answer]] = [[] for _ in KINDS]
@@ -62,24 +76,38 @@ class Spender:
             return answer
 
         before = self._movements()
-        at_once(send)
-        purchases, payouts, card_payments = answers
-        outcomes = [
-            Counter(map(_outcome, purchases)),
-            Counter(map(_outcome, payouts)),
-            self._capture_approved(card["id"], card_payments),
-        ]
+        with self._long_card_deadline():
+            at_once(send)
+            purchases, payouts, card_payments = answers
+            cards = self._capture_approved(card["id"], card_payments)
+            if count := cards.pop(UNAVAILABLE, 0):
+                say(f"cards: repeating {count} declined with {UNAVAILABLE}")
+                cards += self._capture_approved(card["id"], [pay_by_card() for _ in range(count)])
+        outcomes = [Counter(map(_outcome, purchases)), Counter(map(_outcome, payouts)), cards]
         return outcomes, [new - old for new, old in zip(self._movements(), before, strict=True)]
+
+    @contextmanager
+    def _long_card_deadline(self) -> Iterator[None]:
+        """Let the mandate decide each card payment, even if the burst takes over two seconds."""
+        issuing = self.sandbox.issuing(self.account)
+        usual = issuing.configure_authorizations()["timeout_ms"]
+        issuing.configure_authorizations(timeout_ms=CARD_DEADLINE_MS)
+        try:
+            yield
+        finally:
+            issuing.configure_authorizations(timeout_ms=usual)
 
     def _purchase(self, mandate: str) -> partial[Answer]:
         path = f"/checkout/{self.create('/checkout', SESSION)['id']}/complete"
-        return partial(self.agent.ask, "POST", path, **_keyed({**PAYMENT, "mandate": mandate}))
+        return self._by_agent(path, {**PAYMENT, "mandate": mandate})
 
     def _payout(self, mandate: str, beneficiary: str) -> partial[Answer]:
         reference = f"DEMO-{secrets.token_hex(4)}"
         body = {"beneficiary": beneficiary, "amount": AMOUNT, "reference": reference}
-        path = f"{BASE}/mandates/{mandate}/executions"
-        return partial(self.agent.ask, "POST", path, **_keyed(body))
+        return self._by_agent(f"{BASE}/mandates/{mandate}/executions", body)
+
+    def _by_agent(self, path: str, body: dict[str, Any]) -> partial[Answer]:
+        return partial(self.agent.post_with_retries, path, **_keyed(body))
 
     def _card_payment(self, reference: str) -> partial[Answer]:
         stripe, path = (
@@ -168,7 +196,6 @@ def main() -> None:
             return
         sys.exit(f"sarvex: {failure}")
     show("\n".join(["", *table(outcomes, movements), ""]))
-    # A busy machine can miss a card's deadline. That declines the payment, and is no failure.
     for kind, counts in zip(KINDS, outcomes, strict=True):
         for outcome in sorted(counts.keys() - {SPENT, LIMIT_EXCEEDED}):
             say(f"{kind}: {counts[outcome]} ended with {outcome}")

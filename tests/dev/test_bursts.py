@@ -1,0 +1,73 @@
+"""The demos of `make run` give the same counts on a machine too slow for Sarvex's time limits."""
+
+from __future__ import annotations
+
+import pytest
+from django.db import transaction
+
+from orders.models import Mandate
+from sarvex.dev import burst, demo, spending_burst
+from sarvex.dev.burst import Api, Row, at_once
+from sarvex.dev.spending_burst import Spender
+from tests.cards import issuing_of
+from tests.payouts import new_beneficiary
+from tests.processes import web_process
+
+ONLY_CARDS_WIN = {"spent": 3, "mandate_limit_exceeded": 13}
+
+
+@pytest.fixture(scope="module")
+def impatient_web(database, stripe_url, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("web")
+    with web_process(
+        folder, database=database, stripe=stripe_url, workers=1, SARVEX_DUPLICATE_WAIT="50ms"
+    ) as url:
+        yield url
+
+
+@pytest.fixture
+def shop(acme, impatient_web, monkeypatch):
+    """The merchant that the demos use."""
+    monkeypatch.setattr(demo, "MERCHANT", acme.id)
+    monkeypatch.setattr(spending_burst, "BASE", f"/merchants/{acme.id}")
+    return acme.at(impatient_web)
+
+
+def spend_with_cards_only(shop, sandbox, **settings):
+    """Return the card payments' outcomes and all movements. The agent's requests get a 401."""
+    issuing = issuing_of(shop)
+    url = f"{shop.url}/handlers/stripe/{shop.id}/authorizations"
+    issuing.configure_authorizations(url=url, secret="whsec_test", **settings)
+    merchant = Api(shop.url, shop.keys["merchant"])
+    spender = Spender(merchant, Api(shop.url, "wrong"), sandbox, shop.account)
+
+    outcomes, movements = spender.burst(new_beneficiary(shop), issuing.create_cardholder())
+
+    assert outcomes[:2] == [{"unauthenticated": 17}] * 2
+    return outcomes[2], movements
+
+
+def test_a_duplicate_that_gets_a_409_is_retried(shop, stripe):
+    stripe.fault("delay", ms=2000, kind="charge", account=shop.account)
+    merchant, agent = (Api(shop.url, shop.keys[role]) for role in ("merchant", "agent"))
+
+    row = burst.sarvex(merchant, agent, Api(stripe.base_url, shop.account))
+
+    assert row == Row("sarvex", requests=50, answers=50, orders=1, charges=1, replays=49)
+
+
+def test_the_card_deadline_is_extended_only_for_the_burst(shop, stripe):
+    assert spend_with_cards_only(shop, stripe, timeout_ms=1) == (ONLY_CARDS_WIN, [0, 0, 3])
+    assert issuing_of(shop).configure_authorizations()["timeout_ms"] == 1
+
+
+def test_a_card_payment_that_could_not_be_checked_is_repeated(shop, stripe, monkeypatch, capsys):
+    def with_the_mandate_locked(send):
+        with transaction.atomic():
+            Mandate.objects.select_for_update(no_key=True).get(merchant=shop.id)
+            return at_once(send)
+
+    monkeypatch.setattr(spending_burst, "at_once", with_the_mandate_locked)
+
+    assert spend_with_cards_only(shop, stripe) == (ONLY_CARDS_WIN, [0, 0, 3])
+    assert "cards: repeating 16 declined with service_unavailable" in capsys.readouterr().out
