@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -14,6 +14,7 @@ from orders.stores.woocommerce.products import Product
 from orders.stores.woocommerce.responses import ApiError
 
 BATCH_SIZE = 25
+TAX_PAGE_SIZE, MAX_TAX_PAGES = 100, 5  # A shop with a rate per ZIP code has hundreds of pages.
 NO_BATCHES = ("rest_no_route", "rest_batch_not_allowed")
 NOT_THE_BUYERS = (*NO_BATCHES, "rate_limit_exceeded")
 ADDRESS, EMAIL, ITEM, COUPON, RATE, TOTALS = "address", "email", "item", "coupon", "rate", "totals"
@@ -129,12 +130,21 @@ def _missing_tax_field(client: Client, address: Mapping[str, str]) -> ApiError |
     labels = {"state": "state", "postcode": "postal code"}
     if not (missing := [name for name in labels if not address[name]]):
         return None
-    rates = client.get_list("taxes", {"per_page": 100, "_fields": "country,state,postcode"})
-    for name in missing:
-        if any(rate["country"] == address["country"] and rate.get(name) for rate in rates):
-            message = f"Its tax depends on the {labels[name]}."
-            return ApiError(code=f"missing_{name}", message=message, details={})
+    for rate in _tax_rates(client):
+        for name in missing:
+            if rate["country"] == address["country"] and rate.get(name):
+                message = f"Its tax depends on the {labels[name]}."
+                return ApiError(code=f"missing_{name}", message=message, details={})
     return None
+
+
+def _tax_rates(client: Client) -> Iterator[dict[str, Any]]:
+    query = {"per_page": TAX_PAGE_SIZE, "_fields": "country,state,postcode"}
+    for page in range(1, MAX_TAX_PAGES + 1):
+        rates = client.get_list("taxes", {**query, "page": page})
+        yield from rates
+        if len(rates) < TAX_PAGE_SIZE:
+            return
 
 
 def _spent_coupons(client: Client, cart: Cart) -> dict[str, ApiError]:

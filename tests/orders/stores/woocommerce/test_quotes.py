@@ -164,7 +164,10 @@ class TestShipping:
 
         assert codes(store.quote(cart(**choices))) == [("error", code)]
 
-    def test_needs_the_state_where_tax_depends_on_it(self, woo, store):
+    @pytest.mark.parametrize("other_rates", [0, 99, 100])
+    def test_needs_the_state_where_tax_depends_on_it(self, woo, store, other_rates):
+        for number in range(other_rates):
+            woo.add_tax_rate("20", country="FR", postcode=f"75{number:03}")
         woo.add_tax_rate("10", country="US", state="CA")
 
         quote = store.quote(cart(address={"line1": "1 Main St", "country": "US"}))
