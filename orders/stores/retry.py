@@ -15,12 +15,16 @@ from orders.errors import NotFound
 from orders.models import Order, Store, StoreOrder
 
 
+def writes_again(row: StoreOrder, order: Order) -> bool:
+    """Return whether a retry writes a new copy. That of a shipped order would be packed again."""
+    return row.state == StoreOrder.State.MISSING and order.status != Order.Status.SHIPPED
+
+
 @transaction.atomic(durable=True)
 def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
     """Sync an order now. A `missing` one is searched for, and written again if it is not there.
 
-    One that has shipped is only read again, since a new copy would be packed again. This never
-    shortens the wait after an unconfirmed write.
+    One that has shipped is only read. This never shortens the wait after an unconfirmed write.
 
     Raises:
         NotFound: the order has no store.
@@ -30,7 +34,7 @@ def retry_store_order(*, order_id: str, actor: str, now: datetime) -> None:
     row = rows.select_for_update(no_key=True).first()
     if row is None:
         raise NotFound("The order is not written to a store.")
-    if row.state == StoreOrder.State.MISSING and order.status != Order.Status.SHIPPED:
+    if writes_again(row, order):
         rows.update(
             state=StoreOrder.State.PENDING,
             detail="",

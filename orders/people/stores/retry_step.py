@@ -8,12 +8,12 @@ from django.utils import timezone
 
 from idempotency.answers import Claim
 from orders.errors import NotFound
-from orders.models import Order, StoreOrder
+from orders.models import StoreOrder
 from orders.people.forms.step_forms import StepForm
 from orders.people.forms.steps import Button, Step
 from orders.people.stores.sync_status import store_label, store_orders, sync_status
 from orders.people.viewer import Viewer
-from orders.stores.retry import retry_store_order
+from orders.stores.retry import retry_store_order, writes_again
 
 PERMISSION = "orders.retry_store_order"
 REWRITE = "Write the order to the store again"
@@ -30,12 +30,6 @@ def find_store_order(viewer: Viewer, order_id: str) -> StoreOrder:
 class RetryStoreOrder(Step[StoreOrder]):
     route, permission, section = "retry_store_order", PERMISSION, "orders"
     title = "Retry the store sync"
-
-    @property
-    def is_missing(self) -> bool:
-        """Whether a retry writes the order again, which it never does for one that has shipped."""
-        has_shipped = self.row.order.status == Order.Status.SHIPPED
-        return self.row.state == StoreOrder.State.MISSING and not has_shipped
 
     @property
     def merchant_id(self) -> str:
@@ -64,7 +58,7 @@ class RetryStoreOrder(Step[StoreOrder]):
         return [(label, value) for label, value in facts if value]
 
     def sentences(self) -> list[str]:
-        if self.is_missing:
+        if writes_again(self.row, self.row.order):
             return [
                 "This writes the order to the store again, with its payment and refunds.",
                 "No money moves. The store may renumber it, deduct stock and email the buyer.",
@@ -78,7 +72,7 @@ class RetryStoreOrder(Step[StoreOrder]):
 
         The second click of a double click finds the order pending, and must not be asked again.
         """
-        if self.is_missing or form.data.get("says") == REWRITE:
+        if writes_again(self.row, self.row.order) or form.data.get("says") == REWRITE:
             return Button(words=REWRITE, explanation="The order has been deleted in the store.")
         return Button(words="Retry now")
 

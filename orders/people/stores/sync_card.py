@@ -11,6 +11,7 @@ from orders.models import Finding, Order
 from orders.people.stores.retry_step import PERMISSION
 from orders.people.stores.sync_status import store_orders, sync_status
 from orders.people.viewer import Viewer
+from orders.stores.retry import writes_again
 
 
 def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
@@ -25,4 +26,5 @@ def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
         "doubled": doubled,
         "has_store_problem": status.has_problem or bool(doubled),
         "may_retry": viewer.may(PERMISSION),
+        "retry_writes_again": writes_again(row, order),
     }

@@ -121,6 +121,16 @@ class TestPurchasePage:
         assert "The sync is queued" in second
         assert StoreOrder.objects.get(order_id=order_id).state == "pending"
 
+    def test_offers_to_write_a_missing_order_only_until_it_ships(self, acme, manager, order_id):
+        store_order(order_id, connect_store(acme), number="1047", state="missing")
+        before = section(manager.see(f"/orders/{order_id}"), "store")
+
+        assert acme.ask(order_id, "ship").status == 200
+
+        after = section(manager.see(f"/orders/{order_id}"), "store")
+        assert before.endswith("Write it to the store again")
+        assert after.endswith("Retry")
+
     def test_asks_again_if_the_order_was_deleted_meanwhile(self, acme, manager, order_id):
         store_order(order_id, connect_store(acme), number="1047", state="differs")
         url = f"/orders/{order_id}/retry-sync"
