@@ -18,6 +18,7 @@ SYSTEM = (
     "tests/crashes/test_back_office.py",
     "tests/crashes/test_clocks.py",
     "tests/crashes/test_crashtest.py",
+    "tests/crashes/test_harness.py",
     "tests/crashes/test_last_items.py",
     "tests/crashes/test_matrix.py",
     "tests/crashes/test_order_pages.py",

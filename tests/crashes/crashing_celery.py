@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import fcntl
 import os
+import time
+from pathlib import Path
 
 import django
 from celery import signals
@@ -24,19 +26,33 @@ app.conf.beat_schedule = {
     if isinstance(entry["schedule"], float)
 }
 
+PAUSE, SERIAL, TURN = (points.ARMED.with_suffix(name) for name in (".pause", ".serial", ".turn"))
 _locks: list[int] = []
 
 
 @signals.task_prerun.connect
 def wait_while_paused(**_: object) -> None:
-    """Hold a shared lock during each task: see `CrashStack.pause_worker`."""
-    _locks.append(os.open(points.ARMED.with_suffix(".pause"), os.O_CREAT | os.O_RDWR))
-    fcntl.flock(_locks[-1], fcntl.LOCK_SH)
+    """Hold the locks for `CrashStack.pause_worker` and `working_until_crash` during a task."""
+    while True:
+        _lock(PAUSE, fcntl.LOCK_SH)
+        if not SERIAL.exists():
+            return
+        _lock(TURN, fcntl.LOCK_EX)
+        if points.ARMED.exists():
+            return
+        release_locks()
+        time.sleep(0.02)
 
 
 @signals.task_postrun.connect
-def allow_pause(**_: object) -> None:
-    os.close(_locks.pop())
+def release_locks(**_: object) -> None:
+    while _locks:
+        os.close(_locks.pop())
+
+
+def _lock(path: Path, mode: int) -> None:
+    _locks.append(os.open(path, os.O_CREAT | os.O_RDWR))
+    fcntl.flock(_locks[-1], mode)
 
 
 __all__ = ["app"]

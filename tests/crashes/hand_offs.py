@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
-
 from django.db.models.functions import Now
 
 from orders.models import CheckoutSession, Operation, Order
@@ -30,8 +28,7 @@ def run_hand_off(stack, purchase, cell):
     shop = purchase.shop
     purchase.payment = PAYMENT
     if cell.who == "web":
-        with ThreadPoolExecutor(1) as pool:
-            die(stack, purchase, pool, cell)
+        die(stack, purchase, cell)
         let_time_pass(stack, shop)
         stack.stripe.authenticate(_waiting_charge(shop).reference)
     else:
@@ -67,7 +64,7 @@ def _die_ending(stack, shop, cell):
     if cell.point == "look-up: provider working":
         stack.kill("worker")
     else:
-        stack.arm(cell.point)
+        stack.arm(cell.point, shop.id)
     stripe.open_gate(shop.id)
     wait_until_dead(stack, cell.point)
 

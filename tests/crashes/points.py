@@ -1,7 +1,8 @@
 """Where a process of the crash tests may die: hooks that exist in the tests' processes only.
 
-A point is armed by a file that holds its name. The first process that comes to an armed point
-takes the file away and kills itself with SIGKILL, so nobody else dies of it.
+A point is armed by a file that holds its name and a merchant's id. The first process that reaches
+the point with that merchant's work removes the file and kills itself with SIGKILL. The merchant
+matters because the stack still works on what earlier tests have left.
 """
 
 from __future__ import annotations
@@ -26,22 +27,38 @@ from django.utils.module_loading import import_string
 from idempotency import delivery
 from idempotency.models import IdempotencyRecord
 from orders.cards import authorize, postings, sync, system_writes
+from orders.models import Merchant, Operation
 from orders.payments import accept, keys, prepared_charges, reconcile, settle, submit
+from orders.payments.plans import Intent
 from orders.reconciliation import receive_event, resolve_operation, stored_events
 from tests.crashes.point_names import APPROVED, DEFERRED, POSTED, PREPARE
 
 ARMED = Path(os.environ["SARVEX_CRASH_FILE"])
 
 
-def die_at(point: str) -> None:
-    """Kill this process if the point is armed and nobody else has died of it."""
+def die_at(point: str, arguments: Sequence[object]) -> None:
+    """Kill this process if the point is armed for the merchant of the hooked call's `arguments`."""
     try:
-        if ARMED.read_text() != point:
+        armed, _, merchant = ARMED.read_text().partition("\n")
+        if armed != point or not any(_belongs_to(merchant, one) for one in arguments):
             return
         ARMED.unlink()
     except FileNotFoundError:
         return
     os.kill(os.getpid(), signal.SIGKILL)
+
+
+def _belongs_to(merchant: str, argument: object) -> bool:
+    match argument:
+        case list() | tuple():
+            return any(_belongs_to(merchant, row) for row in argument)
+        case str():
+            return Operation.objects.filter(id=argument, merchant=merchant).exists()
+        case Intent():
+            return argument.operation.merchant_id == merchant
+        case Merchant():
+            return argument.id == merchant
+    return merchant == (getattr(argument, "merchant_id", "") or getattr(argument, "merchant", ""))
 
 
 def _before(module: Any, name: str, *points: str) -> None:
@@ -61,7 +78,7 @@ def _after_answering(module: Any, *points: str) -> None:
         real(rows)
         if any(isinstance(row, IdempotencyRecord) and row.answer_status for row in rows):
             for point in points:
-                die_at(point)
+                die_at(point, rows)
 
     module.write = dying
 
@@ -74,7 +91,7 @@ def _after_pending(*points: str) -> None:
     def dying(operation: Any, outcome: Any, **kwargs: Any) -> Any:
         response = real(operation, outcome, **kwargs)
         for point in points if outcome.waiting_for == "provider" else ():
-            die_at(point)
+            die_at(point, [operation])
         return response
 
     settle.record_unresolved = dying
@@ -87,8 +104,8 @@ def _arm_deferred_point_before(module: Any, name: str) -> None:
     @wraps(real)
     def arming(*args: Any, **kwargs: Any) -> Any:
         with suppress(FileNotFoundError):
-            if (point := ARMED.read_text()).startswith(DEFERRED):
-                ARMED.write_text(point.removeprefix(DEFERRED))
+            if (armed := ARMED.read_text()).startswith(DEFERRED):
+                ARMED.write_text(armed.removeprefix(DEFERRED))
         return real(*args, **kwargs)
 
     setattr(module, name, arming)
@@ -100,10 +117,10 @@ def _wrap(module: Any, name: str, *, before: tuple[str, ...], after: tuple[str, 
     @wraps(real)
     def dying(*args: Any, **kwargs: Any) -> Any:
         for point in before:
-            die_at(point)
+            die_at(point, args)
         result = real(*args, **kwargs)
         for point in after:
-            die_at(point)
+            die_at(point, args)
         return result
 
     setattr(module, name, dying)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from tests.crashes.cells import HAND_OFFS, Cell
@@ -45,24 +44,22 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
     began = time.monotonic()
     if cell.verb in HAND_OFFS:
         return Verdict(run_hand_off(stack, wanted, cell), time.monotonic() - began)
-    with ThreadPoolExecutor(1) as pool:
-        first = die(stack, wanted, pool, cell)
-        let_time_pass(stack, shop)
-        if cell.leaves_unsent_operation:
-            proof = proof_of(shop)
-            if cell.operation_type not in proof.absence:
-                return Verdict(release_and_retry(stack, wanted, cell), time.monotonic() - began)
-            let_time_pass(stack, shop, proof.absence_delay.total_seconds())
-        answer = None
-        if cell.follow_up == "same key":
-            answer = ask_until_final(wanted, wanted.key)
-        elif cell.follow_up == "new key":
-            answer = ask_until_final(wanted, new_key("other"))
-        if answer is not None:
-            let_time_pass(stack, shop)  # what was promised for later is due at once
-        come_to_rest(shop, wanted.report_outcomes)
-        seconds = time.monotonic() - began
-        first.cancel()
+    die(stack, wanted, cell)
+    let_time_pass(stack, shop)
+    if cell.leaves_unsent_operation:
+        proof = proof_of(shop)
+        if cell.operation_type not in proof.absence:
+            return Verdict(release_and_retry(stack, wanted, cell), time.monotonic() - began)
+        let_time_pass(stack, shop, proof.absence_delay.total_seconds())
+    answer = None
+    if cell.follow_up == "same key":
+        answer = ask_until_final(wanted, wanted.key)
+    elif cell.follow_up == "new key":
+        answer = ask_until_final(wanted, new_key("other"))
+    if answer is not None:
+        let_time_pass(stack, shop)  # what was promised for later is due at once
+    come_to_rest(shop, wanted.report_outcomes)
+    seconds = time.monotonic() - began
     stack.wait_until_up()
     check(wanted, cell, answer)
     if answer is None:

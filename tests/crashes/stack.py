@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -65,10 +65,25 @@ class CrashStack:
         finally:
             self.beat.send_signal(signal.SIGCONT)
 
-    def arm(self, point: str) -> None:
-        """Let the first process that comes to the point die of it."""
+    @contextmanager
+    def working_until_crash(self) -> Iterator[None]:
+        """Run one task at a time while a point is armed, then none, and leave the worker paused.
+
+        Otherwise a second worker process could recover the crash before the test has seen it.
+        """
+        marker = self.crash_file.with_suffix(".serial")
+        self.pause_worker()
+        marker.touch()
+        try:
+            yield
+        finally:
+            self.pause_worker()
+            marker.unlink()
+
+    def arm(self, point: str, merchant: str) -> None:
+        """Kill the first process that reaches the point with this merchant's work."""
         draft = self.crash_file.with_suffix(".draft")
-        draft.write_text(point)
+        draft.write_text(f"{point}\n{merchant}")
         draft.rename(self.crash_file)
 
     @property
@@ -85,7 +100,8 @@ class CrashStack:
         parent = psutil.Process((self.web if which == "web" else self.worker).pid)
         for server in parent.children():
             for child in server.children():
-                os.kill(child.pid, signal.SIGKILL)
+                with suppress(ProcessLookupError):  # an earlier victim, reaped just now
+                    os.kill(child.pid, signal.SIGKILL)
 
     def wait_until_up(self) -> None:
         """Return when the web server answers again, with all of its processes.

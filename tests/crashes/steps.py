@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future
 
 import requests
 from django.db import connection, transaction
@@ -20,6 +20,7 @@ from tests.crashes.point_names import WAITING
 from tests.crashes.stack import CrashStack
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop
+from tests.threads import Threads
 
 # Seconds that pass at once: longer than any lease or pause in `stack.DURATIONS`. A cell lets them
 # pass up to three times, which must stay below the ten minutes after which a look-up no longer
@@ -32,10 +33,15 @@ SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_cur
 """
 
 
-def die(
-    stack: CrashStack, wanted: Intention, pool: ThreadPoolExecutor, cell: Cell
+def die(stack: CrashStack, wanted: Intention, cell: Cell) -> None:
+    """Send the first request, and return once a process has died and the request has ended."""
+    with Threads(1) as pool:
+        _send_and_kill(stack, wanted, pool, cell).result()
+
+
+def _send_and_kill(
+    stack: CrashStack, wanted: Intention, pool: Threads, cell: Cell
 ) -> Future[Reply | None]:
-    """Send the first request, and return once somebody has died."""
     where = cell.point.partition(": ")[2]
     if cell.point == WAITING:
         model = CheckoutSession if wanted.verb.name == "complete" else Order
@@ -50,7 +56,8 @@ def die(
     elif cell.who == "look-up":
         provider.fault("drop_after", kind=kind)
     if not gate:
-        stack.arm("web: answered, not settled" if cell.who == "event" else cell.point)
+        point = "web: answered, not settled" if cell.who == "event" else cell.point
+        stack.arm(point, wanted.shop.id)
     headers = {"Prefer": "respond-async"} if cell.who == "worker" else {}
     sent = pool.submit(wanted.send, wanted.key, headers)
     if gate:
@@ -96,7 +103,7 @@ def _die_of_event(
     wait_until_dead(stack, "web: answered, not settled")
     sent.result(PATIENCE)
     stack.wait_until_up()
-    stack.arm(point)
+    stack.arm(point, shop.id)
     provider, event_type = shop.provider(), wanted.variant.events[wanted.verb.operation]
     event = [event for event in provider.events() if event.type == event_type][-1]
     # A provider sends an event again until it is taken; the server may be away at any moment.

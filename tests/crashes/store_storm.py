@@ -173,7 +173,7 @@ class StoreStorm:
         else:
             self._open_checkout(purchase)
             send = partial(self.shop.complete, purchase.checkout_id, new_key())
-        self.stack.arm(point)
+        self.stack.arm(point, self.shop.id)
         assert send(headers=ASYNC).status == 202
         wait_until_dead(self.stack, point)
 

@@ -120,7 +120,7 @@ def die(stack: CrashStack, form: Form, point: str, shop: Shop) -> None:
         when = "before" if point.endswith("working") else "after"
         stack.stripe.gate(gate, when=when, account=shop.account, method="POST", times=1)
     else:
-        stack.arm(point)
+        stack.arm(point, shop.id)
     with ThreadPoolExecutor(1) as pool:
         sent = pool.submit(form.send)
         if gate:

@@ -108,7 +108,7 @@ class TestKilledWebProcess:
         add_product(shop, "TEE", price=PRICE, stock=1)
         first, second = purchase(shop, "TEE", card=card), purchase(shop, "TEE")
 
-        stack.arm(point)
+        stack.arm(point, shop.id)
         with pytest.raises(requests.ConnectionError):
             first()
         stack.wait_until_up()

@@ -38,7 +38,7 @@ class TestAButtonWhoseProcessDied:
         order_id = shop.bought()
         person = member_of(shop, "manager").at(stack.url)
         form = person.opens(f"/orders/{order_id}/refund", amount="10.00")
-        stack.arm(point)
+        stack.arm(point, shop.id)
         with pytest.raises(requests.RequestException):
             form.send()
         assert not stack.is_armed

@@ -42,8 +42,7 @@ def _kill_web(scenario, point):
 
 def _kill_worker(scenario, point):
     scenario.enqueue()
-    with _dying_at(scenario, point):
-        scenario.stack.resume_worker()
+    _run_worker_to_crash(scenario, point)
 
 
 def _kill_event(scenario, point):
@@ -56,7 +55,11 @@ def _kill_event(scenario, point):
 def _kill_look_up(scenario, point):
     scenario.leave_for_look_up()
     scenario.operations().filter(status="indeterminate").update(next_look_at=Now())
-    with _dying_at(scenario, point):
+    _run_worker_to_crash(scenario, point)
+
+
+def _run_worker_to_crash(scenario, point):
+    with scenario.stack.working_until_crash(), _dying_at(scenario, point):
         scenario.stack.resume_worker()
 
 
@@ -64,8 +67,9 @@ def _kill_look_up(scenario, point):
 def _dying_at(scenario, point, *, prefix=""):
     """Set the trap, let the block start the work, and wait for the death."""
     stack, (who, _, where) = scenario.stack, point.partition(": ")
+    # No hook has a gate's name, but the worker runs only while a point is armed.
+    stack.arm(prefix + point, scenario.shop.id)
     if where not in GATES:
-        stack.arm(prefix + point)
         yield
         wait_until_dead(stack, point)
         return
@@ -73,5 +77,6 @@ def _dying_at(scenario, point, *, prefix=""):
     scenario.provider.gate(gate, when=GATES[where], method="POST", path=scenario.path, times=1)
     yield
     assert stack.stripe.waiting_at(gate, at_least=1) == 1, "nobody came to the gate"
+    stack.disarm()
     stack.kill(who)
     stack.stripe.open_gate(gate)
