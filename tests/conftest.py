@@ -26,7 +26,7 @@ from orders.handlers.stripe.client import clock_at
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
 from tests.databases import own_database
-from tests.processes import api_bases, sandbox_process, web_process
+from tests.processes import LONG_DATABASE_WAITS, api_bases, sandbox_process, web_process
 from tests.shop import Shop, open_shop
 from tests.threads import connections_kept
 
@@ -124,9 +124,11 @@ def web(database: str, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
         folder,
         database=database,
         stripe=stripe_url,
+        wsgi="tests.patient_wsgi",
         SARVEX_DUPLICATE_WAIT="60",  # fifty at once may take long on a busy machine
         EMAIL_HOST="127.0.0.1",  # so that mails are offered; nothing here sends them
         DEFAULT_FROM_EMAIL="sarvex@example.com",
+        **LONG_DATABASE_WAITS,
     ) as url:
         yield url
 

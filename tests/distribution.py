@@ -35,7 +35,7 @@ TOGETHER = (
     ),
     tuple(
         f"tests/crashes/test_{name}.py"
-        for name in ("matrix", "back_office", "order_pages", "crashtest", "last_items")
+        for name in ("matrix", "harness", "back_office", "order_pages", "crashtest", "last_items")
     ),
 )
 

@@ -19,6 +19,12 @@ from sarvex.dev.tether import tethered
 from tests.databases import database_url_of
 from tests.patience import PATIENCE
 
+# For servers that take fifty requests at once: on a slow machine the queue outlasts five seconds.
+LONG_DATABASE_WAITS = {
+    "DJANGO_SETTINGS_MODULE": "tests.sarvex.waiting_settings",
+    "WAITS_FOR_DATABASE": "60",
+}
+
 
 def api_bases(sandbox_url: str) -> dict[str, str]:
     """Return the settings that point every handler at the sandbox."""
@@ -111,7 +117,13 @@ def sandbox_process(folder: Path) -> Iterator[str]:
 
 @contextmanager
 def web_process(
-    folder: Path, *, database: str, stripe: str, workers: int = 2, **env: str
+    folder: Path,
+    *,
+    database: str,
+    stripe: str,
+    workers: int = 2,
+    wsgi: str = "sarvex.wsgi",
+    **env: str,
 ) -> Iterator[str]:
     """Run Sarvex's web server, as `make run` does, against one database; yield its base URL."""
     port = free_port()
@@ -134,7 +146,7 @@ def web_process(
         "--workers-kill-timeout",
         "40",
         "--no-ws",
-        "sarvex.wsgi:application",
+        f"{wsgi}:application",
     ]
     surroundings = {"DATABASE_URL": database_url_of(database), **api_bases(stripe), **env}
     with running(command, url=f"{url}/readyz", log=folder / f"web-{port}.log", env=surroundings):

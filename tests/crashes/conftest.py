@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.crashes.stack import CrashStack, own_stack
+from tests.crashes.stack import DURATIONS, CrashStack, own_stack
+from tests.processes import LONG_DATABASE_WAITS
 
 
 @pytest.fixture(scope="package")
@@ -15,5 +16,6 @@ def stack(
 ) -> Iterator[CrashStack]:
     """Run web, worker and beat with crash points."""
     folder = tmp_path_factory.mktemp("crashes")
-    with own_stack(f"{database}_crashes", folder, stripe=stripe_url) as running:
+    name, durations = f"{database}_crashes", DURATIONS | LONG_DATABASE_WAITS
+    with own_stack(name, folder, stripe=stripe_url, durations=durations) as running:
         yield running

@@ -53,7 +53,7 @@ def _die_ending(stack, shop, cell):
     stripe, charge = stack.stripe, _waiting_charge(shop)
     charges = Operation.objects.filter(id=charge.id)
     if cell.verb == "hand-off paid":
-        stripe.gate(shop.id, account=shop.account, method="GET", times=1)
+        stripe.gate(shop.id, account=shop.account, path="/v1/payment_intents/*", times=1)
         charges.update(next_look_at=Now())
     else:
         stripe.gate(shop.id, account=shop.account, path="/v1/payment_intents/*/cancel", times=1)

@@ -1,7 +1,7 @@
 """Where a process of the crash tests may die: hooks that exist in the tests' processes only.
 
 A point is armed by a file that holds its name and a merchant's id. The first process that reaches
-the point with that merchant's work removes the file and kills itself with SIGKILL. The merchant
+the point with that merchant's work renames the file and kills itself with SIGKILL. The merchant
 matters because the stack still works on what earlier tests have left.
 """
 
@@ -42,7 +42,7 @@ def die_at(point: str, arguments: Sequence[object]) -> None:
         armed, _, merchant = ARMED.read_text().partition("\n")
         if armed != point or not any(_belongs_to(merchant, one) for one in arguments):
             return
-        ARMED.unlink()
+        ARMED.rename(ARMED.with_name(f"{os.getpid()}.victim"))
     except FileNotFoundError:
         return
     os.kill(os.getpid(), signal.SIGKILL)

@@ -82,6 +82,8 @@ class CrashStack:
 
     def arm(self, point: str, merchant: str) -> None:
         """Kill the first process that reaches the point with this merchant's work."""
+        for victim in self.crash_file.parent.glob("*.victim"):
+            victim.unlink()
         draft = self.crash_file.with_suffix(".draft")
         draft.write_text(f"{point}\n{merchant}")
         draft.rename(self.crash_file)
@@ -120,9 +122,13 @@ class CrashStack:
         try:
             servers = psutil.Process(self.web.pid).children()
             serving = [one for server in servers for one in server.children()]
-            return sum(one.status() != psutil.STATUS_ZOMBIE for one in serving) >= WEB_PROCESSES
+            return sum(self._is_alive(one) for one in serving) >= WEB_PROCESSES
         except psutil.NoSuchProcess:
             return False
+
+    def _is_alive(self, process: psutil.Process) -> bool:
+        is_dying = self.crash_file.with_name(f"{process.pid}.victim").exists()
+        return not is_dying and process.status() != psutil.STATUS_ZOMBIE
 
     def _answers(self) -> bool:
         try:

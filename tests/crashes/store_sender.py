@@ -33,7 +33,7 @@ class StoreSender:
         self._restarter.suspend()
         try:
             for process in self._alive():
-                process.kill()
+                _kill(process)
             wait_for(lambda: not self._alive())
             yield
         finally:
@@ -44,6 +44,21 @@ class StoreSender:
             return [p for p in self._restarter.children() if p.status() != psutil.STATUS_ZOMBIE]
         except psutil.NoSuchProcess:
             return []
+
+
+def _kill(process: psutil.Process) -> None:
+    """Also wait for its PostgreSQL backends, which may still run the last statement it sent."""
+    process.suspend()
+    ports = {socket.laddr.port for socket in process.net_connections()}
+    backends = {pid for pid, port in _client_ports().items() if port in ports}
+    process.kill()
+    wait_for(lambda: backends.isdisjoint(_client_ports()))
+
+
+def _client_ports() -> dict[int, int | None]:
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT pid, client_port FROM pg_stat_activity")
+        return dict(cursor.fetchall())
 
 
 @contextmanager

@@ -165,7 +165,6 @@ def check(stack: CrashStack, step: Step) -> None:
         assert lines.count((kind, "succeeded")) == 1, f"{kind}: {lines}"
 
 
-@pytest.mark.timeout(180)
 class TestAStepWhoseProcessDied:
     @pytest.mark.parametrize(("verb", "point"), CELLS)
     def test_is_taken_once_when_its_form_is_sent_again_and_a_colleague_is_told(

@@ -47,7 +47,6 @@ class TestCrashtest:
         assert "all 3 cells hold" in crashtest(stack, only="lost after")
 
     @pytest.mark.full_proof
-    @pytest.mark.timeout(600)
     def test_kills_processes_by_the_operators_command(
         self, database: str, stripe_url: str, tmp_path: Path
     ) -> None:

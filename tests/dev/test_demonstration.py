@@ -89,7 +89,6 @@ class TestAPassword:
 
 
 # Whole starts in empty homes, on two cores that other tests use as well.
-@pytest.mark.timeout(300)
 class TestDemonstration:
     def test_shows_one_charge_for_fifty_requests(self, home: Path) -> None:
         stack = RunningStack(home).await_ready()

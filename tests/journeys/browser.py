@@ -10,6 +10,7 @@ from __future__ import annotations
 import os
 import re
 import shutil
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -103,7 +104,7 @@ class Visitor:
         self.clicks += 1
         self.page.get_by_role("button", name=name, exact=True).first.click()
 
-    def press_twice(self, name: str) -> None:
+    def press_twice(self, name: str, *, between: Callable[[], object] = lambda: None) -> None:
         """Press the button as an impatient hand does: twice, a tenth of a second apart.
 
         Playwright's own double click is so fast that Chromium sends a form only once.
@@ -113,6 +114,7 @@ class Visitor:
         at = (box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
         self.page.mouse.click(*at)
         self.page.wait_for_timeout(100)
+        between()
         self.page.mouse.click(*at)
 
     def follow(self, name: str | re.Pattern[str]) -> None:

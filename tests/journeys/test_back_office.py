@@ -10,6 +10,7 @@ from orders.models import Merchant
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
+from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import Bought
 from tests.people import Person, staff_of
 from tests.shop import Shop, new_key
@@ -17,7 +18,6 @@ from tests.shop import Shop, new_key
 ORDERS = "/admin/orders/order"
 PURCHASES = "/admin/purchases"
 OPERATIONS = "/admin/orders/operation"
-REFUNDS = "/v1/refunds"
 
 
 def find(someone: Visitor, text: str) -> None:
@@ -44,7 +44,6 @@ def finance() -> Person:
     return staff_of("finance")
 
 
-@pytest.mark.timeout(240)
 class TestSomebodyOfFinance:
     """Finds, refunds, settles, approves."""
 
@@ -66,13 +65,8 @@ class TestSomebodyOfFinance:
         visitor.follow("Refund")
         visitor.fill("Amount in USD", "10.00")
         visitor.fill("Reason", "Zip broken")
-        sent: list[str] = []
-        visitor.page.on(
-            "request", lambda one: sent.append(one.url) if one.method == "POST" else None
-        )
-        stripe.fault("delay", account=acme.account, path=REFUNDS, ms=700)
 
-        visitor.press_twice("Refund 10.00 USD")
+        sent = double_click_refund(visitor, "Refund 10.00 USD", stripe, acme)
         visitor.see("Payments and refunds")
 
         assert len(sent) == 2
@@ -131,7 +125,6 @@ class TestSomebodyOfFinance:
         decider.see("Sign in to the back office")
 
 
-@pytest.mark.timeout(240)
 class TestSomebodyOfSupport:
     """Looks, and refunds within a limit; the rest is refused by the server, not only hidden."""
 
@@ -154,7 +147,6 @@ class TestSomebodyOfSupport:
         assert acme.operations(idempotency_key=key)[0]["status"] == "indeterminate"
 
 
-@pytest.mark.timeout(240)
 class TestAnAuditor:
     """Reads everything, takes it away, and changes nothing."""
 

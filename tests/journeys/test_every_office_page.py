@@ -77,7 +77,6 @@ def addresses(sold: dict[str, Bought], shop_id: str) -> dict[str, str]:
     }
 
 
-@pytest.mark.timeout(480)  # thirty pages each, and axe is thorough on two shared cores
 class TestEveryPageOfTheOffice:
     """What axe and the ruler say."""
 

@@ -52,7 +52,6 @@ def seen(visit: Visit, size: ViewportSize) -> tuple[Visitor, Stop]:
     return someone, stop
 
 
-@pytest.mark.timeout(360)  # each looks at twenty pages, and axe is thorough on two shared cores
 class TestEveryPage:
     """What axe and the ruler say."""
 

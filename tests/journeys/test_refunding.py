@@ -7,6 +7,7 @@ import re
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
+from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import Bought
 from tests.people import member_of
 from tests.shop import Shop
@@ -51,13 +52,9 @@ class TestRefunding:
     ) -> None:
         fill_in_refund(manager, order, "12.50")
         manager.examine()
-        form, sent = manager.page.url, []
-        manager.page.on(
-            "request", lambda one: sent.append(one.url) if one.method == "POST" else None
-        )
-        stripe.fault("delay", account=acme.account, path=REFUNDS, ms=700)
+        form = manager.page.url
 
-        manager.press_twice("Refund 12.50 USD")
+        sent = double_click_refund(manager, "Refund 12.50 USD", stripe, acme)
         manager.see("What was bought")
 
         assert sent == [form, form]

@@ -13,7 +13,7 @@ from tests.payouts import connect, execute
 from tests.people import member_of, staff_of
 from tests.shop import open_shop
 
-pytestmark = [pytest.mark.parametrize("size", WIDTHS), pytest.mark.timeout(360)]
+pytestmark = pytest.mark.parametrize("size", WIDTHS)
 
 
 def inspect(browser, name, text):

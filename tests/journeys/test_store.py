@@ -11,7 +11,7 @@ from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
 from tests.stores import items, open_cart
 
-pytestmark = [pytest.mark.parametrize("size", WIDTHS), pytest.mark.timeout(360)]
+pytestmark = pytest.mark.parametrize("size", WIDTHS)
 PRODUCTS = """SKU;Name;Price;Stock
 LAMP-BRASS;Brass table lamp;129,00;14
 CANDLE-6;Beeswax candles, set of six;18,50;240

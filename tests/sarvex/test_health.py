@@ -19,12 +19,10 @@ from orders.sandbox.client import SandboxControl
 from sarvex import health
 from tests.orders.api.problems import PAY, problem
 from tests.patience import PATIENCE
-from tests.processes import free_port, running, web_process
+from tests.processes import LONG_DATABASE_WAITS, free_port, running, web_process
 from tests.shop import BASKET, Reply, Shop, new_key
 
-WAITING = {"DJANGO_SETTINGS_MODULE": "tests.sarvex.waiting_settings"}
-IMPATIENT = {**WAITING, "WAITS_FOR_DATABASE": "0.5"}
-PATIENT = {**WAITING, "WAITS_FOR_DATABASE": "60"}
+IMPATIENT = {**LONG_DATABASE_WAITS, "WAITS_FOR_DATABASE": "0.5"}
 
 
 def web_with(folder: Path, **env: str) -> tuple[list[str], str, dict[str, str]]:
@@ -182,7 +180,7 @@ class TestAnEmptyPool:
             stripe=stripe_url,
             workers=1,
             SARVEX_DB_CONNECTIONS="1",
-            **PATIENT,
+            **LONG_DATABASE_WAITS,
         ) as url:
             shop = acme.at(url)
             checkouts = [acme.checkout() for _ in range(16)]

@@ -140,11 +140,12 @@ class TestWriting:
 
     def test_that_is_rejected_shows_the_reason_until_a_retry_works(self, acme, store):
         order_id = acme.complete(open_cart(acme, **HOME), new_key()).json()["order_id"]
-        store.reject("order.pay", "The warehouse is closed.")
+        store.reject("order.pay", "The warehouse is closed.", times=float("inf"))
         sync_due()
         row = StoreOrder.objects.get(order_id=order_id)
         assert (row.state, "The warehouse is closed." in row.detail) == ("rejected", True)
 
+        store.recover()
         retry_store_order(order_id=order_id, actor="staff:sam", now=row.created_at)
         sync_due()
 
@@ -152,13 +153,14 @@ class TestWriting:
 
     def test_that_keeps_failing_for_one_order_does_not_pause_the_store(self, acme, store):
         acme.complete(open_cart(acme, **HOME), new_key())
-        store.reply("order.create", 500, times=4)
+        store.reply("order.create", 500, times=float("inf"))
         Store.objects.update(poll_due_at=Now() + timedelta(days=1))
 
         for _ in range(4):
             StoreOrder.wake(StoreOrder.objects.filter(order__merchant=acme.id))
             sync_due()
 
+        assert len(store.received("order.create")) >= 4
         assert Store.objects.get(merchant=acme.id).failures == 1
 
     def test_is_not_repeated_for_a_deleted_order_that_has_shipped(self, acme, store):

@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 import time
 from datetime import timedelta
+from types import SimpleNamespace
 
 import pytest
 
+from orders.handlers import connections
 from orders.handlers.base import Result
 from tests.orders.handlers.acts import Act
 from tests.patience import PATIENCE
@@ -95,15 +97,17 @@ class TestTokenExchange:
         assert [act.send(token=token).result for _ in range(2)] == [Result.SUCCEEDED] * 2
         assert till.times("charge") == 1
 
-    def test_that_outlasts_the_deadline_sends_no_charge(self, till, stripe):
+    def test_that_outlasts_the_deadline_sends_no_charge(self, till, stripe, monkeypatch):
+        clock = SimpleNamespace(monotonic=time.monotonic)
+        monkeypatch.setattr(connections, "time", clock)
         token, gate = stripe.wallet_token(till.shop.account), new_key()
         stripe.gate(gate, account=till.shop.account, path=METHODS)
 
         with Threads(1) as threads:
             send = Act(till, "charge").send
-            slow = threads.submit(send, token=token, begin_within=timedelta(seconds=1))
-            assert stripe.waiting_at(gate, at_least=1, timeout=10)
-            time.sleep(1)  # the deadline itself
+            slow = threads.submit(send, token=token, begin_within=timedelta(seconds=10))
+            assert stripe.waiting_at(gate, at_least=1)
+            clock.monotonic = lambda: time.monotonic() + 10
             stripe.open_gate(gate)
 
         assert (slow.result(PATIENCE).result, sent(till)) == (Result.NOT_SENT, [])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import smtplib
 import subprocess
 import sys
 from datetime import timedelta
@@ -127,7 +128,16 @@ class TestAMail:
     def test_that_may_have_been_taken_is_not_sent_again(
         self, acme: Shop, mails: MailServer, monkeypatch: pytest.MonkeyPatch, end: str
     ) -> None:
-        monkeypatch.setattr(settings, "EMAIL_TIMEOUT", 0.5)
+        send, timeouts = smtplib.SMTP.send, set()
+
+        def shorten_the_last_wait(smtp, data):
+            send(smtp, data)
+            timeouts.add(smtp.sock.gettimeout())
+            if mails.answer == HANGS and data[-5:] == b"\r\n.\r\n":
+                mails.has_received.wait(PATIENCE)
+                smtp.sock.settimeout(0.05)
+
+        monkeypatch.setattr(smtplib.SMTP, "send", shorten_the_last_wait)
         mails.answer = end
         mail = a_mail(acme)
 
@@ -136,7 +146,7 @@ class TestAMail:
         acme.let_time_pass(86_400)
         deliver()
 
-        assert len(mails.received) == 1
+        assert (len(mails.received), timeouts) == (1, {settings.EMAIL_TIMEOUT})
         title, detail = history(mail)
         assert title == "Receipt to b@example.com may have been sent"
         assert "send another one" in detail

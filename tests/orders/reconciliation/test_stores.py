@@ -276,7 +276,14 @@ class TestTheNightlyRun:
     def test_gives_up_on_a_hanging_store_and_goes_on(self, rival, woo, store, stripe, monkeypatch):
         other = connect(rival, stripe.woocommerce(rival.id))
         woo.fault("hang")
-        monkeypatch.setattr(store_schedule, "TIME_LIMIT", timedelta(seconds=1))
+        reconcile, usual = store_schedule._reconcile, store_schedule.TIME_LIMIT
+
+        def with_a_short_limit_if_it_hangs(due):
+            limit = timedelta(seconds=1) if due.id == store.id else usual
+            monkeypatch.setattr(store_schedule, "TIME_LIMIT", limit)
+            reconcile(due)
+
+        monkeypatch.setattr(store_schedule, "_reconcile", with_a_short_limit_if_it_hangs)
 
         reconcile_stores()
 

@@ -20,12 +20,14 @@ from orders.models import Merchant, Store, StoreOrder
 from orders.models.webhooks import new_webhook_secret
 from orders.stores import connect
 from tests.http_store import running_store
+from tests.stores import stop_calling
 
 
 @pytest.fixture
 def store(tmp_path):
     with running_store(tmp_path / "store.sqlite3") as store:
         yield store
+    stop_calling(Store.objects.filter(url__startswith=store.url))
 
 
 def run(merchant_id, kind, given, *options):

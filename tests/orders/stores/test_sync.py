@@ -288,6 +288,9 @@ class TestAStoreThatIsDown:
                 order_id = buy(other, line_items=items(MUG=1))
                 eventually(lambda: row_of(order_id).state == "synced")
                 assert stripe.waiting_at(gate, at_least=leases.SHARE) == leases.SHARE
+                stripe.open_gate(gate)
+                rows = StoreOrder.objects.filter(store__merchant=acme.id)
+                eventually(lambda: not rows.exclude(state="synced").exists())
             finally:
                 stripe.open_gate(gate)
                 stop.set()

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 from collections import Counter
+from datetime import timedelta
+from random import Random
 
 import pytest
 import structlog
@@ -13,8 +15,8 @@ from standardwebhooks import Webhook
 from audit.models import MutationAttempt
 from idempotency.models import OutboxEvent
 from orders.models import Merchant, MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
+from orders.webhooks import pauses
 from orders.webhooks.claims import claim_due
-from orders.webhooks.pauses import AFTER_TRIES
 from orders.webhooks.publish import publish_events
 from orders.webhooks.webhook_endpoints import enable_endpoint, rotate_secret
 from tests.audit.rules import sql
@@ -117,13 +119,25 @@ class TestAnEndpoint:
         assert only_delivery(endpoint).attempts == 1
 
 
+@pytest.fixture
+def schedule(monkeypatch):
+    """Return the retry schedule with a longer first pause, which real time cannot use up."""
+    monkeypatch.setattr(pauses, "AFTER_TRIES", [timedelta(minutes=4), *pauses.AFTER_TRIES[1:]])
+    return pauses.AFTER_TRIES
+
+
 class TestAnEndpointThatFails:
-    def test_is_tried_ten_times_in_three_days_and_then_disabled(self) -> None:
+    def test_is_first_retried_after_five_seconds(self) -> None:
+        first = [pauses.next_pause(tries=1, random=Random(seed)) for seed in range(100)]
+
+        assert all(4.75 <= pause.total_seconds() <= 5.25 for pause in first)
+
+    def test_is_tried_ten_times_in_three_days_and_then_disabled(self, schedule) -> None:
         with receiver(status=500, body=b"sorry") as shop:
             endpoint = an_endpoint(url=shop.url)
             tell(endpoint.merchant)
             assert send_due() == 1
-            for pause in AFTER_TRIES:
+            for pause in schedule:
                 let_time_pass(endpoint, pause.total_seconds() * 0.9)
                 assert send_due() == 0
                 let_time_pass(endpoint, pause.total_seconds() * 0.2)
@@ -172,11 +186,11 @@ class TestAnEndpointThatFails:
         endpoint.refresh_from_db()
         assert endpoint.failing_since is None
 
-    def test_with_one_event_only_is_not_disabled(self) -> None:
+    def test_with_one_event_only_is_not_disabled(self, schedule) -> None:
         with receiver(status=500) as shop:
             endpoint = an_endpoint(url=shop.url)
             tell(endpoint.merchant)
-            for pause in [*AFTER_TRIES, AFTER_TRIES[-1]]:
+            for pause in [*schedule, schedule[-1]]:
                 shop.status = 500
                 send_due()
                 let_time_pass(endpoint, pause.total_seconds() * 0.5)

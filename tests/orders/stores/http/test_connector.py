@@ -17,6 +17,7 @@ from orders.stores.http.client import signing_key
 from orders.stores.http.connector import HttpStore
 from orders.stores.records import Refund
 from tests.orders.stores.http.samples import DAY, a_cart, a_snapshot
+from tests.patience import PATIENCE
 
 ORDER = a_snapshot()
 REFUND = Refund(reference="op_1", amount=500, reason="Too small")
@@ -36,7 +37,8 @@ class TestSignature:
 
         def status(**changes):
             body = json.dumps(request | changes, separators=(",", ":"))
-            return requests.post(http_store.url, body, headers=headers, timeout=5).status_code
+            response = requests.post(http_store.url, body, headers=headers, timeout=PATIENCE)
+            return response.status_code
 
         assert status() == 200
         assert status(action="order.cancel") == status(order_id="ord_2") == 401
