@@ -12,6 +12,7 @@ import requests
 from django.conf import settings
 
 from orders.sandbox.client import SandboxControl
+from tests.mandates import new_mandate, purchase
 from tests.metrics.conftest import Installation
 from tests.patience import PATIENCE, eventually
 from tests.shop import Shop, new_key, open_shop
@@ -19,6 +20,7 @@ from tests.threads import at_once
 
 REQUESTS = "sarvex_http_request_duration_seconds_count"
 CALLS = "sarvex_provider_call_duration_seconds_count"
+DENIALS = "sarvex_mandate_denials_total"
 COMPLETE = "checkout/<checkout:checkout_id>/complete"
 
 
@@ -48,6 +50,15 @@ class TestProcesses:
         assert counted(status=409, idempotency="reused") == 1
         charged = {"handler": "stripe", "verb": "charge", "outcome": "succeeded"}
         assert after.value(CALLS, **charged) - before.value(CALLS, **charged) == 1
+
+    def test_count_denials_by_code(self, installation: Installation, shop: Shop) -> None:
+        mandate = new_mandate(shop, max_total=3500)
+        before = installation.scrape()
+        assert [purchase(shop, mandate).status for _ in range(2)] == [200, 409]
+        after = installation.scrape()
+
+        for labels in ({}, {"code": "mandate_limit_exceeded"}):
+            assert after.value(DENIALS, **labels) - before.value(DENIALS, **labels) == 1
 
     def test_keep_their_counts_when_they_die(self, installation: Installation, shop: Shop) -> None:
         shop.bought()

@@ -8,7 +8,6 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from sarvex.metrics import installation
-from tests.mandates import new_mandate, purchase
 from tests.metrics.scrapes import Scrape
 from tests.orders.anomalies.test_store_anomalies import ago, new_store, store_order
 from tests.shop import Shop
@@ -55,19 +54,6 @@ def test_unknown_operations_are_counted_by_type(acme, stripe, monkeypatch):
 
     assert scrape.value("sarvex_operations_unknown", type="payout") == 1
     assert scrape.value("sarvex_operations_unknown") == 1
-
-
-def test_denials_are_counted_by_code(acme):
-    mandate = new_mandate(acme, max_total=3500)
-
-    def denials(**labels):
-        scrape = Scrape(acme.get("/metrics").content.decode())
-        return scrape.value("sarvex_mandate_denials_total", **labels)
-
-    before = denials(), denials(code="mandate_limit_exceeded")
-    assert [purchase(acme, mandate).status for _ in range(2)] == [200, 409]
-
-    assert (denials(), denials(code="mandate_limit_exceeded")) == (before[0] + 1, before[1] + 1)
 
 
 def test_store_orders_and_stores_are_counted(acme, stripe, monkeypatch):
