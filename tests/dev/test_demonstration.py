@@ -88,7 +88,6 @@ class TestAPassword:
         validate_password(demo.new_password())
 
 
-# Whole starts in empty homes, on two cores that other tests use as well.
 class TestDemonstration:
     def test_shows_one_charge_for_fifty_requests(self, home: Path) -> None:
         stack = RunningStack(home).await_ready()
