@@ -7,12 +7,14 @@ from collections.abc import Sequence
 from functools import lru_cache
 from typing import Any, ClassVar
 
+from django.core.exceptions import ValidationError
 from django.core.validators import URLValidator
 from django.utils.encoding import iri_to_uri
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
 from orders.api.card_data import has_card_data
+from orders.base.emails import validate_email
 from orders.core.events import FOR_MERCHANTS
 from orders.currencies import MAX_AMOUNT, is_currency
 from orders.handlers.base import PAYMENT_METHODS
@@ -155,10 +157,18 @@ class Metadata(Messages, serializers.Field[Any, Any, Any, Any]):
 
 
 @extend_schema_field({"type": "string", "format": "idn-email"})
-class Email(Messages, serializers.EmailField):
-    """An e-mail address."""
+class Email(Messages, serializers.CharField):
+    """An email address."""
 
     default_error_messages = {"invalid": "Must be an email address, such as ada@example.com."}
+
+    def to_internal_value(self, data: Any) -> str:
+        address = super().to_internal_value(data)
+        try:
+            validate_email(address)
+        except ValidationError:
+            self.fail("invalid")
+        return address
 
 
 @extend_schema_field({"type": "object", "additionalProperties": {"type": "string"}})

@@ -9,11 +9,13 @@ from email.utils import formataddr, parseaddr
 
 import structlog
 from django.conf import settings
+from django.core.exceptions import ValidationError
 from django.core.mail import EmailMultiAlternatives, get_connection
 from django.db.models import QuerySet
 from django.db.models.functions import Now
 
 from audit.masking import error_line, mask
+from orders.base.emails import ascii_email
 from orders.clock import database_now
 from orders.models import Mail
 
@@ -109,6 +111,13 @@ def _refusal(code: int, answer: bytes | str) -> NotSent | Refused:
     return NotSent(reply) if 400 <= code < 500 else Refused(reply)
 
 
+def _recipient(mail: Mail) -> str:
+    try:
+        return ascii_email(mail.recipient)
+    except ValidationError as error:
+        raise Refused(error.messages[0]) from error
+
+
 def _message(mail: Mail) -> EmailMultiAlternatives:
     _, address = parseaddr(settings.DEFAULT_FROM_EMAIL)
     is_receipt = mail.kind == Mail.Kind.RECEIPT
@@ -118,7 +127,7 @@ def _message(mail: Mail) -> EmailMultiAlternatives:
         from_email=formataddr((mail.merchant.name, address))
         if is_receipt
         else settings.DEFAULT_FROM_EMAIL,
-        to=[mail.recipient],
+        to=[_recipient(mail)],
         headers={
             "Message-ID": f"<{mail.id}@{address.rpartition('@')[2]}>",
             "Auto-Submitted": "auto-generated",  # nobody's absence answers it

@@ -6,10 +6,10 @@ from datetime import datetime
 
 from django.conf import settings
 from django.core.exceptions import ValidationError
-from django.core.validators import validate_email
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from orders.base.emails import validate_email
 from orders.core import audit_lines
 from orders.core.answers import done
 from orders.errors import Invalid, Refusal

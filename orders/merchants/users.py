@@ -8,12 +8,12 @@ from datetime import datetime
 from django.contrib.auth.models import Group, Permission, User
 from django.contrib.auth.password_validation import validate_password
 from django.core.exceptions import ValidationError
-from django.core.validators import validate_email
 from django.db import transaction
 from django.utils import timezone
 
 from audit.record import record
 from orders.base.actor_names import has_unseen
+from orders.base.emails import validate_email
 from orders.core.audit_lines import noted
 from orders.merchants.merchants import NoSuchMerchant
 from orders.models import Member, Merchant

@@ -13,14 +13,14 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from orders.merchants.users import set_email
+from orders.people.forms.email_field import EmailField
 from orders.people.viewer import Viewer
 
 
 class EmailForm(forms.Form):
-    email = forms.EmailField(
+    email = EmailField(
         label="E-mail address",
         required=False,
-        max_length=254,
         help_text="Leave it empty to get no mail.",
     )
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 
 from django.core.exceptions import ValidationError
-from django.core.validators import validate_email
 
+from orders.base.emails import validate_email
 from orders.handlers.payouts import InvalidDestination
 
 MAX_EMAIL_LENGTH = 127

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import Any
 
-from django import forms
 from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
 from orders.mails.history import receipts_of, title
 from orders.mails.send_receipt import send_receipt, why_no_receipt
+from orders.people.forms.email_field import EmailField
 from orders.people.forms.order_steps import OrderStep
 from orders.people.forms.step_forms import StepForm
 
@@ -17,7 +17,7 @@ from orders.people.forms.step_forms import StepForm
 class ReceiptForm(StepForm):
     """Where the receipt goes."""
 
-    recipient = forms.EmailField(label="Send to", max_length=254)
+    recipient = EmailField(label="Send to")
 
 
 class SendReceipt(OrderStep):

@@ -17,6 +17,7 @@ from orders.payouts.create_beneficiary import (
     create_beneficiary,
     payout_handlers,
 )
+from orders.people.forms.email_field import EmailField
 from orders.people.forms.step_forms import StepForm
 from orders.people.spending.steps import CreateStep
 
@@ -33,9 +34,8 @@ class BeneficiaryForm(StepForm):
         help_text="Stripe: a connected account's ID (acct_…), or empty to create an account."
         " PayPal: an email address, phone number or PayPal ID. It cannot be changed later.",
     )
-    email = forms.EmailField(
+    email = EmailField(
         label="Email (optional)",
-        max_length=254,
         required=False,
         help_text="For a new account only.",
     )
