@@ -12,6 +12,7 @@ from orders.models.confirmations import ConfirmationIntent
 from orders.models.external_movements import ExternalMovement
 from orders.models.findings import AnomalyRun, Finding
 from orders.models.intended_repeats import IntendedRepeat
+from orders.models.invitations import Invitation
 from orders.models.mails import Mail
 from orders.models.mandates import Mandate
 from orders.models.merchant_events import MerchantEvent, MerchantEventStream
@@ -19,6 +20,7 @@ from orders.models.merchants import ApiKey, Member, Merchant
 from orders.models.operations import Operation
 from orders.models.orders import Order
 from orders.models.orphan_charges import OrphanCharge
+from orders.models.password_resets import PasswordResetRequest
 from orders.models.payouts import Beneficiary, OrphanPayout, Payout
 from orders.models.provider_accounts import ProviderAccount
 from orders.models.provider_comparisons import ProviderComparison
@@ -50,6 +52,7 @@ __all__ = [
     "ExternalMovement",
     "Finding",
     "IntendedRepeat",
+    "Invitation",
     "Mail",
     "Mandate",
     "MandateDay",
@@ -62,6 +65,7 @@ __all__ = [
     "Order",
     "OrphanCharge",
     "OrphanPayout",
+    "PasswordResetRequest",
     "Payout",
     "Product",
     "ProductImport",

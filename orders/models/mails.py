@@ -9,6 +9,7 @@ from django.db.models.functions import Now
 
 from orders.models.checkouts import CheckoutSession
 from orders.models.merchants import Merchant
+from orders.models.secrets import decrypt
 
 
 def new_mail_id() -> str:
@@ -31,6 +32,8 @@ class Mail(models.Model):
         REFUND_REQUESTED = "refund_requested"
         REFUND_DECIDED = "refund_decided"
         WEBHOOK_DISABLED = "webhook_disabled"
+        INVITATION = "invitation"
+        PASSWORD_RESET = "password_reset"  # noqa: S105
 
     class Status(models.TextChoices):
         """queued → sending → sent, refused or unknown; back to queued when proven not sent."""
@@ -42,8 +45,9 @@ class Mail(models.Model):
         UNKNOWN = "unknown"  # the mail server may have taken it
 
     id = models.CharField(primary_key=True, max_length=40)
+    # Null for mail about a staff account.
     merchant = models.ForeignKey(
-        Merchant, on_delete=models.PROTECT, related_name="mails", db_index=False
+        Merchant, on_delete=models.PROTECT, null=True, related_name="mails", db_index=False
     )
     # The purchase that it is about, if it is about one.
     checkout = models.ForeignKey(
@@ -55,6 +59,8 @@ class Mail(models.Model):
     subject = models.CharField(max_length=200)
     text = models.TextField()
     html = models.TextField()
+    # Whether `text` and `html` are encrypted, because they contain a link that grants access.
+    is_encrypted = models.BooleanField(default=False, db_default=False)
     requested_by = models.CharField(max_length=255)
     created_at = models.DateTimeField(db_default=Now())
     ended_at = models.DateTimeField(null=True)
@@ -80,3 +86,9 @@ class Mail(models.Model):
 
     def __str__(self) -> str:
         return self.id
+
+    def bodies(self) -> tuple[str, str]:
+        """Return the plain text and the HTML to send. Raises `SecretUnreadable`."""
+        if self.is_encrypted:
+            return decrypt(self.text), decrypt(self.html)
+        return self.text, self.html
