@@ -18,6 +18,7 @@ from audit.masking import error_line, mask
 from orders.base.emails import ascii_email
 from orders.clock import database_now
 from orders.models import Mail
+from orders.models.secrets import SecretUnreadable
 
 log = structlog.get_logger(__name__)
 
@@ -120,18 +121,20 @@ def _recipient(mail: Mail) -> str:
 
 def _message(mail: Mail) -> EmailMultiAlternatives:
     _, address = parseaddr(settings.DEFAULT_FROM_EMAIL)
-    is_receipt = mail.kind == Mail.Kind.RECEIPT
+    try:
+        text, html = mail.bodies()
+    except SecretUnreadable as error:
+        raise Refused("The email cannot be decrypted.") from error
+    shop = mail.merchant if mail.kind == Mail.Kind.RECEIPT else None
     message = EmailMultiAlternatives(
         subject=mail.subject,
-        body=mail.text,
-        from_email=formataddr((mail.merchant.name, address))
-        if is_receipt
-        else settings.DEFAULT_FROM_EMAIL,
+        body=text,
+        from_email=formataddr((shop.name, address)) if shop else settings.DEFAULT_FROM_EMAIL,
         to=[_recipient(mail)],
         headers={
             "Message-ID": f"<{mail.id}@{address.rpartition('@')[2]}>",
             "Auto-Submitted": "auto-generated",  # nobody's absence answers it
         },
     )
-    message.attach_alternative(mail.html, "text/html")
+    message.attach_alternative(html, "text/html")
     return message

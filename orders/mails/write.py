@@ -31,7 +31,7 @@ def write_mail(
     letter: Letter,
     *,
     recipients: list[str],
-    merchant: Merchant,
+    merchant: Merchant | None,
     checkout_id: str | None = None,
     requested_by: str,
     traceparent: str = "",
@@ -69,7 +69,7 @@ def _event(mail: Mail, *, traceparent: str) -> OutboxEvent:
     return OutboxEvent(
         event_id=new_event_id(),
         topic=MAIL_QUEUED,
-        merchant=mail.merchant_id,
+        merchant=mail.merchant_id or "",
         subject=mail.id,
         sequence=1,
         payload={"mail_id": mail.id},
