@@ -20,6 +20,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
+from http import HTTPStatus
 from http.client import HTTPResponse
 from typing import Any
 
@@ -138,6 +139,12 @@ class _PunctualResponse(HTTPResponse):
             most = _of_thread.response_most
             raw = _ReadUntil(self.fp.detach(), sock, until=until, most=most)
             self.fp = io.BufferedReader(raw)
+
+    def _read_status(self) -> tuple[str, int, str]:
+        """Skip every interim response, such as 103 (RFC 9110, 15.2); Python skips only 100."""
+        version, status, reason = super()._read_status()  # type: ignore[misc]
+        is_interim = HTTPStatus.SWITCHING_PROTOCOLS < status < HTTPStatus.OK
+        return version, HTTPStatus.CONTINUE if is_interim else status, reason
 
 
 class _PunctualHttp(HTTPConnection):

@@ -144,6 +144,8 @@ class WebhookDelivery(models.Model):
     )
     status = models.CharField(max_length=10, choices=Status, default=Status.PENDING)
     attempts = models.PositiveIntegerField(default=0)
+    # Attempts made ahead of the retry schedule, after the endpoint recovered.
+    early_attempts = models.SmallIntegerField(default=0, db_default=0)
     created_at = models.DateTimeField(db_default=Now())
     due_at = models.DateTimeField(db_default=Now())
     lease_until = models.DateTimeField(null=True)

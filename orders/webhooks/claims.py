@@ -14,9 +14,10 @@ from datetime import timedelta
 from typing import Any
 
 from django.db import connection
-from django.db.models import QuerySet
+from django.db.models import F, QuerySet
 from django.db.models.functions import Now
 
+from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
 
 SHARE = 8
@@ -97,6 +98,22 @@ def leased(deliveries: Sequence[WebhookDelivery]) -> QuerySet[WebhookDelivery]:
     )
 
 
+def release_backlog(endpoint_id: str) -> None:
+    """Make the deliveries due that are backing off, because their endpoint has recovered.
+
+    An early attempt does not advance the retry schedule, and a delivery earns one with each
+    scheduled retry. An event that the endpoint always rejects therefore keeps its three days,
+    and is not resent after every success.
+    """
+    WebhookDelivery.objects.filter(
+        endpoint=endpoint_id,
+        status=Inline(WebhookDelivery.Status.PENDING),
+        due_at__gt=Now(),
+        lease_until=None,
+        attempts__gt=2 * F("early_attempts") + 1,
+    ).update(due_at=Now(), early_attempts=F("early_attempts") + 1)
+
+
 def make_due(deliveries: QuerySet[WebhookDelivery]) -> int:
     """Have deliveries sent now, delivered or parked as they may be, as if none had been tried.
 
@@ -108,6 +125,7 @@ def make_due(deliveries: QuerySet[WebhookDelivery]) -> int:
     return deliveries.update(
         status=WebhookDelivery.Status.PENDING,
         attempts=0,
+        early_attempts=0,
         due_at=Now(),
         lease_until=None,
         delivered_at=None,

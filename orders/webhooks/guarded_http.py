@@ -102,7 +102,7 @@ def _send(
             method,
             url.request_uri,
             body=body,
-            headers={**headers, "Host": url.netloc or ""},
+            headers={**headers, "Host": url.netloc or "", "Connection": "close"},
             timeout=urllib3.Timeout(connect=min(CONNECT_TIMEOUT, timeout), read=timeout),
             retries=False,
             redirect=False,

@@ -16,7 +16,7 @@ from orders.clock import database_now
 from orders.core.audit_lines import noted
 from orders.mails.notices import webhook_disabled
 from orders.models import WebhookAttempt, WebhookDelivery, WebhookEndpoint
-from orders.webhooks.claims import leased
+from orders.webhooks.claims import leased, release_backlog
 from orders.webhooks.pauses import next_pause, rest_of_endpoint
 
 log = structlog.get_logger(__name__)
@@ -31,7 +31,7 @@ _random = SystemRandom()
 
 
 @transaction.atomic(durable=True)
-def record_outcome(attempt: WebhookAttempt) -> None:
+def record_outcome(attempt: WebhookAttempt, *, retry_after: timedelta = timedelta(0)) -> None:
     """Log a try of a claimed delivery, and decide when it is tried again, if at all.
 
     Where the lease was lost, or somebody has asked for it again, the delivery stays as it is.
@@ -40,11 +40,15 @@ def record_outcome(attempt: WebhookAttempt) -> None:
     delivery = attempt.delivery
     if attempt.is_delivered:
         _endpoint_of(delivery).update(failing_since=None, rests_until=None)
+        release_backlog(delivery.endpoint_id)
         changes: dict[str, Any] = {"status": Status.DELIVERED, "delivered_at": Now()}
     else:
-        pause = next_pause(tries=delivery.attempts, random=_random)
-        changes = {"due_at": Now() + pause} if pause else {"status": Status.PARKED}
-        _note_failure(delivery, is_gone=attempt.response_status == GONE, is_last=pause is None)
+        pause = next_pause(tries=delivery.attempts - delivery.early_attempts, random=_random)
+        changes = (
+            {"due_at": Now() + max(pause, retry_after)} if pause else {"status": Status.PARKED}
+        )
+        is_gone = attempt.response_status == GONE
+        _note_failure(delivery, is_gone=is_gone, is_last=pause is None, retry_after=retry_after)
     if not leased([delivery]).update(lease_until=None, **changes):
         log.warning("webhook_lease_lost", deliveries=[delivery.id])
     attempt.save(force_insert=True)
@@ -78,14 +82,19 @@ def _record_delivered(attempts: list[WebhookAttempt]) -> None:
     WebhookAttempt.objects.bulk_create(attempts)
 
 
-def _note_failure(delivery: WebhookDelivery, *, is_gone: bool, is_last: bool) -> None:
+def _note_failure(
+    delivery: WebhookDelivery, *, is_gone: bool, is_last: bool, retry_after: timedelta
+) -> None:
     """Let the endpoint rest, or disable it: it is gone, or has taken nothing since the last try."""
     endpoint = _endpoint_of(delivery).select_for_update().get()
     now = database_now()
     endpoint.failing_since = endpoint.failing_since or now
     failing_for = now - endpoint.failing_since
-    endpoint.rests_until = now + rest_of_endpoint(failing_for=failing_for)
-    is_dead = is_gone or (is_last and failing_for > DEAD_AFTER)
+    backoff = max(rest_of_endpoint(failing_for=failing_for), retry_after)
+    # A concurrent request may have been told to wait for longer.
+    endpoint.rests_until = max(now + backoff, endpoint.rests_until or now)
+    # An event that failed right after a success says nothing about the endpoint.
+    is_dead = is_gone or (is_last and failing_for > DEAD_AFTER and not delivery.early_attempts)
     # Whoever has enabled it since this was sent has taken the lease away.
     if is_dead and endpoint.is_open and leased([delivery]).exists():
         endpoint.disabled_at = now

@@ -22,7 +22,7 @@ def next_pause(*, tries: int, random: Random) -> timedelta | None:
     """
     if tries > len(AFTER_TRIES):
         return None
-    return AFTER_TRIES[tries - 1] * (0.95 + random.random() / 10)
+    return AFTER_TRIES[max(tries, 1) - 1] * (0.95 + random.random() / 10)
 
 
 def rest_of_endpoint(*, failing_for: timedelta) -> timedelta:

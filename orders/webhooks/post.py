@@ -5,9 +5,13 @@ from __future__ import annotations
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
+from datetime import timedelta
+
+from django.utils import timezone
 
 from orders.models.webhooks import is_success
 from orders.webhooks.guarded_http import RequestFailed, request
+from orders.webhooks.retry_after import retry_after
 
 TIMEOUT = 15.0  # seconds, for the whole answer
 MOST_READ = 1024  # bytes of the answer's body, for the log
@@ -21,6 +25,7 @@ class Outcome:
     status: int | None = None
     body: str = ""
     error: str = ""
+    retry_after: timedelta = timedelta(0)
     duration_ms: int
 
     @property
@@ -32,7 +37,7 @@ class Outcome:
 def post(url: str, body: bytes, headers: Mapping[str, str]) -> Outcome:
     """Send a body to a URL, once. Redirects are not followed, and proxies are not used."""
     began = time.monotonic()
-    status, text, error = None, b"", ""
+    status, text, error, delay = None, b"", "", timedelta(0)
     try:
         response = request(
             "POST",
@@ -44,11 +49,13 @@ def post(url: str, body: bytes, headers: Mapping[str, str]) -> Outcome:
             read=MOST_READ,
         )
         status, text = response.status, response.body
+        delay = retry_after(response.headers, now=timezone.now())
     except RequestFailed as failure:
         error = str(failure)
     return Outcome(
         status=status,
         body=text.decode("utf-8", "replace").replace("\0", "\ufffd"),
         error=error,
+        retry_after=delay,
         duration_ms=round((time.monotonic() - began) * 1000),
     )

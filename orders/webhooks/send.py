@@ -154,7 +154,7 @@ def _send(delivery: WebhookDelivery) -> WebhookAttempt | None:
         )
         if attempt.is_delivered and delivery.endpoint.failing_since is None:
             return attempt
-        record_outcome(attempt)
+        record_outcome(attempt, retry_after=outcome.retry_after)
     except Exception:
         # Its lease runs out, and it is sent again. The receiver knows it by its `webhook-id`.
         log.exception("webhook_not_sent", delivery=delivery.id)

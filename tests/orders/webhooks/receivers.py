@@ -37,6 +37,8 @@ class Receiver:
     body: bytes = b""
     drips: bool = False  # the body comes byte by byte, and never ends
     hangs: bool = False  # nothing is answered until `let_go` is set
+    rejects: set[str] = field(default_factory=set)  # event IDs that always get a 500
+    interim: bytes = b""  # sent before the response
     let_go: Event = field(default_factory=Event)
     received: list[Received] = field(default_factory=list)
 
@@ -79,7 +81,8 @@ def _answer(request: BaseHTTPRequestHandler, shop: Receiver) -> None:
     if shop.hangs:
         shop.let_go.wait(60)
     with suppress(OSError):  # whoever asked may have given up
-        request.send_response(shop.status)
+        request.wfile.write(shop.interim)
+        request.send_response(500 if headers.get("webhook-id") in shop.rejects else shop.status)
         for name, value in shop.headers.items():
             request.send_header(name, value)
         request.end_headers()

@@ -10,10 +10,12 @@ from threading import Thread
 from typing import Any
 
 import pytest
+from django.utils import timezone
 
 from orders.webhooks import guarded_http
 from orders.webhooks import post as posting
 from orders.webhooks.post import post
+from orders.webhooks.retry_after import retry_after
 from tests.orders.webhooks.receivers import certificate_for, receiver
 
 SHORT = 0.4  # seconds
@@ -37,6 +39,30 @@ class TestAnEndpoint:
         assert received.path == "/webhooks?shop=1"
         assert received.headers["webhook-id"] == "evt_1"
         assert shop.url.startswith(f"http://{received.headers['host']}/")
+
+    @pytest.mark.parametrize("interim", ["100 Continue", "102 Processing", "103 Early Hints"])
+    def test_is_judged_by_its_final_response(self, interim):
+        with receiver(interim=f"HTTP/1.1 {interim}\r\nLink: </a>\r\n\r\n".encode()) as shop:
+            assert post(shop.url, b"{}", {}).status == 204
+
+    @pytest.mark.parametrize(
+        ("headers", "seconds"),
+        [
+            ({"Retry-After": "120"}, 120),
+            ({"Retry-After": "Sun, 06 Nov 1994 08:51:37 GMT"}, 120),
+            ({"Retry-After": "Sunday, 06-Nov-94 08:51:37 GMT"}, 120),
+            ({"Retry-After": "Sun Nov  6 08:51:37 1994"}, 120),
+            ({"Retry-After": "Sun, 06 Nov 1994 08:51:37 GMT", "Date": ""}, 0),
+            ({"Retry-After": "9" * 5000}, 86_400),
+            ({"Retry-After": "-5"}, 0),
+            ({"Retry-After": "soon"}, 0),
+            ({}, 0),
+        ],
+    )
+    def test_can_ask_for_a_delay(self, headers, seconds):
+        headers = {"Date": "Sun, 06 Nov 1994 08:49:37 GMT", **headers}
+
+        assert retry_after(headers, now=timezone.now()).total_seconds() == seconds
 
     def test_that_hangs_is_given_up(self, impatient: None) -> None:
         with receiver(hangs=True) as shop:

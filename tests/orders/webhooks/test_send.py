@@ -181,7 +181,7 @@ class TestAnEndpointThatFails:
             assert send_due() == 1
             shop.status = 200
             let_time_pass(endpoint, 6)
-            assert send_due() == 20
+            assert send_due() == 21
 
         endpoint.refresh_from_db()
         assert endpoint.failing_since is None
@@ -190,18 +190,65 @@ class TestAnEndpointThatFails:
         with receiver(status=500) as shop:
             endpoint = an_endpoint(url=shop.url)
             tell(endpoint.merchant)
+            send_due()
+            shop.status, shop.rejects = 200, {shop.received[0].headers["webhook-id"]}
             for pause in [*schedule, schedule[-1]]:
-                shop.status = 500
                 send_due()
                 let_time_pass(endpoint, pause.total_seconds() * 0.5)
-                shop.status = 200
                 tell(endpoint.merchant)
                 send_due()
-                let_time_pass(endpoint, pause.total_seconds() * 0.6)
+                let_time_pass(endpoint, pause.total_seconds() * 1.1)
 
         endpoint.refresh_from_db()
         assert endpoint.disabled_at is None
         assert Counter(WebhookDelivery.objects.values_list("status", flat=True))["parked"] == 1
+
+    def test_gets_a_missed_event_after_its_first_success(self, schedule):
+        with receiver(status=503) as shop:
+            endpoint = an_endpoint(url=shop.url)
+            tell(endpoint.merchant)
+            send_due()
+            let_time_pass(endpoint, schedule[0].total_seconds() * 1.1)
+            assert send_due() == 1  # the next retry is five minutes away
+            shop.status = 200
+            let_time_pass(endpoint, 60)
+            tell(endpoint.merchant)
+
+            assert send_due() == 2
+
+        assert set(endpoint.deliveries.values_list("status", flat=True)) == {"delivered"}
+
+    def test_with_one_event_only_does_not_get_it_after_every_success(self, schedule):
+        with receiver(status=500) as shop:
+            endpoint = an_endpoint(url=shop.url)
+            tell(endpoint.merchant)
+            send_due()
+            rejected = only_delivery(endpoint)
+            shop.status, shop.rejects = 200, {rejected.event.event_id}
+            tell(endpoint.merchant)
+            send_due()
+            let_time_pass(endpoint, schedule[0].total_seconds() * 1.1)
+            send_due()
+            for _ in range(12):
+                tell(endpoint.merchant)
+                send_due()
+
+        rejected.refresh_from_db()
+        assert (rejected.status, rejected.attempts) == ("pending", 3)
+        assert rejected.due_at - timezone.now() < timedelta(minutes=6)
+
+    @pytest.mark.parametrize("status", [429, 503])
+    def test_gets_nothing_until_its_retry_after(self, status):
+        with receiver(status=status, headers={"Retry-After": "7200"}) as shop:
+            endpoint = an_endpoint(url=shop.url)
+            tell(endpoint.merchant)
+            assert send_due() == 1
+            shop.status = 200
+            tell(endpoint.merchant)
+            let_time_pass(endpoint, 3600)
+            assert send_due() == 0
+            let_time_pass(endpoint, 3601)
+            assert send_due() == 2
 
     def test_is_disabled_at_once_where_it_says_that_it_is_gone(self) -> None:
         with receiver(status=410) as shop:
