@@ -11,7 +11,7 @@ from orders.api import examples
 from orders.api.card_inputs import CardInput, EphemeralKeyInput
 from orders.api.document_schemas import schema_of
 from orders.api.mandate_schemas import CONFIRMATION, KEYED_POST, MANDATE_ID, WITH_A_CONFIRMATION
-from orders.api.responses import EVERYWHERE, WITH_A_BODY, answers, ok, page
+from orders.api.responses import EVERYWHERE, WITH_A_BODY, WITH_A_KEY, answers, ok, page
 from orders.api.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
 from orders.core.card_documents import (
     CardAuthorizationDocument,
@@ -183,7 +183,7 @@ CREATE_EPHEMERAL_KEY: dict[str, Any] = {
             ),
             status=201,
         ),
-        codes=(*WITH_A_BODY, "idempotency_key_missing", "idempotency_key_invalid"),
+        codes=(*WITH_A_BODY, *WITH_A_KEY, "idempotency_key_missing"),
         notes=WRONG_STATUS,
     ),
 }

@@ -22,12 +22,14 @@ from orders.api.card_inputs import CardInput, EphemeralKeyInput
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
 from orders.api.idempotent import claim_from, confirmation_from, reply, required_key
 from orders.api.inputs import NothingInput, validated
+from orders.api.optional_keys import replay, store
 from orders.api.orders import one_of
 from orders.api.path_ids import M
 from orders.cards.change_card import close_card, freeze_card, unfreeze_card
 from orders.cards.create_card import create_card
 from orders.cards.ephemeral_keys import create_ephemeral_key
 from orders.core import access
+from orders.core.answers import done
 from orders.core.card_documents import (
     CardAuthorizationDocument,
     CardEphemeralKeyDocument,
@@ -186,14 +188,20 @@ class CreateEphemeralKey(CardEndpoint):
 
     @extend_schema(**schemas.CREATE_EPHEMERAL_KEY)
     def post(self, request: Request, merchant_id: str, card_id: str) -> Response:
-        """Returns a key for Stripe's Issuing Elements. It is never stored, so never replayed."""
+        """Returns a key for Stripe's Issuing Elements. It is never stored or replayed."""
         nonce = validated(EphemeralKeyInput, self.body)["nonce"]
-        required_key(request._request)
+        claim = self.claim("create_ephemeral_key", self.body, card_id)
         card, actor = self.card(card_id), self.principal.actor
+        replay(claim)  # rejects a key that another request has used
         with slow_request(merchant_id):
             key = create_ephemeral_key(card=card, nonce=nonce, actor=actor, now=timezone.now())
+        store(claim, done({"card_id": card.id}, status=201))
         document = CardEphemeralKeyDocument.of(key, card_id=card.id, reference=card.reference)
-        return Response(document, status=201, headers={"Cache-Control": "no-store"})
+        return Response(
+            document,
+            status=201,
+            headers={"Cache-Control": "no-store", "Idempotency-Key": claim.key},
+        )
 
 
 CARD = f"{M}/cards/<card:card_id>"

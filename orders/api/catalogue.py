@@ -18,15 +18,15 @@ from orders.api import catalogue_schemas as schemas
 from orders.api.catalogue_documents import DeletedCatalogueEntryDocument
 from orders.api.catalogue_schemas import DISCOUNT_CODES, PRODUCTS, SHIPPING_OPTIONS, TAX_RATES
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
-from orders.api.idempotent import claim_from, key_of, reply
+from orders.api.idempotent import reply
 from orders.api.inputs import validated
+from orders.api.optional_keys import claim_of, write_once
 from orders.api.path_ids import M
 from orders.api.products import product_page
 from orders.core.answers import created, done
 from orders.core.paging import page
 from orders.errors import NotFound
 from orders.models import Merchant
-from orders.payments import keys
 from orders.stores.catalogue.entries import (
     Entry,
     create_entry,
@@ -47,21 +47,8 @@ class CatalogueEndpoint(Endpoint):
 
     def write_once(self, action: str, write: Callable[[Claim], Answer]) -> HttpResponse:
         """Run `write`, or replay its response if the request repeats an idempotency key."""
-        request = self.request._request
-        key, route = key_of(request), f"{action}_{entry_type(self.resource.model)}"
-        claim = claim_from(
-            request,
-            self.principal,
-            key=key,
-            route=route,
-            subject="",
-            path=self.kwargs,
-            body=self.body,
-        )
-        response = keys.respond_once(
-            claim, lambda _: keys.Change(answer=write(claim)), now=timezone.now()
-        )
-        return reply(response, key=key)
+        claim = claim_of(self, f"{action}_{entry_type(self.resource.model)}", self.body)
+        return reply(write_once(claim, lambda: write(claim)), key=claim.key)
 
 
 class Collection(CatalogueEndpoint):

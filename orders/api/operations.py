@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 from django.http import HttpResponse
@@ -13,11 +14,13 @@ from rest_framework.response import Response
 from orders.api import schemas
 from orders.api.capacity import slow_request
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
-from orders.api.idempotent import claim_from, reply
+from orders.api.idempotent import reply
 from orders.api.inputs import NothingInput, validated
+from orders.api.optional_keys import claim_of, replay, store
 from orders.api.orders import one_of
 from orders.clock import database_now
 from orders.core import access
+from orders.core.answers import done
 from orders.core.documents import operation_document
 from orders.core.key_aliases import expand_key
 from orders.core.paging import page
@@ -75,17 +78,15 @@ class CancelOperation(Endpoint):
         """Cancels an `accepted` operation. Returns 409 if it may already have been submitted."""
         validated(NothingInput, self.optional_body)
         operation = access.operation(self.principal, operation_id)
-        claim = claim_from(
-            request._request,
-            self.principal,
-            key="",
-            route="cancel_operation",
-            subject=operation.subject_id,
-            path={"operation_id": operation_id},
-            body={},
+        claim = claim_of(self, "cancel_operation", {})
+        if response := replay(claim):
+            return reply(response, key=claim.key)
+        # The audit log files the cancellation under the operation's own key and subject.
+        request_to_cancel = replace(claim, key="", subject=operation.subject_id)
+        response = cancel_operation(
+            operation_id=operation.id, claim=request_to_cancel, now=timezone.now()
         )
-        answer = cancel_operation(operation_id=operation.id, claim=claim, now=timezone.now())
-        return reply(answer, key="")
+        return reply(store(claim, response), key=claim.key)
 
 
 class LookUpOperation(Endpoint):
@@ -98,7 +99,12 @@ class LookUpOperation(Endpoint):
         """Checks the outcome with the provider and records it. Never resubmits the operation."""
         validated(NothingInput, self.optional_body)
         operation = access.operation(self.principal, operation_id)
+        claim = claim_of(self, "look_up_operation", {})
+        if response := replay(claim):
+            return reply(response, key=claim.key)
         with slow_request(self.principal.merchant_id):
             reconcile.look_up(operation.id, actor=self.principal.actor, now=database_now())
         operation.refresh_from_db()
-        return Response(operation_document(operation, for_merchant=True))
+        response = done(operation_document(operation, for_merchant=True))
+        # An unknown outcome is never stored, so a retry looks it up again.
+        return reply(store(claim, response) if operation.is_final else response, key=claim.key)

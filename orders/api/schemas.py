@@ -270,6 +270,7 @@ READ_OPERATION: dict[str, Any] = {
 CANCEL_OPERATION: dict[str, Any] = {
     "operation_id": "cancelOperation",
     "summary": "Cancel an operation",
+    "parameters": [key_parameter(required=False)],
     "request": NothingInput,
     "responses": answers(
         ok(
@@ -277,7 +278,7 @@ CANCEL_OPERATION: dict[str, Any] = {
             OperationWithOrderDocument | OperationDocument,
             examples.CANCELLED,
         ),
-        codes=WITH_A_BODY,
+        codes=(*WITH_A_BODY, *WITH_A_KEY),
         notes={
             "invalid_transition": (
                 "The operation has finished or may already have been submitted."
@@ -289,10 +290,11 @@ CANCEL_OPERATION: dict[str, Any] = {
 LOOK_UP_OPERATION: dict[str, Any] = {
     "operation_id": "lookUpOperation",
     "summary": "Look up an operation at the provider",
+    "parameters": [key_parameter(required=False)],
     "request": NothingInput,
     "responses": answers(
         ok("The operation after the look-up.", OperationDocument, examples.INDETERMINATE),
-        codes=WITH_A_BODY,
+        codes=(*WITH_A_BODY, *WITH_A_KEY),
         notes=LOST,
     ),
 }

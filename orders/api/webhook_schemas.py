@@ -7,8 +7,8 @@ from typing import Any
 from orders.api import webhook_examples as examples
 from orders.api.document_schemas import schema_of
 from orders.api.inputs import NothingInput, RedeliverInput, WebhookEndpointInput
-from orders.api.responses import WITH_A_BODY, Success, answers, ok, page
-from orders.api.schemas import PAGE, query, sent
+from orders.api.responses import WITH_A_BODY, WITH_A_KEY, Success, answers, ok, page
+from orders.api.schemas import PAGE, key_parameter, query, sent
 from orders.models import WebhookDelivery
 from orders.webhooks.webhook_documents import (
     DeletedWebhookEndpointDocument,
@@ -25,6 +25,7 @@ _DELIVERY = ok("The delivery.", WebhookDeliveryDocument, examples.WEBHOOK_DELIVE
 CREATE_ENDPOINT: dict[str, Any] = {
     "operation_id": "createWebhookEndpoint",
     "summary": "Create a webhook endpoint",
+    "parameters": [key_parameter(required=False)],
     "request": WebhookEndpointInput,
     "examples": sent(examples.CREATE_ENDPOINT),
     "responses": answers(
@@ -34,7 +35,7 @@ CREATE_ENDPOINT: dict[str, Any] = {
             examples.NEW_WEBHOOK_ENDPOINT,
             status=201,
         ),
-        codes=WITH_A_BODY,
+        codes=(*WITH_A_BODY, *WITH_A_KEY),
     ),
 }
 LIST_ENDPOINTS: dict[str, Any] = {
@@ -67,8 +68,9 @@ def _verb(name: str, summary: str, success: Success) -> dict[str, Any]:
     return {
         "operation_id": name,
         "summary": summary,
+        "parameters": [key_parameter(required=False)],
         "request": NothingInput,
-        "responses": answers(success, codes=WITH_A_BODY),
+        "responses": answers(success, codes=(*WITH_A_BODY, *WITH_A_KEY)),
     }
 
 
@@ -95,6 +97,7 @@ DISABLE_ENDPOINT = _verb(
 REDELIVER_SINCE: dict[str, Any] = {
     "operation_id": "redeliverToWebhookEndpoint",
     "summary": "Resend events to a webhook endpoint",
+    "parameters": [key_parameter(required=False)],
     "request": RedeliverInput,
     "examples": sent(examples.REDELIVER_SINCE),
     "responses": answers(
@@ -104,7 +107,7 @@ REDELIVER_SINCE: dict[str, Any] = {
             examples.REDELIVERED,
             status=202,
         ),
-        codes=WITH_A_BODY,
+        codes=(*WITH_A_BODY, *WITH_A_KEY),
     ),
 }
 REDELIVER = _verb("redeliverWebhook", "Resend a webhook delivery", _DELIVERY)

@@ -2,23 +2,30 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from django.http import HttpResponse
 from django.utils import timezone
 from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from idempotency.answers import Answer, Claim
 from orders.api import webhook_schemas as schemas
 from orders.api.endpoints import MERCHANT, Endpoint
+from orders.api.idempotent import ACCEPTED, reply
 from orders.api.inputs import NothingInput, RedeliverInput, WebhookEndpointInput, validated
+from orders.api.optional_keys import claim_of, replay, store, write_once
 from orders.api.orders import moment_of, one_of
 from orders.base.json_documents import time_text
+from orders.core.answers import done
 from orders.core.paging import page
 from orders.errors import Invalid
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
+from orders.webhooks.issued_secrets import response_to_store, with_secret
 from orders.webhooks.send_webhook import redeliver, redeliver_since, send_test_event
 from orders.webhooks.webhook_documents import (
     DeletedWebhookEndpointDocument,
-    NewWebhookEndpointDocument,
     RedeliveredDocument,
     WebhookDeliveryDocument,
     WebhookEndpointDocument,
@@ -55,17 +62,22 @@ class WebhookEndpoints(Endpoint):
         )
 
     @extend_schema(**schemas.CREATE_ENDPOINT)
-    def post(self, request: Request, merchant_id: str) -> Response:
+    def post(self, request: Request, merchant_id: str) -> HttpResponse:
         """Creates a webhook endpoint. Its signing secret is returned only once."""
         fields = validated(WebhookEndpointInput, self.body)
-        endpoint, secret = create_endpoint(
-            merchant_id=merchant_id,
-            url=fields["url"],
-            event_types=sorted(set(fields["events"])),
-            actor=self.principal.actor,
-            now=timezone.now(),
-        )
-        return Response(NewWebhookEndpointDocument.of(endpoint, secret=secret), status=201)
+        claim, now = claim_of(self, "create_webhook_endpoint", self.body), timezone.now()
+
+        def create() -> Answer:
+            endpoint, secret = create_endpoint(
+                merchant_id=merchant_id,
+                url=fields["url"],
+                event_types=sorted(set(fields["events"])),
+                actor=claim.actor,
+                now=now,
+            )
+            return response_to_store(endpoint, secret, status=201)
+
+        return reply(with_secret(write_once(claim, create), now=now), key=claim.key)
 
 
 class OneWebhookEndpoint(Endpoint):
@@ -91,13 +103,17 @@ class SendTestEvent(Endpoint):
     roles = {"POST": ONLY_MERCHANTS}
 
     @extend_schema(**schemas.TEST_ENDPOINT)
-    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
+    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> HttpResponse:
         """Queues a test event for delivery to the endpoint."""
-        validated(NothingInput, self.optional_body)
-        delivery = send_test_event(
-            merchant_id=merchant_id, endpoint_id=endpoint_id, now=timezone.now()
-        )
-        return Response(WebhookDeliveryDocument.of(delivery), status=202)
+        claim = _claim_without_body(self, "test_webhook_endpoint")
+
+        def send() -> Answer:
+            delivery = send_test_event(
+                merchant_id=merchant_id, endpoint_id=endpoint_id, now=timezone.now()
+            )
+            return done(WebhookDeliveryDocument.of(delivery))
+
+        return _queued(write_once(claim, send), claim)
 
 
 class RotateWebhookSecret(Endpoint):
@@ -106,16 +122,17 @@ class RotateWebhookSecret(Endpoint):
     roles = {"POST": ONLY_MERCHANTS}
 
     @extend_schema(**schemas.ROTATE_SECRET)
-    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
+    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> HttpResponse:
         """Creates a new signing secret. The previous secret stays valid for 24 hours."""
-        validated(NothingInput, self.optional_body)
-        endpoint, secret = rotate_secret(
-            merchant_id=merchant_id,
-            endpoint_id=endpoint_id,
-            actor=self.principal.actor,
-            now=timezone.now(),
-        )
-        return Response(NewWebhookEndpointDocument.of(endpoint, secret=secret))
+        claim, now = _claim_without_body(self, "rotate_webhook_secret"), timezone.now()
+
+        def rotate() -> Answer:
+            endpoint, secret = rotate_secret(
+                merchant_id=merchant_id, endpoint_id=endpoint_id, actor=claim.actor, now=now
+            )
+            return response_to_store(endpoint, secret, status=200)
+
+        return reply(with_secret(write_once(claim, rotate), now=now), key=claim.key)
 
 
 class EnableWebhookEndpoint(Endpoint):
@@ -124,16 +141,20 @@ class EnableWebhookEndpoint(Endpoint):
     roles = {"POST": ONLY_MERCHANTS}
 
     @extend_schema(**schemas.ENABLE_ENDPOINT)
-    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
+    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> HttpResponse:
         """Resumes deliveries to the endpoint, starting with the events it missed."""
-        validated(NothingInput, self.optional_body)
-        endpoint = enable_endpoint(
-            merchant_id=merchant_id,
-            endpoint_id=endpoint_id,
-            actor=self.principal.actor,
-            now=timezone.now(),
-        )
-        return Response(WebhookEndpointDocument.of(endpoint))
+        claim = _claim_without_body(self, "enable_webhook_endpoint")
+
+        def enable() -> Answer:
+            endpoint = enable_endpoint(
+                merchant_id=merchant_id,
+                endpoint_id=endpoint_id,
+                actor=claim.actor,
+                now=timezone.now(),
+            )
+            return done(WebhookEndpointDocument.of(endpoint))
+
+        return reply(write_once(claim, enable), key=claim.key)
 
 
 class DisableWebhookEndpoint(Endpoint):
@@ -142,17 +163,21 @@ class DisableWebhookEndpoint(Endpoint):
     roles = {"POST": ONLY_MERCHANTS}
 
     @extend_schema(**schemas.DISABLE_ENDPOINT)
-    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
+    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> HttpResponse:
         """Pauses deliveries to the endpoint. Events are queued until you enable it again."""
-        validated(NothingInput, self.optional_body)
-        endpoint = disable_endpoint(
-            merchant_id=merchant_id,
-            endpoint_id=endpoint_id,
-            reason=WebhookEndpoint.DisabledReason.MERCHANT,
-            actor=self.principal.actor,
-            now=timezone.now(),
-        )
-        return Response(WebhookEndpointDocument.of(endpoint))
+        claim = _claim_without_body(self, "disable_webhook_endpoint")
+
+        def disable() -> Answer:
+            endpoint = disable_endpoint(
+                merchant_id=merchant_id,
+                endpoint_id=endpoint_id,
+                reason=WebhookEndpoint.DisabledReason.MERCHANT,
+                actor=claim.actor,
+                now=timezone.now(),
+            )
+            return done(WebhookEndpointDocument.of(endpoint))
+
+        return reply(write_once(claim, disable), key=claim.key)
 
 
 class RedeliverToWebhookEndpoint(Endpoint):
@@ -161,9 +186,12 @@ class RedeliverToWebhookEndpoint(Endpoint):
     roles = {"POST": ONLY_MERCHANTS}
 
     @extend_schema(**schemas.REDELIVER_SINCE)
-    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> Response:
+    def post(self, request: Request, merchant_id: str, endpoint_id: str) -> HttpResponse:
         """Resends the endpoint's events from `since` onwards, including delivered events."""
         since = moment_of("since", validated(RedeliverInput, self.body)["since"])
+        claim = claim_of(self, "redeliver_webhooks", self.body)
+        if response := replay(claim):
+            return _queued(response, claim)
         redelivered = redeliver_since(
             merchant_id=merchant_id,
             endpoint_id=endpoint_id,
@@ -174,7 +202,7 @@ class RedeliverToWebhookEndpoint(Endpoint):
         document = RedeliveredDocument.of(
             None, id=endpoint_id, since=time_text(since), redelivered=redelivered
         )
-        return Response(document, status=202)
+        return _queued(store(claim, done(document)), claim)
 
 
 class ListWebhookDeliveries(Endpoint):
@@ -212,16 +240,20 @@ class RedeliverWebhook(Endpoint):
     roles = {"POST": ONLY_MERCHANTS}
 
     @extend_schema(**schemas.REDELIVER)
-    def post(self, request: Request, merchant_id: str, delivery_id: str) -> Response:
+    def post(self, request: Request, merchant_id: str, delivery_id: str) -> HttpResponse:
         """Queues the delivery to be sent again now, regardless of its status."""
-        validated(NothingInput, self.optional_body)
-        delivery = redeliver(
-            merchant_id=merchant_id,
-            delivery_id=delivery_id,
-            actor=self.principal.actor,
-            now=timezone.now(),
-        )
-        return Response(WebhookDeliveryDocument.of(delivery), status=202)
+        claim = _claim_without_body(self, "redeliver_webhook")
+
+        def send() -> Answer:
+            delivery = redeliver(
+                merchant_id=merchant_id,
+                delivery_id=delivery_id,
+                actor=claim.actor,
+                now=timezone.now(),
+            )
+            return done(WebhookDeliveryDocument.of(delivery))
+
+        return _queued(write_once(claim, send), claim)
 
 
 class ListEvents(Endpoint):
@@ -240,6 +272,16 @@ class ListEvents(Endpoint):
         return Response(
             page(events, document=event_document, order=("sequence",), parameters=parameters)
         )
+
+
+def _claim_without_body(view: Endpoint, route: str) -> Claim:
+    validated(NothingInput, view.optional_body)
+    return claim_of(view, route, {})
+
+
+def _queued(response: Answer, claim: Claim) -> HttpResponse:
+    """Return a 202. It is stored as a 200, because the database stores no 202."""
+    return reply(replace(response, status=ACCEPTED), key=claim.key)
 
 
 def _sequence(text: str) -> int:

@@ -24,7 +24,7 @@ TEST = "webhook.test"
 BATCH = 1000  # events that are made due in one transaction
 
 
-@transaction.atomic(durable=True)
+@transaction.atomic
 def send_test_event(*, merchant_id: str, endpoint_id: str, now: datetime) -> WebhookDelivery:
     """Send an event to one endpoint that tells of nothing; it has no number. Raises `NotFound`."""
     endpoint = lock_endpoint(merchant_id, endpoint_id)
@@ -49,7 +49,7 @@ def send_test_event(*, merchant_id: str, endpoint_id: str, now: datetime) -> Web
     return delivery
 
 
-@transaction.atomic(durable=True)
+@transaction.atomic
 def redeliver(*, merchant_id: str, delivery_id: str, actor: str, now: datetime) -> WebhookDelivery:
     """Send an event to its endpoint again, now, whatever became of it before. Raises `NotFound`."""
     deliveries = WebhookDelivery.objects.filter(merchant=merchant_id, id=delivery_id)

@@ -115,7 +115,11 @@ class WebhookEndpointDocument(Document):
 class NewWebhookEndpointDocument(WebhookEndpointDocument):
     """A webhook endpoint with its new signing secret, which is returned only once."""
 
-    secret: str = GIVEN
+    secret: Annotated[
+        str | None,
+        "Null only when an idempotency key is replayed after 24 hours, or after the secret has"
+        " stopped signing.",
+    ] = GIVEN
 
 
 class DeletedWebhookEndpointDocument(Document):

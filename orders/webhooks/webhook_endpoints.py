@@ -29,7 +29,7 @@ BOTH_SIGN = timedelta(days=1)
 MOST_PREVIOUS = 8  # secrets that sign beside the newest
 
 
-@transaction.atomic(durable=True)
+@transaction.atomic
 def create_endpoint(
     *,
     merchant_id: str,
@@ -81,7 +81,7 @@ def delete_endpoint(*, merchant_id: str, endpoint_id: str, actor: str, now: date
     _note("delete_webhook_endpoint", endpoint, actor=actor, now=now)
 
 
-@transaction.atomic(durable=True)
+@transaction.atomic
 def rotate_secret(
     *, merchant_id: str, endpoint_id: str, actor: str, now: datetime, replaces: str = ""
 ) -> tuple[WebhookEndpoint, str]:
@@ -112,7 +112,7 @@ def digest_of_secret(endpoint: WebhookEndpoint) -> str:
     return sha256(endpoint.secret_sealed.encode()).hexdigest()[:32]
 
 
-@transaction.atomic(durable=True)
+@transaction.atomic
 def disable_endpoint(
     *,
     merchant_id: str,
@@ -130,7 +130,7 @@ def disable_endpoint(
     return endpoint
 
 
-@transaction.atomic(durable=True)
+@transaction.atomic
 def enable_endpoint(
     *, merchant_id: str, endpoint_id: str, actor: str, now: datetime
 ) -> WebhookEndpoint:

@@ -278,7 +278,9 @@ class TestEphemeralKey:
 
         secret = response.json()["secret"]
         assert (response.status, response.headers["Cache-Control"]) == (201, "no-store")
-        again = card.post("ephemeral-key", {"nonce": "ephkn_pub_2"}, key="show-1")
+        reused = card.post("ephemeral-key", {"nonce": "ephkn_pub_2"}, key="show-1")
+        assert reused.json()["code"] == "idempotency_key_reused"
+        again = card.post("ephemeral-key", {"nonce": "ephkn_pub_2"}, key="show-2")
         assert again.json()["secret"] not in ("", secret)
         entries = card.shop.mutations()
         assert "show_card" in str(entries)
