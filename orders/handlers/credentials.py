@@ -10,6 +10,9 @@ from django.core.exceptions import ValidationError
 
 MAX_LENGTH = 2000
 BOOLEAN = ("false", "true")
+HOST_FIELD_NAME = re.compile(
+    r"ur[il]|host|domain|endpoint|server|address|proxy|base|(^|_)(ip|port)$"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -24,6 +27,15 @@ class CredentialField:
     hint: str = "Must be ASCII characters without spaces."  # the error if `pattern` does not match
     choices: tuple[str, ...] = ()
     help: str = ""  # where to find the value
+    # Whether the value can direct requests to any host, so that managers must not set it. By
+    # default, a field with free text is judged by its name.
+    staff_only: bool | None = None
+
+    @property
+    def is_staff_only(self) -> bool:
+        if self.staff_only is not None:
+            return self.staff_only
+        return not self.choices and HOST_FIELD_NAME.search(self.name.lower()) is not None
 
     def clean(self, value: object) -> str:
         """Return the value as text, empty if unset. Raises `ValueError`, which never quotes it."""
@@ -42,12 +54,22 @@ class CredentialField:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class WebhookSetup:
+    """How a merchant adds Sarvex's webhook URL at the provider. The credentials form shows it."""
+
+    instructions: str = ""
+    events: tuple[str, ...] = ()
+    secret_field: str = ""  # the credential that the provider issues once the URL is added
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class CredentialSchema:
     """The values that a merchant stores for a handler."""
 
     fields: tuple[CredentialField, ...]
     # Checks valid values against each other, and returns an error message for each wrong field.
     cross_check: Callable[[Mapping[str, str]], Mapping[str, str]] | None = None
+    webhook: WebhookSetup = WebhookSetup()
 
     @property
     def required(self) -> list[str]:

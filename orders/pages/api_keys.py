@@ -1,4 +1,4 @@
-"""API keys: which there are, who uses them, a new one (shown once), and the end of one."""
+"""List API keys and create one, which is shown once."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ from orders.people.times import Clock
 SHOWN_AGAIN_FOR = timedelta(minutes=1)
 
 MAY_DO = {
-    ApiKey.Role.AGENT: "Agent: completes checkouts, sees its own orders",
-    ApiKey.Role.MERCHANT: "Merchant: everything of yours, money too",
-    ApiKey.Role.OPERATOR: "Operator: reads everything, moves no money",
+    ApiKey.Role.AGENT: "Agent: makes purchases, reads its own orders",
+    ApiKey.Role.MERCHANT: "Merchant: full access, including refunds",
+    ApiKey.Role.OPERATOR: "Operator: read-only access",
 }
 
 
@@ -36,18 +36,18 @@ class KeyForm(forms.Form):
     """A new key: what it may do, and as whom it acts."""
 
     role = forms.ChoiceField(
-        label="What it may do", choices=[("", "Choose"), *((r.value, w) for r, w in MAY_DO.items())]
+        label="Role", choices=[("", "Choose a role"), *((r.value, w) for r, w in MAY_DO.items())]
     )
     name = forms.CharField(
         max_length=100,
         required=False,
-        help_text="Whose it is, such as the name of a server. Keys of one name and role count as"
-        " one client: give a replacement its predecessor's name.",
+        help_text="Such as the name of the agent or server. Keys with the same name and role count"
+        " as one client, so reuse the name when you replace a key.",
     )
     requires_mandate = forms.BooleanField(
         label="Require a mandate",
         required=False,
-        help_text="For an agent: it can pay only under a mandate. This applies to all agent keys"
+        help_text="The agent can pay only under a mandate. This applies to all agent keys"
         " with the same name.",
     )
     intent = forms.RegexField("^[0-9a-f]{32}$", widget=forms.HiddenInput)
@@ -115,7 +115,7 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
         form.add_error("name", f"Choose another name: {error}.")
         return _listed(request, member, form, status=400)
     if key.revoked_at is not None or now - key.created_at > SHOWN_AGAIN_FOR:
-        messages.info(request, f"That form had been sent before. It made the key {key.prefix}.")
+        messages.info(request, f"This form already created the key {key.prefix}.")
         return redirect("pages:keys")
     context = {"whole": whole, "key": key}
     return page(request, member, "key_created.html", context, section="keys")

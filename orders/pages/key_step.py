@@ -14,7 +14,7 @@ from orders.merchants.merchants import NoSuchKey, revoke_api_key
 from orders.models import ApiKey
 from orders.people.forms.steps import Step
 
-NOT_AN_AGENT = "Only a valid agent key can require a mandate."
+NOT_AN_AGENT = "Only an active agent key can require a mandate."
 
 
 class KeyStep(Step[ApiKey]):
@@ -32,15 +32,15 @@ class KeyStep(Step[ApiKey]):
         return "API keys"
 
     def obstacles(self) -> list[str]:
-        return ["The key was revoked before."] if self.row.revoked_at else []
+        return ["This key is already revoked."] if self.row.revoked_at else []
 
     def facts(self) -> list[tuple[str, Any]]:
         """Return which key it is, and whether something still uses it."""
         used = self.row.last_used_at
         return [
-            ("Begins with", self.row.prefix),
-            ("Acts as", self.row.actor),
-            ("Last used", self.viewer.clock.brief(used) if used else "never"),
+            ("Key prefix", self.row.prefix),
+            ("Role and name", self.row.actor),
+            ("Last used", self.viewer.clock.brief(used) if used else "Never"),
         ]
 
 
@@ -96,11 +96,11 @@ class RevokeKey(KeyStep):
     """Have a key refused everywhere, for good."""
 
     route = "revoke_api_key"
-    title, button_words, is_grave = "Revoke", "Revoke the key", True
+    title, button_words, is_grave = "Revoke API key", "Revoke key", True
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        return ["Every program that uses it is refused within five seconds. No key comes back."]
+        return ["Requests with this key will fail within 5 seconds. You cannot undo this."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         """Revoke it."""
@@ -112,5 +112,5 @@ class RevokeKey(KeyStep):
                 merchant_id=self.row.merchant_id,
             )
         except NoSuchKey:
-            return f"{self.row.prefix} had been revoked before."
-        return f"{self.row.prefix} is revoked, and refused everywhere within 5 seconds."
+            return f"{self.row.prefix} is already revoked."
+        return f"{self.row.prefix} is revoked. It stops working within 5 seconds."

@@ -40,6 +40,8 @@ MANAGERS = EVERY_MEMBER | {
     "orders.freeze_card",
     "orders.retry_store_order",
     "orders.change_product",
+    "orders.change_store",
+    "orders.set_provider",
     WIDEN,
 }
 

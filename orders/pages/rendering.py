@@ -11,6 +11,7 @@ from django.template.loader import render_to_string
 from django.urls import reverse
 
 from orders.models import Member, Merchant, WebhookEndpoint
+from orders.pages.setup.notices import notices_context
 from orders.people.menu import Menu, MenuItem
 from orders.people.spending.approvals import pending
 from orders.people.viewer import NO_COPY
@@ -58,6 +59,7 @@ def frame_context(member: Member) -> dict[str, Any]:
         "role": member.role,
         "manages": member.role == Member.Role.MANAGER,
         "stopped_webhooks": _stopped_webhooks(member.merchant),
+        **notices_context(member.merchant),
     }
 
 

@@ -19,6 +19,9 @@ from orders.pages import (
 from orders.pages.evidence import evidence
 from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
 from orders.pages.members import for_viewers
+from orders.pages.setup import checklist
+from orders.pages.setup.provider_step import connect_provider
+from orders.pages.setup.store_step import connect_store
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
 from orders.pages.store.urls import STORE
 from orders.pages.what_happened import asked
@@ -88,6 +91,10 @@ urlpatterns = [
     path("second-factor", SetUpSecondFactor.as_view(), name="second-factor"),
     path("sign-out", SignOut.as_view(), name="sign-out"),
     path("what-happened", asked, name="what-happened"),
+    path("setup", checklist.checklist, name="setup"),
+    path("setup/providers/<slug:handler>", for_viewers(connect_provider), name="connect-provider"),
+    path("setup/store/<slug:kind>", for_viewers(connect_store), name="connect-store"),
+    path("setup/test-purchase", checklist.purchase, name="test-purchase"),
     path("keys", api_keys.keys, name="keys"),
     path("keys/new", api_keys.create, name="create-key"),
     path(

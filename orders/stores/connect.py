@@ -91,7 +91,8 @@ def _left_behind(previous: Store, kind: str) -> list[str]:
     if previous.kind == kind and previous.orders.exists():
         warnings.append(
             f"Refunds of earlier orders are still written to {url}. If this is the same shop at a"
-            " new URL, connect the old URL with --no-check, and then the new one with --moved."
+            " new URL, an operator must run set_store for the old URL with --no-check, and then for"
+            " the new one with --moved."
         )
     return warnings
 

@@ -125,7 +125,7 @@ class TestEveryPage:
         someone.go(f"/orders/{sold['refunded'].id}/refund")
         stop("step-impossible")
         someone.go("/orders/keys")
-        someone.press("Create the key")
+        someone.press("Create key")
         stop("key-created")
         someone.go("/orders/keys")
         someone.page.get_by_role("link", name="Revoke").first.click()

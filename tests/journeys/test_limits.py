@@ -19,7 +19,7 @@ class TestAViewer:
         assert viewer.page.locator("main .purchase-head .button").count() == 0
         assert "…" not in viewer.page.locator("main a").all_inner_texts()
         viewer.go("/orders/keys")
-        assert viewer.page.get_by_text("A new key").count() == 0
+        assert viewer.page.get_by_text("Create an API key").count() == 0
 
     def test_is_refused_by_the_server_too(
         self, acme: Shop, order: Bought, stripe: SandboxControl, viewer: Visitor

@@ -124,21 +124,21 @@ class TestApiKeys:
 
     def test_are_shown_once_and_revoked_for_good(self, acme: Shop, manager: Visitor) -> None:
         manager.follow("API keys")
-        manager.choose("What it may do", "Operator: reads everything, moves no money")
+        manager.choose("Role", "Operator: read-only access")
         manager.fill("Name", "reports")
-        manager.press_twice("Create the key")
-        manager.see("The key is made")
+        manager.press_twice("Create key")
+        manager.see("API key created")
         token = manager.page.locator(".secret").inner_text()
         assert acme.call("GET", f"/merchants/{acme.id}/orders", token=token).status == 200
         made = ApiKey.objects.filter(merchant_id=acme.id, name="reports")
         assert [one.role for one in made] == ["operator"]
 
-        manager.follow("I have copied it")
+        manager.follow("Done")
         manager.see("operator:reports")
         assert token not in manager.page.content()
         manager.follow(f"Revoke {made[0].prefix}")
-        manager.press("Revoke the key")
-        manager.see("is revoked, and refused everywhere within 5 seconds.")
+        manager.press("Revoke key")
+        manager.see("is revoked. It stops working within 5 seconds.")
         assert ApiKey.objects.get(id=made[0].id).revoked_at is not None
         lines = acme.mutations(mutation_type="revoke_api_key")
         assert [line["handler_response"]["api_key"] for line in lines] == [made[0].prefix]

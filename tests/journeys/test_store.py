@@ -65,7 +65,7 @@ class TestEveryPage:
         upload(browser, PRODUCTS)
         inspect(browser, "preview", "Import 4 products?")
         browser.press("Import")
-        browser.follow("See the products")
+        browser.follow("View products")
 
         create(browser, "Shipping", "shipping option", {"Name": "Standard", "Price in USD": "4,90"})
         create(browser, "Tax rates", "tax rate", {"Country": "US", "Rate in percent": "8,875"})

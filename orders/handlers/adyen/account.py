@@ -8,7 +8,7 @@ from zoneinfo import available_timezones
 
 from orders import currencies
 from orders.handlers.amounts import AmountRules, InexactAmount
-from orders.handlers.credentials import CredentialField, CredentialSchema
+from orders.handlers.credentials import CredentialField, CredentialSchema, WebhookSetup
 
 DEFAULT_TIME_ZONE = "Europe/Amsterdam"
 # Adyen departs from ISO 4217 in these: https://docs.adyen.com/development-resources/currency-codes
@@ -57,6 +57,7 @@ SCHEMA = CredentialSchema(
             pattern=r"[0-9A-Za-z]+-[0-9A-Za-z_-]{1,60}",
             hint="Must be the prefix only, such as 1797a841fbb37ca7-Acme.",
             help="Developers > API URLs, in the live Customer Area",
+            staff_only=False,  # the pattern allows only Adyen's hosts
         ),
         CredentialField(
             name="report_api_key",
@@ -77,6 +78,26 @@ SCHEMA = CredentialSchema(
         CredentialField(name="webhook_password", label="Webhook password", required=False),
     ),
     cross_check=_cross_check,
+    webhook=WebhookSetup(
+        instructions="In the Adyen Customer Area, create a Standard webhook in JSON format with"
+        " this URL, basic authentication and an HMAC key. Also select all dispute events, and turn"
+        " on the setting that adds originalReference to them.",
+        events=(
+            "AUTHORISATION",
+            "CAPTURE",
+            "CAPTURE_FAILED",
+            "CANCELLATION",
+            "TECHNICAL_CANCEL",
+            "CANCEL_OR_REFUND",
+            "EXPIRE",
+            "OFFER_CLOSED",
+            "REFUND",
+            "REFUND_FAILED",
+            "REFUNDED_REVERSED",
+            "REPORT_AVAILABLE",
+        ),
+        secret_field="hmac_key",  # noqa: S106 (a field's name)
+    ),
 )
 
 

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 
 from orders import currencies
-from orders.handlers.credentials import BOOLEAN, CredentialField, CredentialSchema
+from orders.handlers.credentials import BOOLEAN, CredentialField, CredentialSchema, WebhookSetup
 
 ACCOUNT = r"([A-Za-z]{3}) *= *([A-Za-z0-9_.-]+)"
 WHERE = "In the Control Panel, under the gear icon, API."
@@ -80,4 +80,9 @@ SCHEMA = CredentialSchema(
         ),
     ),
     cross_check=_cross_check,
+    webhook=WebhookSetup(
+        instructions="In the Braintree Control Panel, add a webhook with this URL. Also select all"
+        " dispute notifications.",
+        events=("Refund Failed", "Transaction Settled", "Transaction Settlement Declined"),
+    ),
 )

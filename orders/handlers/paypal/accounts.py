@@ -7,7 +7,7 @@ from http import HTTPStatus
 from django.utils import timezone
 
 from orders.handlers.base import CredentialsRefused, KeyCheck
-from orders.handlers.credentials import CredentialField, CredentialSchema
+from orders.handlers.credentials import CredentialField, CredentialSchema, WebhookSetup
 from orders.handlers.paypal import disputes, reports
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.errors import PayPalError
@@ -42,7 +42,18 @@ SCHEMA = CredentialSchema(
             hint="Must be up to 50 letters and digits.",
             help="In the app's list of webhooks. Without it, Sarvex rejects PayPal's events.",
         ),
-    )
+    ),
+    webhook=WebhookSetup(
+        instructions="In the PayPal Developer Dashboard, add a webhook with this URL to your app."
+        " A * stands for all events of that group.",
+        events=(
+            "PAYMENT.CAPTURE.*",
+            "PAYMENT.AUTHORIZATION.*",
+            "PAYMENT.REFUND.*",
+            "CUSTOMER.DISPUTE.*",
+        ),
+        secret_field="webhook_id",  # noqa: S106 (a field's name)
+    ),
 )
 
 

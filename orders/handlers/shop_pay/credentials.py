@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from orders.handlers.credentials import CredentialField, CredentialSchema
+from orders.handlers.credentials import CredentialField, CredentialSchema, WebhookSetup
 
 
 def _check_admin_access(values: Mapping[str, str]) -> dict[str, str]:
@@ -21,6 +21,7 @@ SCHEMA = CredentialSchema(
             secret=False,
             pattern=r"[a-z0-9][a-z0-9-]{0,62}\.myshopify\.com",
             hint="Must be a lower-case host name such as example.myshopify.com, without https://.",
+            staff_only=False,  # the pattern allows only Shopify's hosts
         ),
         CredentialField(name="storefront_token", label="Storefront API access token"),
         CredentialField(
@@ -58,4 +59,16 @@ SCHEMA = CredentialSchema(
         ),
     ),
     cross_check=_check_admin_access,
+    webhook=WebhookSetup(
+        instructions="Subscribe the same Shopify app to JSON webhooks at this URL. Webhooks from"
+        " the shop's notification settings have another secret and are rejected.",
+        events=(
+            "ORDERS_CREATE",
+            "ORDERS_UPDATED",
+            "ORDER_TRANSACTIONS_CREATE",
+            "REFUNDS_CREATE",
+            "DISPUTES_CREATE",
+            "DISPUTES_UPDATE",
+        ),
+    ),
 )

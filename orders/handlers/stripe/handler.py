@@ -27,7 +27,7 @@ from orders.handlers.base import (
     ProviderUnreadable,
     Result,
 )
-from orders.handlers.credentials import CredentialField, CredentialSchema
+from orders.handlers.credentials import CredentialField, CredentialSchema, WebhookSetup
 from orders.handlers.declarations import Capabilities
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.stripe import lazy
@@ -65,7 +65,7 @@ class StripeHandler(Handler):
                 label="Secret key",
                 pattern=r"[sr]k_[!-~]*",
                 hint="Must start with sk_ or rk_ and contain no spaces.",
-                help="A secret or restricted key from the Dashboard's API keys page.",
+                help="A secret or restricted key from the API keys page of the Stripe Dashboard.",
             ),
             CredentialField(
                 name="webhook_secret",
@@ -73,7 +73,7 @@ class StripeHandler(Handler):
                 required=False,
                 pattern=r"whsec_[!-~]*",
                 hint="Must start with whsec_ and contain no spaces.",
-                help="Shown on the webhook endpoint's page in the Dashboard.",
+                help="Stripe shows it after you add the webhook URL.",
             ),
             CredentialField(
                 name="authorization_secret",
@@ -83,7 +83,21 @@ class StripeHandler(Handler):
                 hint="Must start with whsec_ and contain no spaces.",
                 help="For virtual cards: the secret of the real-time authorisation endpoint.",
             ),
-        )
+        ),
+        webhook=WebhookSetup(
+            instructions="In the Stripe Dashboard, add an event destination with this URL and the"
+            " snapshot payload style. A * stands for all events of that group.",
+            events=(
+                "payment_intent.*",
+                "charge.refunded",
+                "charge.refund.updated",
+                "refund.*",
+                "charge.dispute.*",
+                "review.*",
+                "radar.early_fraud_warning.*",
+            ),
+            secret_field="webhook_secret",  # noqa: S106 (a field's name)
+        ),
     )
     refund_reasons = frozenset({"duplicate", "fraudulent", "requested_by_customer"})
 

@@ -10,6 +10,7 @@ from django.views.decorators.http import require_safe
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import EXTRA_COPIES, NEGATIVE_STOCK
 from orders.models import StoreOrder
+from orders.pages.setup.store_step import store_choices
 from orders.pages.store.tabs import render_tab
 from orders.people.spending.lists import paginate
 from orders.people.spending.steps import own_merchant
@@ -36,6 +37,7 @@ def overview(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         viewer,
         "store",
         store=stores[merchant.store_id] if merchant.store_id else None,
+        store_choices=store_choices(),
         product_count=None if merchant.store_id else merchant.products.count(),
         counts=[(name, label, counts[name]) for name, label in LABELS.items() if name in counts],
         total=sum(counts.values()),

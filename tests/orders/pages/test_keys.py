@@ -46,7 +46,7 @@ class TestANewKey:
             created_at=timezone.now() - timedelta(minutes=5)
         )
         page_text = manager.post("/orders/keys/new", filled, follow=True).content.decode()
-        assert "That form had been sent before." in page_text
+        assert "This form already created the key" in page_text
         assert whole[0] not in page_text
 
     def test_of_another_form_is_another(self, acme: Shop, manager: Client) -> None:
@@ -76,7 +76,7 @@ class TestRevoking:
         assert "is revoked" in form.send().text
         first = ApiKey.objects.get(prefix=prefix).revoked_at
         with time_machine.travel(timezone.now() + timedelta(minutes=30)):
-            assert "had been revoked before" in form.send().text
+            assert "is already revoked" in form.send().text
         assert ApiKey.objects.get(prefix=prefix).revoked_at == first
         assert len(acme.mutations(mutation_type="revoke_api_key")) == 1
 

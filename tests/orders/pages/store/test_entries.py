@@ -46,7 +46,7 @@ class TestProductList:
 
         skus = re.findall(r"MUG-\d+|TEE", text(first) + text(second))
         assert skus == [f"MUG-{number:02}" for number in range(30)]
-        assert "No products match" in manager.see(f"{PRODUCTS}?search=%00%26")
+        assert "No results" in manager.see(f"{PRODUCTS}?search=%00%26")
 
     def test_shows_a_saved_product_that_is_not_on_the_first_page(self, acme, manager):
         for number in range(25):

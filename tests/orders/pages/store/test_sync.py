@@ -196,7 +196,7 @@ class TestLists:
         assert "Failing since 1 Jan 2030, 00:00 Last error HTTP 503" in health
         assert "Last reconciliation 1 Jan 2030" in health
         assert "All 2 Differs 1 Waiting 1" in section(page, "unsynced")
-        assert "Another total.Earlier store" in section(page, "unsynced")
+        assert "Another total.Previous store" in section(page, "unsynced")
         assert self.listed(viewer, BASE, orders) == {"differs", "pending"}
         assert self.listed(viewer, f"{BASE}?state=differs", orders) == {"differs"}
 

@@ -1,0 +1,60 @@
+"""Make a test purchase through the normal payment flow, with the provider's test token."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import datetime
+from hashlib import sha256
+
+import orjson
+
+from idempotency.answers import Answer, Claim
+from orders.checkouts.complete_checkout import Payment, complete_checkout
+from orders.checkouts.create_checkout import Basket, create_checkout
+from orders.errors import Invalid
+from orders.handlers.registry import amounts_of, capabilities_of
+from orders.merchants.providers import Modes, modes_of
+from orders.models import Merchant
+
+AMOUNT = 1000  # minor units
+ORDER_NUMBER_PREFIX = "TEST-"
+
+
+class NotInTestMode(Invalid):
+    """The credentials may move real money, or the provider has no reusable test token."""
+
+
+def testable_handlers(modes: Modes) -> list[str]:
+    return [name for name in modes.test if capabilities_of(name).test_token]
+
+
+def make_test_purchase(
+    *, merchant: Merchant, handler: str, claim: Claim, now: datetime
+) -> tuple[str, Answer]:
+    """Return the checkout's id and the payment's response. A repeated claim buys nothing more.
+
+    The order has a number of its own, which keeps it out of a connected store: that may be live.
+
+    Raises:
+        NotInTestMode: nothing was created.
+        Refusal: as `create_checkout` and `complete_checkout` do.
+    """
+    if handler not in testable_handlers(modes_of(merchant)):
+        raise NotInTestMode("A test purchase needs a provider with test credentials.")
+    amount = max(AMOUNT, amounts_of(handler).minimums.get(merchant.currency, 0))
+    number = ORDER_NUMBER_PREFIX + sha256(claim.key.encode()).hexdigest()[:8].upper()
+    basket = Basket(
+        currency=merchant.currency,
+        line_items=[{"name": "Test purchase", "quantity": 1, "unit_amount": amount}],
+        metadata={"merchant_order_id": number},
+    )
+    creation = replace(claim, key=f"{claim.key}:checkout", route="create_checkout", subject="")
+    checkout_id = orjson.loads(create_checkout(claim=creation, basket=basket, now=now).body)["id"]
+    response = complete_checkout(
+        claim=replace(claim, route="complete_checkout", subject=checkout_id),
+        payment=Payment(handler=handler, token=capabilities_of(handler).test_token),
+        expected_amount_total=None,
+        buyer=None,
+        now=now,
+    )
+    return checkout_id, response

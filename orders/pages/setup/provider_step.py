@@ -1,0 +1,36 @@
+"""A manager connects a payment provider."""
+
+from __future__ import annotations
+
+from django.http import HttpRequest, HttpResponse
+from django.urls import reverse
+from django.views.decorators.debug import sensitive_post_parameters, sensitive_variables
+
+from orders.pages.setup.checklist import SECTION
+from orders.people.forms.credentials_step import CredentialsStep
+from orders.people.forms.steps import serve
+from orders.people.spending.steps import own_merchant
+from orders.people.viewer import Viewer
+
+
+class ConnectProvider(CredentialsStep):
+    section, about = SECTION, "Setup"
+
+    @property
+    def back(self) -> str:
+        return reverse("pages:setup")
+
+    def sentences(self) -> list[str]:
+        return [
+            (
+                f"Payments go to the {self.label} account of these credentials. Sarvex checks them"
+                f" with {self.label} and stores them encrypted. Use test credentials to try Sarvex"
+                " without moving real money."
+            )
+        ]
+
+
+@sensitive_post_parameters()
+@sensitive_variables()
+def connect_provider(request: HttpRequest, viewer: Viewer, handler: str) -> HttpResponse:
+    return serve(request, ConnectProvider(viewer, own_merchant(viewer), handler))
