@@ -124,6 +124,12 @@ class Api:
         return document
 
 
+def new_session() -> dict[str, Any]:
+    """Return the demo's basket with a new buyer, so that it is no likely duplicate."""
+    name = secrets.token_hex(3)
+    return {**SESSION, "buyer": {"email": f"buyer-{name}@example.com", "name": f"Buyer {name}"}}
+
+
 def at_once(send: Callable[[int], Answer]) -> list[Answer]:
     """Call `send` fifty times, all let go at the same instant, and return what came back."""
     gate = threading.Barrier(REQUESTS)
@@ -180,7 +186,7 @@ def through(handler: str, merchant: Api, agent: Api, sandbox: Api) -> Row:
 
 def _purchase(merchant: Api, agent: Api, payment: dict[str, Any]) -> tuple[Row, list[Any]]:
     """Complete a new checkout fifty times; return the row without its charges, and the orders."""
-    body = json.dumps(SESSION).encode()
+    body = json.dumps(new_session()).encode()
     headers = {"Content-Type": "application/json"}
     session = merchant.read("POST", "/checkout", body=body, headers=headers)
     key = f"demo-{secrets.token_hex(8)}"
@@ -243,7 +249,8 @@ def main() -> None:
     try:
         if "stripe" in handlers:
             say(f"{intro}, straight to the provider, without a key")
-            rows.append(naive(sandbox))
+            # Another account, so that these charges stay out of the demo merchant's balance.
+            rows.append(naive(replace(sandbox, key=f"{sandbox.key}naive")))
             say(f"{intro}, to Sarvex, with one Idempotency-Key")
             rows.append(sarvex(merchant, agent, sandbox))
         say(f"{intro}, to Sarvex, for each provider")

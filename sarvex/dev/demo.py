@@ -54,6 +54,8 @@ class Demo:
     cardholder: str = ""  # at Stripe's simulator
     connected_account: str = ""
     has_catalogue: bool = False
+    samples: list[int] = field(default_factory=list)  # order numbers of those that are seeded
+    has_samples: bool = False
     woo: WooDemo = field(default_factory=WooDemo)
 
 

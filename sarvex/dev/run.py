@@ -203,6 +203,10 @@ class Stack:
         demonstration = demo.seed(self.home, self.supervisor, self.simulated)
         if self.ending.is_set():
             return
+        if "stripe" in demonstration.handlers and not demonstration.has_samples:
+            self._run_demo("sarvex.dev.samples")  # before the shop, which prints every event
+        if self.ending.is_set():
+            return
         self._start_shop()
         for handler, setting in self.api_base_settings.items():
             if handler not in self.simulated:

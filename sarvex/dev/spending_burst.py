@@ -19,12 +19,12 @@ from sarvex.dev.burst import (
     AMOUNT,
     PAYMENT,
     REQUESTS,
-    SESSION,
     UNAVAILABLE,
     Answer,
     Api,
     Failed,
     at_once,
+    new_session,
 )
 from sarvex.dev.console import say, show
 from sarvex.dev.servers import default_home
@@ -98,7 +98,7 @@ class Spender:
             issuing.configure_authorizations(timeout_ms=usual)
 
     def _purchase(self, mandate: str) -> partial[Answer]:
-        path = f"/checkout/{self.create('/checkout', SESSION)['id']}/complete"
+        path = f"/checkout/{self.create('/checkout', new_session())['id']}/complete"
         return self._by_agent(path, {**PAYMENT, "mandate": mandate})
 
     def _payout(self, mandate: str, beneficiary: str) -> partial[Answer]:

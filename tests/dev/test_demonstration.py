@@ -7,6 +7,7 @@ import os
 import re
 import signal
 import socket
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -19,6 +20,7 @@ from django.contrib.auth.password_validation import validate_password
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import demo
 from sarvex.dev.burst import PAYMENT, Api
+from sarvex.dev.samples.stories import STORIES
 from sarvex.dev.spending_burst import Spender
 from tests.dev.stacks import RunningStack
 from tests.dev.test_manage import manage
@@ -45,6 +47,14 @@ ADDRESS = {
 }
 ONE_CHARGE = [50, 50, 1, 1, 49]
 FULL_TABLE = {"naive": [50, 50, 50, 50, 0], **dict.fromkeys(["sarvex", *HANDLERS], ONE_CHARGE)}
+
+SAMPLE_STATES = {
+    *("to_ship", "shipped", "authorized", "cancelled", "authorization_lapsed"),
+    *("partially_refunded", "refunded", "refund_pending", "refund_failed"),
+    *("disputed", "dispute_lost", "inquiry", "fraud_warning"),
+    *("refused", "waiting_for_buyer", "being_checked"),
+    *("unpaid", "checkout_canceled", "checkout_expired"),
+}
 
 
 def api_keys(stack: RunningStack) -> dict[str, str]:
@@ -100,7 +110,12 @@ class TestDemonstration:
             assert requests.get(f"{control}events", timeout=PATIENCE).ok
             assert spending_totals(stack) == [50, 3, 47]
             [purchases] = re.findall(r"^  purchases +17 +(\d)", stack.printed, re.MULTILINE)
-            orders = self.orders(stack, keys["merchant"])
+            self.shows_every_state(stack)
+            orders = [
+                order
+                for order in self.orders(stack, keys["merchant"])
+                if not order["idempotency_key"].startswith("sample-")
+            ]
             assert sorted(order["payment"]["handler"] for order in orders) == sorted(
                 ["stripe"] * (1 + int(purchases)) + HANDLERS
             )
@@ -188,6 +203,41 @@ class TestDemonstration:
         finally:
             assert third.end() == 0, third.printed
 
+    @pytest.mark.full_proof
+    def test_completes_an_interrupted_seed_and_then_leaves_it_alone(self, home):
+        first = RunningStack(home)
+        first.await_line("24 of 36")
+        assert first.end() == 0, first.printed
+        # As if every step had been carried out, and none of them noted.
+        demo.write(home, replace(demo.read(home), samples=[], has_samples=False))
+
+        second = RunningStack(home).await_ready()
+        try:
+            self.shows_every_state(second)
+        finally:
+            assert second.end() == 0, second.printed
+        third = RunningStack(home).await_ready()
+
+        assert third.end() == 0, third.printed
+        assert "sample purchases" not in third.printed
+
+    def shows_every_state(self, stack):
+        assert re.search(r"seeded 36 sample purchases in [\d.]+ s", stack.printed), stack.printed
+        merchant, known = Api(stack.url, api_keys(stack)["merchant"]), demo.read(stack.home)
+
+        def state(number):
+            key = merchant.read("GET", f"/merchants/demo/idempotency-keys/sample-{number}-checkout")
+            [checkout] = set(re.findall(r"cs_[0-9a-f]{32}", json.dumps(key)))
+            return merchant.read("GET", f"/merchants/demo/purchases/{checkout}")["status_detail"]
+
+        eventually(lambda: set(map(state, STORIES)) >= SAMPLE_STATES, "every state is shown")
+        orders = self.orders(stack, known.api_keys["merchant"])
+        assert sum(order["idempotency_key"].startswith("sample-") for order in orders) == 27
+        [control] = re.findall(r"sandbox Stripe controlled at (\S+)/_sandbox/", stack.printed)
+        stripe = SandboxControl(control).connect(known.stripe_secret_key)
+        counts = {kind: len(stripe.list_all(kind)) for kind in ("refunds", "disputes", "payouts")}
+        assert counts == {"refunds": 5, "disputes": 5, "payouts": 2}
+
     def sells_from_the_catalogue(self, stack):
         agent = Api(stack.url, api_keys(stack)["agent"])
 
@@ -230,7 +280,7 @@ class TestDemonstration:
         assert "mandate_limit_exceeded" not in outcomes[0] + outcomes[1]
 
     def orders(self, stack: RunningStack, key: str) -> Any:
-        url = f"http://127.0.0.1:{stack.port}/merchants/demo/orders"
+        url = f"http://127.0.0.1:{stack.port}/merchants/demo/orders?limit=100"
         answer = requests.get(url, headers={"Authorization": f"Bearer {key}"}, timeout=PATIENCE)
         assert answer.status_code == 200
         return answer.json()["data"]

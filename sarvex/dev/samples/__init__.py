@@ -1,0 +1,1 @@
+"""Sample purchases for the demo merchant, made through the HTTP API."""

@@ -1,0 +1,105 @@
+"""One sample purchase and its steps. Every step can be repeated after an interruption."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, field
+from typing import Any
+
+from orders.sandbox.client import SandboxControl
+from sarvex.dev.burst import Answer, Api, Failed
+from sarvex.dev.demo import MERCHANT
+
+Document = dict[str, Any]
+EXPECTED_STATUSES = {200, 201, 202, 402}  # the last two: pending, and declined
+
+
+@dataclass(frozen=True)
+class Clients:
+    """The demo merchant's API clients, and its account at Stripe's simulator."""
+
+    merchant: Api
+    agent: Api
+    sandbox: SandboxControl
+    account: str
+
+    def stripe_list(self, path: str, **filters: str) -> list[Document]:
+        return self.sandbox.connect(self.account).list_all(path, **filters)
+
+
+@dataclass
+class Purchase:
+    """A checkout and, once it is paid, its order. Idempotency keys derive from `number`."""
+
+    clients: Clients
+    number: int
+    checkout_id: str = ""
+    order: Document = field(default_factory=dict)
+
+    def open(self, checkout: Document) -> None:
+        response = self._post(self.clients.merchant, "/checkout", checkout, step="checkout")
+        self.checkout_id = json.loads(response.body)["id"]
+
+    def pay(self, token: str, *, attempt: int = 1, retries: int = 0, **payment: str) -> None:
+        """Complete the checkout, then repeat the request `retries` times under the same key."""
+        path = f"/checkout/{self.checkout_id}/complete"
+        body = {"payment": {"handler": "stripe", "token": token, **payment}}
+        for _ in range(1 + retries):
+            response = self._post(self.clients.agent, path, body, step=f"payment-{attempt}")
+        if response.status == 200:
+            self.order = json.loads(response.body)
+
+    def cancel(self) -> None:
+        self._post(self.clients.merchant, f"/checkout/{self.checkout_id}/cancel", {}, step="cancel")
+
+    def act(self, verb: str, **body: Any) -> None:
+        """Capture, void, ship or refund the order."""
+        path = f"/merchants/{MERCHANT}/orders/{self.order['order_id']}/{verb}"
+        self._post(self.clients.merchant, path, body, step=verb)
+
+    def ship(self, carrier: str, tracking_number: str) -> None:
+        self.act("ship", carrier=carrier, tracking_number=tracking_number)
+
+    def expire_authorisation(self) -> None:
+        stripe = self.clients.sandbox.connect(self.clients.account)
+        if stripe.request("GET", f"payment_intents/{self._payment}")["status"] != "canceled":
+            self.clients.sandbox.expire(self._payment)
+
+    def refund_in_stripe_dashboard(self, amount: int) -> None:
+        if not self._refunds():
+            self.clients.sandbox.dashboard_refund(self._payment, amount)
+
+    def keep_refund_pending(self) -> None:
+        """Stop the simulator from completing a pending refund after a few seconds."""
+        [refund] = self._refunds()
+        if refund["status"] == "pending":
+            self.clients.sandbox.end_refund(refund["id"], "pending")
+
+    def fail_refund(self, reason: str) -> None:
+        [refund] = self._refunds()
+        if refund["status"] != "failed":
+            self.clients.sandbox.end_refund(refund["id"], "failed", failure_reason=reason)
+
+    def dispute(self, reason: str, *, status: str = "") -> None:
+        """Open a dispute, and move it on to `status` if one is given."""
+        sandbox = self.clients.sandbox
+        disputes = self.clients.stripe_list("disputes", payment_intent=self._payment)
+        dispute = disputes[0] if disputes else sandbox.dispute(self._payment, reason=reason)
+        if status and dispute["status"] != status:
+            sandbox.move_dispute(dispute["id"], status)
+
+    @property
+    def _payment(self) -> str:
+        return str(self.order["payment"]["reference"])
+
+    def _refunds(self) -> list[Document]:
+        return self.clients.stripe_list("refunds", payment_intent=self._payment)
+
+    def _post(self, api: Api, path: str, body: Document, *, step: str) -> Answer:
+        key = f"sample-{self.number}-{step}"
+        headers = {"Content-Type": "application/json", "Idempotency-Key": key}
+        response = api.post_with_retries(path, json.dumps(body).encode(), headers)
+        if response.status not in EXPECTED_STATUSES:
+            text = response.body.decode("utf-8", "replace")[:300]
+            raise Failed(f"POST {path} returned {response.status}: {text}", response.code)
+        return response
