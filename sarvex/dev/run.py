@@ -201,9 +201,8 @@ class Stack:
         demonstration = demo.prepared(self.home, self._database())
         say("the demo merchant is there" if demonstration.complete else "seeding the demo merchant")
         demonstration = demo.seed(self.home, self.supervisor, self.simulated)
-        if self.ending.is_set():
-            return
-        if "stripe" in demonstration.handlers and not demonstration.has_samples:
+        lacks_samples = "stripe" in demonstration.handlers and not demonstration.has_samples
+        if lacks_samples and not self.ending.is_set():
             self._run_demo("sarvex.dev.samples")  # before the shop, which prints every event
         if self.ending.is_set():
             return

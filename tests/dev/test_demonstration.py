@@ -20,6 +20,7 @@ from django.contrib.auth.password_validation import validate_password
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import demo
 from sarvex.dev.burst import PAYMENT, Api
+from sarvex.dev.samples.purchase import Clients, Purchase
 from sarvex.dev.samples.stories import STORIES
 from sarvex.dev.spending_burst import Spender
 from tests.dev.stacks import RunningStack
@@ -223,20 +224,22 @@ class TestDemonstration:
 
     def shows_every_state(self, stack):
         assert re.search(r"seeded 36 sample purchases in [\d.]+ s", stack.printed), stack.printed
-        merchant, known = Api(stack.url, api_keys(stack)["merchant"]), demo.read(stack.home)
+        known = demo.read(stack.home)
+        merchant = Api(stack.url, known.api_keys["merchant"])
+        [control] = re.findall(r"sandbox Stripe controlled at (\S+)/_sandbox/", stack.printed)
+        clients = Clients(merchant, merchant, SandboxControl(control), known.stripe_secret_key)
 
         def state(number):
-            key = merchant.read("GET", f"/merchants/demo/idempotency-keys/sample-{number}-checkout")
-            [checkout] = set(re.findall(r"cs_[0-9a-f]{32}", json.dumps(key)))
-            return merchant.read("GET", f"/merchants/demo/purchases/{checkout}")["status_detail"]
+            purchase = Purchase(clients, number)
+            STORIES[number].open(purchase)  # a replay, which returns the checkout
+            path = f"/merchants/demo/purchases/{purchase.checkout_id}"
+            return merchant.read("GET", path)["status_detail"]
 
         eventually(lambda: set(map(state, STORIES)) >= SAMPLE_STATES, "every state is shown")
         orders = self.orders(stack, known.api_keys["merchant"])
         assert sum(order["idempotency_key"].startswith("sample-") for order in orders) == 27
-        [control] = re.findall(r"sandbox Stripe controlled at (\S+)/_sandbox/", stack.printed)
-        stripe = SandboxControl(control).connect(known.stripe_secret_key)
-        counts = {kind: len(stripe.list_all(kind)) for kind in ("refunds", "disputes", "payouts")}
-        assert counts == {"refunds": 5, "disputes": 5, "payouts": 2}
+        counts = [len(clients.stripe_list(kind)) for kind in ("refunds", "disputes", "payouts")]
+        assert counts == [5, 5, 2]
 
     def sells_from_the_catalogue(self, stack):
         agent = Api(stack.url, api_keys(stack)["agent"])

@@ -24,10 +24,13 @@ class Story:
     currency: str = "usd"
     expires_in: int = 7 * 86_400
 
-    def play(self, purchase: Purchase) -> None:
+    def open(self, purchase: Purchase) -> None:
         checkout = basket(self.buyer, currency=self.currency)
         checkout |= {"capture": self.capture, "expires_in": self.expires_in}
         purchase.open({**checkout, "metadata": {"merchant_order_id": str(purchase.number)}})
+
+    def play(self, purchase: Purchase) -> None:
+        self.open(purchase)
         for next_step in self.steps:
             next_step(purchase)
 
