@@ -314,6 +314,14 @@ class ShipInput(Members):
     despite_failed_capture = Truth(required=False)
 
 
+class ShippingInput(Members):
+    """Corrected shipping details. Send at least one field; an address replaces the old one."""
+
+    carrier = Text(required=False, allow_null=True, most=100)
+    tracking_number = Text(required=False, allow_null=True, most=200)
+    shipping_address = Address(required=False)
+
+
 class RefundInput(Members):
     """Parameters for a refund. Omit `amount` to refund the full remaining amount."""
 

@@ -9,7 +9,7 @@ from drf_spectacular.utils import OpenApiResponse
 
 from orders.api import examples
 from orders.api.document_schemas import schema_of
-from orders.api.inputs import CaptureInput, ConfirmInput, RefundInput, ShipInput
+from orders.api.inputs import CaptureInput, ConfirmInput, RefundInput, ShipInput, ShippingInput
 from orders.api.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
 from orders.api.schemas import EMPTY_OBJECT, LOST, PAGE, PREFER, key_parameter, query, sent
 from orders.core.documents import OperationWithOrderDocument, OrderDocument, PurchaseDocument
@@ -146,6 +146,18 @@ SHIP_ORDER = _verb(
     example=examples.SHIP,
     order=examples.SHIPPED_ORDER,
     codes=("operation_in_progress",),
+)
+UPDATE_SHIPPING = _verb(
+    "updateOrderShipping",
+    "Correct an order's shipping details",
+    description=(
+        "Corrects the shipping address, or the carrier and tracking number of a `shipped` order,"
+        " and sends `sync.order.updated`. Omitted fields keep their values; `null` clears the"
+        " carrier or tracking number."
+    ),
+    request=ShippingInput,
+    example=examples.SHIP,
+    order=examples.SHIPPED_ORDER,
 )
 CAPTURE_ORDER = _money_verb(
     "captureOrder",

@@ -1,4 +1,4 @@
-"""POST /merchants/{m}/orders/{id}/confirm, …/capture, …/ship, …/refund and …/void."""
+"""POST /merchants/{m}/orders/{id}/confirm, …/capture, …/ship, …/shipping, …/refund and …/void."""
 
 from __future__ import annotations
 
@@ -25,6 +25,7 @@ from orders.api.inputs import (
     NothingInput,
     RefundInput,
     ShipInput,
+    ShippingInput,
     validated,
 )
 from orders.core import access
@@ -32,6 +33,7 @@ from orders.errors import Invalid
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order
 from orders.fulfilment.ship_order import ship_order
+from orders.fulfilment.update_shipping import update_shipping
 from orders.fulfilment.void_order import void_order
 from orders.models import Order
 from orders.payments import keys
@@ -123,6 +125,16 @@ class ShipOrder(OrderVerb):
             despite_failed_capture=request.fields.get("despite_failed_capture", False),
             now=request.now,
         )
+
+
+@extend_schema_view(post=extend_schema(**schemas.UPDATE_SHIPPING))
+class UpdateShipping(OrderVerb):
+    """Correct the carrier, tracking number or shipping address; 200 with the order."""
+
+    route, form, requires_body = "update_shipping", ShippingInput, True
+
+    def do(self, request: VerbRequest) -> Answer:
+        return update_shipping(claim=request.claim, changes=request.fields, now=request.now)
 
 
 @extend_schema_view(post=extend_schema(**schemas.CAPTURE_ORDER))

@@ -42,6 +42,7 @@ urlpatterns = [
     path(f"{M}/orders/<order:order_id>/confirm", order_verbs.ConfirmOrder.as_view()),
     path(f"{M}/orders/<order:order_id>/capture", order_verbs.CaptureOrder.as_view()),
     path(f"{M}/orders/<order:order_id>/ship", order_verbs.ShipOrder.as_view()),
+    path(f"{M}/orders/<order:order_id>/shipping", order_verbs.UpdateShipping.as_view()),
     path(f"{M}/orders/<order:order_id>/refund", order_verbs.RefundOrder.as_view()),
     path(f"{M}/orders/<order:order_id>/void", order_verbs.VoidOrder.as_view()),
     path(f"{M}/purchases/<purchase:purchase_id>", purchases.ReadPurchase.as_view()),

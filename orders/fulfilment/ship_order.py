@@ -17,6 +17,7 @@ from orders.core.order_rules import (
 )
 from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Refusal
+from orders.fulfilment.tracking_numbers import refuse_damaged
 from orders.payments import balance, keys
 from orders.payments.keys import Change
 from orders.payments.modify import note_refusal, order_of
@@ -44,11 +45,13 @@ def ship_order(
         AmountDisputedChanged: another amount is disputed than the person has seen.
         BeingRefunded: all of the money is, or may be, going back; not with `despite_refund`.
         ClosedAfterRestore: its money may have gone back before the database was restored.
+        Invalid: a spreadsheet has damaged the tracking number.
         NotFound, KeyReused
     """
 
     def ship(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
+        refuse_damaged(tracking_number)
         refuse_after_restore(order.merchant)
         refuse_unless_allowed(order, "ship")
         refuse_other_disputed(order, expected_amount_disputed)

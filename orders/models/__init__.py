@@ -30,7 +30,7 @@ from orders.models.refund_requests import RefundRequest
 from orders.models.reservations import MandateDay, Reservation
 from orders.models.saved_views import SavedView
 from orders.models.search import NameWord
-from orders.models.shipments import ShipmentBatch, ShipmentLine
+from orders.models.shipments import ShipmentBatch, ShipmentLine, ShippingCorrection
 from orders.models.stock import StockHold
 from orders.models.stores import Store, StoreOrder
 from orders.models.webhooks import WebhookAttempt, WebhookDelivery, WebhookEndpoint
@@ -78,6 +78,7 @@ __all__ = [
     "SavedView",
     "ShipmentBatch",
     "ShipmentLine",
+    "ShippingCorrection",
     "ShippingOption",
     "StockHold",
     "Store",

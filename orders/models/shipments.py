@@ -1,4 +1,4 @@
-"""Shipments: orders that a person ships together, each by itself."""
+"""Shipments: orders that a person ships together, and corrections of shipping details."""
 
 from __future__ import annotations
 
@@ -12,13 +12,14 @@ class ShipmentBatch(models.Model):
     """Orders that somebody ships together, once they have seen what each line will do.
 
     `id` is the intent from which the idempotency key of every line is derived. `actor` is the
-    person as records name them; nobody else sees it.
+    person as records name them; nobody else sees it. `source` is the pasted text, for editing.
     """
 
     id = models.UUIDField(primary_key=True)
     actor = models.CharField(max_length=255)
     created_at = models.DateTimeField(db_default=Now())
     confirmed_at = models.DateTimeField(null=True)
+    source = models.TextField(blank=True, default="", db_default="")
 
     class Meta:
         verbose_name_plural = "shipment batches"
@@ -29,7 +30,10 @@ class ShipmentBatch(models.Model):
 
 
 class ShipmentLine(models.Model):
-    """One line of a batch. `text` is how it was written, `detail` why it is not shipped."""
+    """One row of a batch. `text` names its order, and `detail` says why it is not shipped.
+
+    A row with a `warning` is left out until the user chooses to ship it anyway.
+    """
 
     class Status(models.TextChoices):
         """ready → shipped or refused; what cannot be shipped is left out from the start."""
@@ -52,6 +56,7 @@ class ShipmentLine(models.Model):
     tracking_number = models.CharField(max_length=200, blank=True)
     status = models.CharField(max_length=10, choices=Status, default=Status.READY)
     detail = models.TextField(blank=True)
+    warning = models.TextField(blank=True, default="", db_default="")
 
     class Meta:
         constraints = [
@@ -60,3 +65,28 @@ class ShipmentLine(models.Model):
 
     def __str__(self) -> str:
         return f"{self.batch_id} {self.number}"
+
+
+class ShippingCorrection(models.Model):
+    """The old and new values of a change to an order's carrier, tracking number or address.
+
+    It outlives its audit entry, `mutation_id`, because a dispute can come later.
+    """
+
+    MUTATION_TYPE = "update_shipping"
+
+    id = models.BigAutoField(primary_key=True)
+    order = models.ForeignKey(
+        Order, on_delete=models.PROTECT, related_name="shipping_corrections", db_index=False
+    )
+    mutation_id = models.CharField(max_length=40)
+    previous = models.JSONField()
+    corrected = models.JSONField()
+    actor = models.CharField(max_length=255)
+    created_at = models.DateTimeField(db_default=Now())
+
+    class Meta:
+        indexes = [models.Index(fields=["order"], name="shipping_corrections_by_order")]
+
+    def __str__(self) -> str:
+        return self.mutation_id

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from orders import currencies
-from orders.stores.catalogue.spreadsheet import Row, UnreadableFile, column_letter
+from orders.base.spreadsheet import Row, UnreadableFile, column_letter
 
 # The documented heading of each column, and its synonyms.
 SYNONYMS = {

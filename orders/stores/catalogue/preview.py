@@ -8,11 +8,11 @@ from typing import Any
 
 from django.db.models import QuerySet
 
+from orders.base.spreadsheet import MAX_FILE_SIZE, Problem, UnreadableFile
 from orders.currencies import format_amount
 from orders.models import Merchant, Product
 from orders.stores.catalogue.columns import excerpt
 from orders.stores.catalogue.product_file import FIELDS, ProductFile, Progress, read_products
-from orders.stores.catalogue.spreadsheet import MAX_FILE_SIZE, Problem, UnreadableFile
 
 __all__ = ["MAX_FILE_SIZE", "ImportReport", "Sample", "preview_import"]
 

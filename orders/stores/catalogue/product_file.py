@@ -8,6 +8,14 @@ from dataclasses import dataclass, field
 from functools import cache, partial
 from typing import Any
 
+from orders.base.spreadsheet import (
+    SAVE_AS_CSV,
+    UNDECODABLE,
+    Problem,
+    Sheet,
+    UnreadableFile,
+    read_sheet,
+)
 from orders.stores.catalogue import cells
 from orders.stores.catalogue.columns import (
     column_label,
@@ -19,14 +27,6 @@ from orders.stores.catalogue.columns import (
 )
 from orders.stores.catalogue.fields import clean
 from orders.stores.catalogue.shop_exports import without_shop_layout
-from orders.stores.catalogue.spreadsheet import (
-    SAVE_AS_CSV,
-    UNDECODABLE,
-    Problem,
-    Sheet,
-    UnreadableFile,
-    read_sheet,
-)
 
 # Called with a stage's name, the rows done and the total.
 Progress = Callable[[str, int, int], None]

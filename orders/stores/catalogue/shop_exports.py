@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from orders.base.spreadsheet import Row, Sheet
 from orders.stores.catalogue.columns import heading_key
-from orders.stores.catalogue.spreadsheet import Row, Sheet
 
 
 def without_shop_layout(sheet: Sheet, columns: dict[str, int]) -> Sheet:

@@ -43,6 +43,7 @@ def ask_orders(shop: Shop, stripe: SandboxControl) -> None:
     order, _likely_duplicate = shop.bought(buyer=buyer), shop.bought(buyer=buyer)
     for verb in ("confirm", "ship", "refund"):
         shop.ask(order, verb)
+    shop.ask(order, "shipping", {"carrier": "UPS"})
     for verb in ("capture", "void"):
         shop.ask(shop.bought(capture="manual"), verb)
         shop.ask(shop.bought(capture="manual"), verb, headers=LATER)

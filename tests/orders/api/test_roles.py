@@ -66,6 +66,7 @@ ROUTES = {
             ("confirm", 409),
             ("capture", 409),
             ("ship", 200),
+            ("shipping", 400),  # it needs a field
             ("refund", 200),
             ("void", 409),
         )

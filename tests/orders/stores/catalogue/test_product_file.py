@@ -4,8 +4,8 @@ import codecs
 
 import pytest
 
+from orders.base.spreadsheet import UnreadableFile
 from orders.stores.catalogue.product_file import read_products
-from orders.stores.catalogue.spreadsheet import UnreadableFile
 
 HEADER = "sku,name,price,stock\n"
 PLAIN = HEADER + "TEE-M,Café tee,1234.50,1000\nMUG,Mug,9.00,\n"

@@ -69,16 +69,17 @@ class Sheet:
     notes: list[str]
 
 
-def read_sheet(content: bytes, *, score: Callable[[list[str]], int]) -> Sheet:
+def read_sheet(
+    content: bytes, *, score: Callable[[list[str]], int], delimiters: str = DELIMITERS
+) -> Sheet:
     """Return a file's table. The header is the first of the top rows with the highest `score`.
 
     Raises:
         UnreadableFile
     """
-    text, notes = _decode(content)
+    text, notes = decode(content)
     # The default of 128 KiB would fail on a long cell even in a column that nobody reads.
     csv.field_size_limit(max(csv.field_size_limit(), MAX_FILE_SIZE))
-    delimiters = DELIMITERS
     if declared := _SEP_LINE.match(text):
         text, delimiters = text[declared.end() :], declared["delimiter"]
     top = text[:1_000_000]
@@ -99,7 +100,8 @@ def column_letter(index: int) -> str:
     return (column_letter(index // 26 - 1) if index >= 26 else "") + chr(ord("A") + index % 26)
 
 
-def _decode(content: bytes) -> tuple[str, list[str]]:
+def decode(content: bytes) -> tuple[str, list[str]]:
+    """Return a file's text, and notes on its encoding. Raises `UnreadableFile`."""
     if len(content) > MAX_FILE_SIZE:
         raise UnreadableFile(f"The file is larger than {MAX_FILE_SIZE >> 20} MB. Split it.")
     for signature, name in OTHER_FORMATS.items():
