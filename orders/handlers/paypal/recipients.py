@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import re
 
+import phonenumbers
 from django.core.exceptions import ValidationError
+from phonenumbers import PhoneNumberFormat, ValidationResult
 
 from orders.base.emails import validate_email
 from orders.handlers.payouts import InvalidDestination
 
 MAX_EMAIL_LENGTH = 127
-PHONE = re.compile(r"\+[1-9][0-9]{6,14}")
-PHONE_PUNCTUATION = re.compile(r"[ ().-]")
+# The library would also read letters as keypad digits, and drop an extension or other text.
+PHONE_CHARACTERS = re.compile(r"[0-9+ ().-]+")
 # At least one letter, so that a phone number without its plus sign is never taken for an ID.
 PAYPAL_ID = re.compile(r"(?=.*[A-Z])[A-Z0-9]{13}")
 
@@ -23,9 +25,7 @@ def clean(destination: str) -> str:
         return _clean_email(destination)
     if PAYPAL_ID.fullmatch(destination):
         return destination
-    # In "+44 (0)20 ...", the zero is dialled only within the country.
-    phone = PHONE_PUNCTUATION.sub("", destination.replace("(0)", ""))
-    if PHONE.fullmatch(phone):
+    if phone := _clean_phone(destination):
         return phone
     raise InvalidDestination(
         "A PayPal recipient is an email address, a phone number with its country code"
@@ -43,8 +43,21 @@ def type_of(destination: str) -> str:
 def from_receiver(recipient_type: str, receiver: str) -> str:
     """Return the destination of an item, whose `receiver` PayPal may have reformatted."""
     if recipient_type == "PHONE":
-        return "+" + re.sub("[^0-9]", "", receiver)
+        return "+" + phonenumbers.normalize_digits_only(receiver)
     return receiver.lower() if "@" in receiver else receiver
+
+
+def _clean_phone(text: str) -> str:
+    """Return an international number in E.164, or "" if no number of its country has its length."""
+    if not PHONE_CHARACTERS.fullmatch(text) or not text.lstrip("( ").startswith("+"):
+        return ""
+    try:
+        number = phonenumbers.parse(text)
+    except phonenumbers.NumberParseException:
+        return ""
+    if phonenumbers.is_possible_number_with_reason(number) != ValidationResult.IS_POSSIBLE:
+        return ""
+    return phonenumbers.format_number(number, PhoneNumberFormat.E164)
 
 
 def _clean_email(address: str) -> str:
