@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
 from django.db.models import CharField, Exists, ExpressionWrapper, OuterRef, QuerySet, Subquery
@@ -90,18 +90,19 @@ def lines_of_keys(merchant_id: str, keys: Iterable[str], *, at_most: int) -> lis
     )
 
 
-def lines_of_attempt(mutation_id: str, *, merchants: list[str]) -> list[MutationAttempt]:
-    """Return an attempt's lines, oldest first, where it was made at one of these merchants."""
-    lines = MutationAttempt.objects.filter(mutation_id=mutation_id, merchant_id__in=merchants)
-    return list(lines.order_by("id"))
+def lines_of_attempt(mutation_id: str, *, merchants: Sequence[str] | None) -> list[MutationAttempt]:
+    """Return an attempt's lines, oldest first, at these merchants or, with None, at any."""
+    return list(_lines_at(merchants).filter(mutation_id=mutation_id).order_by("id"))
 
 
 def lines_of_request(
-    request_id: str, *, merchants: list[str], at_most: int
+    request_id: str, *, merchants: Sequence[str] | None, at_most: int
 ) -> list[MutationAttempt]:
-    """Return the lines that one request wrote at these merchants, oldest first."""
-    return list(
-        MutationAttempt.objects.filter(request_id=request_id, merchant_id__in=merchants)
-        .exclude(request_id="")
-        .order_by("id")[:at_most]
-    )
+    """Return the lines that one request wrote at these merchants (None: any), oldest first."""
+    lines = _lines_at(merchants).filter(request_id=request_id).exclude(request_id="")
+    return list(lines.order_by("id")[:at_most])
+
+
+def _lines_at(merchants: Sequence[str] | None) -> QuerySet[MutationAttempt]:
+    lines = MutationAttempt.objects.all()
+    return lines if merchants is None else lines.filter(merchant_id__in=merchants)

@@ -66,11 +66,13 @@ def query(
     merchants: Iterable[str] | None = None,
     whole: bool = False,
     similar: Mapping[str, Iterable[str]] | None = None,
+    also: str = "",
 ) -> str:
     """Return the text search query for rows that have every word of a text; empty without words.
 
     A word is found by its beginning, or only as a `whole` one, and an id by its end. Words of
-    `similar`, which are `names_in` the text, are found by any of theirs, too.
+    `similar`, which are `names_in` the text, are found by any of theirs, too. Rows must
+    `also` match that query, if there is one.
     """
     pieces = _folded(text).split()
     terms = [
@@ -80,16 +82,23 @@ def query(
         for piece in pieces
         if (term := _term(piece, len(pieces) == 1, whole))
     ]
-    if not terms:
+    if not terms and not also:
         return ""
     found = " & ".join(terms)
     together = _ending(text)
     if len(pieces) > 1 and len(together) >= 2 * SHORTEST_ENDING and _has_digit(together):
-        found = f"({found}) | '<{together}':*"  # an id that is written with spaces
+        found = f"({found}) | {id_term(text)}"  # an id that is written with spaces
+    if also:
+        found = f"({found}) & ({also})" if found else also
     if merchants is None:
         return found
     own = " | ".join([f"'={merchant}'" for merchant in merchants])
     return f"({found}) & ({own})" if own else ""
+
+
+def id_term(text: str, *, whole: bool = False) -> str:
+    """Return the query for ids that end with a text, or that are the `whole` of it."""
+    return f"'<{_ending(text)}'{'' if whole else ':*'}"
 
 
 def names_in(text: str) -> set[str]:
@@ -163,7 +172,7 @@ def _term(piece: str, is_alone: bool, whole: bool) -> str:
     if len(words) > 1:
         ways.append(_whole(joined) if whole else _beginning(joined))
     if len(joined) >= SHORTEST_ENDING and joined.isascii() and (is_alone or _has_digit(joined)):
-        ways.append(f"'<{_ending(joined)}':*")
+        ways.append(id_term(joined))
     return _any(ways)
 
 

@@ -1,13 +1,13 @@
 """Exact look-ups by any id, each of them one probe of an index.
 
-Most indexes by id begin with the merchant. Who may see every merchant asks for each of them in
-the same statement, which costs one probe a merchant and no further index.
+`merchants` is None for staff, who search all merchants: see `orders.search.merchant_scope`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
+from typing import TypeVar
 
 from django.conf import settings
 from django.db.models import Case, Model, Q, QuerySet, Value, When
@@ -32,7 +32,7 @@ from orders.base.id_formats import (
     unquoted,
 )
 from orders.base.inline import Inline
-from orders.core.key_aliases import expand_key
+from orders.core.key_aliases import aliased_checkout, expand_key
 from orders.handlers.registry import capabilities_of, known_handlers
 from orders.models import (
     ApiKey,
@@ -47,6 +47,9 @@ from orders.models import (
 from orders.models.buyers import BuyerEmail, RequestedBuyerEmail
 from orders.models.checkouts import MerchantOrderId
 from orders.models.orders import request_digits
+from orders.search.merchant_scope import Merchants, owned_by, probing
+
+Row = TypeVar("Row", bound=Model)
 
 MOST = 200
 # The foreign key from an operation, by id prefix.
@@ -100,23 +103,26 @@ def scope(merchant_id: str | None) -> list[str]:
     return list(Merchant.objects.values_list("id", flat=True))
 
 
-def named_by(text: str, *, merchants: list[str]) -> Named:
+def named_by(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = ()) -> Named:
     """Return everything at these merchants that has this id, of whatever kind the id is.
 
     An idempotency key and the merchant's own order id may look like anything, so they are asked
     for in any case; a request id only when nothing else has the text. The merchant's own id is
-    found as it is written, and all in capitals or all in small letters.
+    found as it is written, and all in capitals or all in small letters, and so are the
+    `order_numbers`.
     """
     text = unquoted(text)
     if matches := _by_our_name(text, merchants):
         return matches
     matches = _by_shape(text, merchants) if KEY.fullmatch(text) else Named()
-    spellings = sorted({text, text.upper(), text.lower()})
-    orders = Order.objects.filter(merchant_id__in=merchants, merchant_order_id__in=spellings)
+    spellings = sorted(
+        {each for name in (text, *order_numbers) for each in (name, name.upper(), name.lower())}
+    )
+    orders = Order.objects.filter(owned_by(merchants), merchant_order_id__in=spellings)
     matches.order_ids.update(orders.values_list("id", flat=True)[:MOST])
     checkout_ids = {checkout.id for checkout in matches.checkouts}
     checkouts = CheckoutSession.objects.filter(
-        In(MerchantOrderId("metadata"), spellings), merchant_id__in=merchants
+        In(MerchantOrderId("metadata"), spellings), owned_by(merchants)
     )
     matches.checkouts.extend(
         row for row in _unsettled_first(checkouts) if row.id not in checkout_ids
@@ -126,24 +132,24 @@ def named_by(text: str, *, merchants: list[str]) -> Named:
     return matches
 
 
-def has_email(email: str, *, merchants: list[str]) -> Q:
+def has_email(email: str, *, merchants: Merchants) -> Q:
     """Return the condition that the buyer's whole address is this one, in any case."""
-    return Q(Exact(BuyerEmail("buyer"), Lower(Value(email))), merchant_id__in=merchants)
+    return Q(Exact(BuyerEmail("buyer"), Lower(Value(email)))) & probing(merchants)
 
 
-def checkouts_of_buyer(email: str, *, merchants: list[str]) -> list[CheckoutSession]:
+def checkouts_of_buyer(email: str, *, merchants: Merchants) -> list[CheckoutSession]:
     """Return the checkouts of an address, whether it came with the basket or with its payment.
 
     Those of which money may have moved come first, however old they are; the rest newest first.
     """
     charges = Operation.objects.filter(
         Exact(RequestedBuyerEmail("handler_request"), Lower(Value(email))),
-        merchant_id__in=merchants,
+        probing(merchants),
     )
     # Asked for in an order, PostgreSQL may walk through all charges in that order.
     tried = set(charges.order_by().values_list("checkout_id", flat=True)[:MOST_OF_BUYER])
-    condition = Q(Exact(BuyerEmail("buyer"), Lower(Value(email)))) | Q(id__in=sorted(tried))
-    return _unsettled_first(CheckoutSession.objects.filter(condition, merchant_id__in=merchants))
+    condition = has_email(email, merchants=merchants) | Q(id__in=sorted(tried))
+    return _unsettled_first(CheckoutSession.objects.filter(condition))
 
 
 def _unsettled_first(rows: QuerySet[CheckoutSession]) -> list[CheckoutSession]:
@@ -151,12 +157,12 @@ def _unsettled_first(rows: QuerySet[CheckoutSession]) -> list[CheckoutSession]:
     return list(rows.order_by(completing, "-created_at", "-id")[:MOST])
 
 
-def _by_our_name(text: str, merchants: list[str]) -> Named:
+def _by_our_name(text: str, merchants: Merchants) -> Named:
     """Return what an attempt, an event or an API key of ours leads to, and itself."""
     if ATTEMPT_ID.fullmatch(text) and (lines := lines_of_attempt(text, merchants=merchants)):
         return _touched(_trace_of(lines, []), merchants, others=lines[-1:])
     if EVENT_ID.fullmatch(text):
-        events = OutboxEvent.objects.filter(event_id=text, merchant__in=merchants)
+        events = OutboxEvent.objects.filter(owned_by(merchants), event_id=text)
         if event := events.first():
             subjects = {event.subject}
             trace = _Trace(
@@ -164,17 +170,16 @@ def _by_our_name(text: str, merchants: list[str]) -> Named:
             )
             return _touched(trace, merchants, others=[event])
     if API_KEY.fullmatch(text):
-        keys = ApiKey.objects.filter(prefix=text, merchant_id__in=merchants)
+        keys = ApiKey.objects.filter(owned_by(merchants), prefix=text)
         return Named(others=list(keys.defer("hash")))
     return Named()
 
 
-def _by_shape(text: str, merchants: list[str]) -> Named:
-    named_keys = expand_key(text, merchants=merchants)
-    operations = Q(idempotency_key__in=named_keys)
-    orders = Q(idempotency_key__in=named_keys)
-    movements = _lost_refunds(text, merchants)
-    orphans = _lost_charges(text, merchants)
+def _by_shape(text: str, merchants: Merchants) -> Named:
+    named_keys = _expanded(text, merchants)
+    operations = orders = Q(idempotency_key__in=named_keys) & probing(merchants)
+    movements = _lost_refunds(named_keys, merchants)
+    orphans = _lost_charges(text, named_keys, merchants)
     # The operation that recovered a charge stands for whatever the charge was called.
     recovered = {charge.operation_id for charge in orphans if charge.checkout_session_id != text}
     operations |= Q(id__in=recovered)
@@ -187,7 +192,7 @@ def _by_shape(text: str, merchants: list[str]) -> Named:
     if CHECKOUT_ID.fullmatch(text):
         orders |= Q(checkout_id=text)
     if HANDLER_KEY.fullmatch(text):
-        by_handler_key = Operation.objects.filter(merchant_id__in=merchants, handler_key=text)
+        by_handler_key = Operation.objects.filter(probing(merchants), handler_key=text)
         by_handler_key = by_handler_key.filter(handler__in=list(settings.PAYMENT_HANDLERS))
         operations |= Q(id__in=list(by_handler_key.values_list("id", flat=True)[:MOST]))
     if _may_be_provider_id(text):
@@ -199,11 +204,11 @@ def _by_shape(text: str, merchants: list[str]) -> Named:
         operations |= ~Q(contradicted_by=Inline("")) & Q(contradicted_by=text)
         orders |= Q(payment_reference__in=sorted(payments))
     matching = list(
-        Operation.objects.filter(operations, merchant_id__in=merchants).order_by("-id")[:MOST]
+        Operation.objects.filter(operations, owned_by(merchants)).order_by("-id")[:MOST]
     )
     orders |= Q(id__in={row.order_id for row in [*matching, *movements]} - {None})
     keys = {*named_keys, *(operation.idempotency_key for operation in matching)} - {""}
-    ids = Order.objects.filter(orders, merchant_id__in=merchants).values_list("id", flat=True)
+    ids = Order.objects.filter(orders, owned_by(merchants)).values_list("id", flat=True)
     return Named(
         operations=matching,
         checkouts=_checkouts(
@@ -216,6 +221,12 @@ def _by_shape(text: str, merchants: list[str]) -> Named:
     )
 
 
+def _expanded(key: str, merchants: Merchants) -> list[str]:
+    if aliased_checkout(key) is None:
+        return [key]
+    return expand_key(key, merchants=scope(None) if merchants is None else list(merchants))
+
+
 def _may_be_provider_id(text: str) -> bool:
     """Whether a text has the format of any handler's ids. Without a prefix, it may be a name."""
     patterns = [
@@ -226,37 +237,40 @@ def _may_be_provider_id(text: str) -> bool:
     return any(pattern and pattern.fullmatch(text) for pattern in patterns)
 
 
-def _lost_charges(text: str, merchants: list[str]) -> list[OrphanCharge]:
+def _lost_charges(text: str, keys: list[str], merchants: Merchants) -> list[OrphanCharge]:
     """Return the charges of this name whose purchase the database had lost."""
     names = Q(reference=text) | Q(operation_name=text) | Q(planned_order_id=text.lower())
-    names |= Q(checkout_session_id=text) | Q(request_digits__in=_digits(text, merchants))
-    orphans = OrphanCharge.objects.filter(names, merchant_id__in=merchants)
-    return list(orphans.order_by("-id")[:MOST])
+    orphans = OrphanCharge.objects.filter(owned_by(merchants))
+    names |= Q(checkout_session_id=text) | Q(request_digits__in=_digits(keys, orphans, merchants))
+    return list(orphans.filter(names).order_by("-id")[:MOST])
 
 
-def _lost_refunds(text: str, merchants: list[str]) -> list[ExternalMovement]:
+def _lost_refunds(keys: list[str], merchants: Merchants) -> list[ExternalMovement]:
     """Return the refunds of this key whose request the database has lost."""
-    refunds = ExternalMovement.objects.filter(merchant_id__in=merchants, operation=None)
-    matching = refunds.filter(request_digits__in=_digits(text, merchants))
+    is_lost = ~Q(request_digits=Inline("")) & Q(operation=None)
+    refunds = ExternalMovement.objects.filter(owned_by(merchants), is_lost)
+    matching = refunds.filter(request_digits__in=_digits(keys, refunds, merchants))
     return list(matching.select_related("order").order_by("-id")[:MOST])
 
 
-def _digits(key: str, merchants: list[str]) -> list[str]:
-    """Return what followed from a key at each merchant: all that is left of a lost one."""
+def _digits(keys: list[str], lost: QuerySet[Row], merchants: Merchants) -> list[str]:
+    """Return each key's digest at each merchant with `lost` rows: all that is left of the key."""
+    if merchants is None:
+        merchants = list(lost.order_by().values_list("merchant", flat=True).distinct())
     return [
         request_digits(merchant=merchant, key=name, generation=0)
-        for name in expand_key(key, merchants=merchants)
+        for name in keys
         for merchant in merchants
     ]
 
 
-def _touched(trace: _Trace, merchants: list[str], others: Sequence[Model] = ()) -> Named:
-    rows = Operation.objects.filter(merchant_id__in=merchants, id__in=sorted(trace.operation_ids))
+def _touched(trace: _Trace, merchants: Merchants, others: Sequence[Model] = ()) -> Named:
+    rows = Operation.objects.filter(owned_by(merchants), id__in=sorted(trace.operation_ids))
     operations = list(rows.order_by("-id")[:MOST])
     order_ids = trace.order_ids | {row.order_id for row in operations if row.order_id}
     orders = Order.objects.filter(
         Q(id__in=sorted(order_ids)) | Q(checkout_id__in=sorted(trace.checkout_ids)),
-        merchant_id__in=merchants,
+        owned_by(merchants),
     )
     return Named(
         operations=operations,
@@ -267,12 +281,12 @@ def _touched(trace: _Trace, merchants: list[str], others: Sequence[Model] = ()) 
     )
 
 
-def _trace(text: str, merchants: list[str]) -> _Trace:
+def _trace(text: str, merchants: Merchants) -> _Trace:
     lines = lines_of_request(text, merchants=merchants, at_most=MOST)
-    arrivals = Arrival.objects.filter(merchant__in=merchants)
+    arrivals = Arrival.objects.all()
     # A key under which nothing was begun is known by what it was refused for.
-    by_key = arrivals.filter(key__in=expand_key(text, merchants=merchants))
-    row_sets = [arrivals.filter(request_id=text)[:MOST], by_key[:MOST]]
+    by_key = arrivals.filter(probing(merchants), key__in=_expanded(text, merchants))
+    row_sets = [arrivals.filter(owned_by(merchants), request_id=text)[:MOST], by_key[:MOST]]
     return _trace_of(lines, [arrival for rows in row_sets for arrival in rows])
 
 
@@ -287,30 +301,30 @@ def _trace_of(lines: list[MutationAttempt], arrivals: list[Arrival]) -> _Trace:
     )
 
 
-def _events(text: str, merchants: list[str]) -> list[ProviderEvent]:
+def _events(text: str, merchants: Merchants) -> list[ProviderEvent]:
     """Return the provider's events with this id, or about the thing with this id."""
-    rows = ProviderEvent.objects.filter(merchant_id__in=merchants)
+    rows = ProviderEvent.objects.all()
     if text.startswith("evt_"):
         handlers = list(settings.PAYMENT_HANDLERS)
-        return list(rows.filter(handler__in=handlers, event_id=text)[:MOST])
-    return list(rows.filter(reference=text)[:MOST])
+        return list(rows.filter(probing(merchants), handler__in=handlers, event_id=text)[:MOST])
+    return list(rows.filter(owned_by(merchants), reference=text)[:MOST])
 
 
-def _movements(text: str, merchants: list[str]) -> list[ExternalMovement]:
-    rows = ExternalMovement.objects.filter(merchant_id__in=merchants, reference=text)
+def _movements(text: str, merchants: Merchants) -> list[ExternalMovement]:
+    rows = ExternalMovement.objects.filter(owned_by(merchants), reference=text)
     return list(rows.select_related("order").order_by("-id")[:MOST])
 
 
-def _checkouts(ids: set[str], merchants: list[str]) -> list[CheckoutSession]:
+def _checkouts(ids: set[str], merchants: Merchants) -> list[CheckoutSession]:
     checkout_ids = sorted(checkout_id for checkout_id in ids if CHECKOUT_ID.fullmatch(checkout_id))
     if not checkout_ids:
         return []
-    rows = CheckoutSession.objects.filter(merchant_id__in=merchants, id__in=checkout_ids)
+    rows = CheckoutSession.objects.filter(owned_by(merchants), id__in=checkout_ids)
     return list(rows.order_by("-id")[:MOST])
 
 
-def _keys(keys: set[str], merchants: list[str]) -> list[IdempotencyRecord]:
+def _keys(keys: set[str], merchants: Merchants) -> list[IdempotencyRecord]:
     if not keys:
         return []
-    rows = IdempotencyRecord.objects.filter(merchant__in=merchants, key__in=sorted(keys))
+    rows = IdempotencyRecord.objects.filter(probing(merchants), key__in=sorted(keys))
     return list(rows.defer("answer_body", "answer_headers").order_by("-id")[:MOST])

@@ -9,7 +9,7 @@ from django.db.models import F, Q, QuerySet
 
 from orders.base.inline import Inline
 from orders.models import Order
-from orders.search.lookups import has_email, scope
+from orders.search.lookups import has_email
 from orders.search.text_matches import matching
 
 NEWEST_FIRST = ("-created_at", "-id")
@@ -69,10 +69,10 @@ def filtered_orders(
         "amount_total__lte": None if amount_max is None else Inline(amount_max),
     }
     rows = rows.filter(**{name: value for name, value in filters.items() if value is not None})
+    merchants = None if merchant_id is None else [merchant_id]
     if email:
-        rows = rows.filter(has_email(email, merchants=scope(merchant_id)))
+        rows = rows.filter(has_email(email, merchants=merchants))
     if text:
-        merchants = None if merchant_id is None else [merchant_id]
         rows = matching(rows, text, merchants=merchants, time_zone=time_zone)
     return rows
 

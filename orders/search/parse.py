@@ -6,8 +6,14 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import date
 
-from orders.currencies import amounts_in
 from orders.search.days import Span, spans
+from orders.search.labels import (
+    spoken_amounts,
+    without_amount_label,
+    without_id_label,
+    without_titles,
+)
+from orders.search.phones import split_phone
 
 MOST_WORDS = 12  # a longer text is a sentence, and has no amount beside a day
 LONGEST_DAY = 4  # words, as in `on 10 December 2026`
@@ -18,19 +24,33 @@ class Reading:
     """One meaning of a text: purchases that have the words, an amount, and a day of these.
 
     `amounts` are minor units with the currencies in which they are meant. With `is_number` the
-    words are digits, which are a word of their own or the end of an id, and begin nothing.
+    words are digits, which are a word of their own or the end of an id, and begin nothing. `phone`
+    is a text search query for a phone number.
     """
 
     words: str = ""
     is_number: bool = False
+    phone: str = ""
     amounts: dict[int, list[str]] = field(default_factory=dict)
     days: list[Span] = field(default_factory=list)
 
 
 def readings(text: str, *, today: date) -> Iterator[Reading]:
     """Yield everything that a text can mean; what any of it finds is meant."""
+    text = without_titles(text)
+    yield from _literal_readings(text, today)
+    if number := without_id_label(text):
+        yield Reading(words=number, is_number=number.isdigit())
+    if (bare := without_amount_label(text)) != text:
+        yield from (reading for reading in _literal_readings(bare, today) if reading.amounts)
+    phone, rest = split_phone(number or text)
+    if phone and not spans(text, today=today):
+        yield Reading(words=rest, phone=phone)
+
+
+def _literal_readings(text: str, today: date) -> Iterator[Reading]:
     parts = text.split()
-    if amounts := amounts_in(text):
+    if amounts := spoken_amounts(text):
         yield Reading(amounts=amounts)
         if "".join(parts).isdigit():
             yield Reading(words=text, is_number=True)
@@ -44,7 +64,7 @@ def readings(text: str, *, today: date) -> Iterator[Reading]:
     if 1 < len(parts) <= MOST_WORDS:
         rest, days = _without_days(parts, today)
         if days:
-            amounts = amounts_in(" ".join(rest))
+            amounts = spoken_amounts(" ".join(rest))
             yield Reading(words="" if amounts else " ".join(rest), amounts=amounts, days=days)
         rest, amounts = _without_amount(rest)
         if rest and amounts:
@@ -57,7 +77,7 @@ def _without_days(parts: list[str], today: date) -> tuple[list[str], list[Span]]
         for start in range(len(parts) - length + 1):
             rest = parts[:start] + parts[start + length :]
             words = " ".join(parts[start : start + length])
-            beside_amount = bool(amounts_in(" ".join(rest)))
+            beside_amount = bool(spoken_amounts(" ".join(rest)))
             if days := spans(words, today=today, has_amount=beside_amount):
                 return rest, days
     return parts, []
@@ -65,8 +85,8 @@ def _without_days(parts: list[str], today: date) -> tuple[list[str], list[Span]]
 
 def _without_amount(parts: list[str]) -> tuple[list[str], dict[int, list[str]]]:
     """Return the parts that are no amount, and the amount that the others are."""
-    for length in (2, 1):
+    for length in (3, 2, 1):
         for start in range(len(parts) - length + 1):
-            if amounts := amounts_in(" ".join(parts[start : start + length])):
+            if amounts := spoken_amounts(" ".join(parts[start : start + length])):
                 return parts[:start] + parts[start + length :], amounts
     return parts, {}

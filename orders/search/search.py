@@ -1,8 +1,9 @@
 """One search for whatever somebody has in hand, on both web faces.
 
 It finds purchases: by an id of any kind or its last characters, by words of the buyer, the goods,
-the card or the parcel, by an amount and by days. Staff also find merchants, operations and keys.
-It also finds mandates, cards, beneficiaries and payouts: see `orders.search.spending`.
+the card or the parcel, by a phone number, a refund's bank reference, an amount and by days.
+Staff also find merchants, operations and keys. It also finds mandates,
+cards, beneficiaries and payouts: see `orders.search.spending`.
 """
 
 from __future__ import annotations
@@ -11,20 +12,19 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from django.db.models import Case, Q, When
-from django.utils import timezone
 
-from orders.base.id_formats import LONGEST, PART_OF_ORDER_ID, looks_like_an_id, unquoted
+from orders.base.id_formats import LONGEST, PART_OF_ORDER_ID, unquoted
 from orders.models import CheckoutSession, Merchant, Order
-from orders.search.lookups import Named, named_by
+from orders.search.lookups import Named
+from orders.search.merchant_scope import Merchants, owned_by
 from orders.search.order_lists import NEWEST_FIRST, Count
 from orders.search.spending import Spending, spending_matches
 from orders.search.text_matches import (
     VERY_MANY,
-    Matches,
     Scope,
     Selection,
     matching,
-    text_matches,
+    purchase_matches,
 )
 
 __all__ = ["SearchResult", "matching", "search"]
@@ -71,16 +71,11 @@ def search(
     text = unquoted(text.replace("\0", ""))
     if not text or len(text) > LONGEST:
         return SearchResult(text=text[:LONGEST])
-    scope = Scope.of(merchants, time_zone)
-    named = named_by(text, merchants=scope.merchants)
-    matches = Matches()
-    if not looks_like_an_id(text):
-        matches = text_matches(text, scope, now=timezone.now())
-    orders = matches.orders | Selection(frozenset(named.order_ids))
+    named, matches = purchase_matches(text, Scope.of(merchants, time_zone))
+    orders = matches.orders
     if PART_OF_ORDER_ID.fullmatch(text.lower()):
-        orders |= Selection(frozenset(_begun(text.lower(), scope.merchants, limit)))
-    checkouts = matches.checkouts | Selection(frozenset(named.checkout_ids))
-    purchases, count = _purchases(orders, checkouts, scope.merchants, limit)
+        orders |= Selection(frozenset(_begun(text.lower(), merchants, limit)))
+    purchases, count = _purchases(orders, matches.checkouts, merchants, limit)
     return SearchResult(
         text=text,
         purchases=purchases,
@@ -90,15 +85,15 @@ def search(
         is_complete=not Order.objects.filter(search=None).exists(),
         merchants=_merchants(text) if merchants is None else [],
         named=named,
-        spending=spending_matches(text, named, merchants=scope.merchants),
+        spending=spending_matches(text, named, merchants=merchants),
     )
 
 
 def _purchases(
-    orders: Selection, checkouts: Selection, merchants: list[str], limit: int
+    orders: Selection, checkouts: Selection, merchants: Merchants, limit: int
 ) -> tuple[list[CheckoutSession], Count]:
     """Return the first purchases of a selection, and how many there are."""
-    own = Q(merchant_id__in=merchants)
+    own = owned_by(merchants)
     with_order = Order.objects.filter(own, orders.condition)
     without = CheckoutSession.objects.filter(own, checkouts.condition)
     newest = with_order.select_related("checkout").order_by(*NEWEST_FIRST)[:limit]
@@ -121,8 +116,8 @@ def _merchants(text: str) -> list[Merchant]:
     return list(rows.only("id", "name").order_by("id")[:MOST_MERCHANTS])
 
 
-def _begun(beginning: str, merchants: list[str], limit: int) -> list[str]:
+def _begun(beginning: str, merchants: Merchants, limit: int) -> list[str]:
     """Return the last ids that begin so; ids begin with their time."""
-    rows = Order.objects.filter(merchant_id__in=merchants, id__gte=beginning)
+    rows = Order.objects.filter(owned_by(merchants), id__gte=beginning)
     ids = rows.filter(id__lt=f"{beginning}g").order_by("-id").values_list("id", flat=True)
     return list(ids[:limit])

@@ -13,6 +13,7 @@ from django.db.models import Q
 from orders.base.id_formats import SPENDING_ID, looks_like_an_id
 from orders.models import Beneficiary, Card, CardAuthorization, ConfirmationIntent, Mandate, Payout
 from orders.search.lookups import Named
+from orders.search.merchant_scope import Merchants, owned_by, probing
 
 Spending = Mandate | Card | Beneficiary | Payout | ConfirmationIntent
 MODELS: dict[str, type[Spending]] = {
@@ -27,7 +28,7 @@ MOST = 50  # of each type
 SHORTEST_NAME = 3
 
 
-def spending_matches(text: str, named: Named, *, merchants: list[str]) -> list[Spending]:
+def spending_matches(text: str, named: Named, *, merchants: Merchants) -> list[Spending]:
     """Return these merchants' objects that a text names, by type and then newest first.
 
     `named` is what has the text as its id or key; the subjects of those rows match too.
@@ -39,7 +40,7 @@ def spending_matches(text: str, named: Named, *, merchants: list[str]) -> list[S
     matches: list[Spending] = []
     for prefix, model in MODELS.items():
         if own := [pk for pk in ids if pk.startswith(f"{prefix}_")]:
-            rows = model.objects.filter(id__in=own, merchant_id__in=merchants)
+            rows = model.objects.filter(owned_by(merchants), id__in=own)
             matches += rows.order_by("-id")[:MOST]
     return matches
 
@@ -50,25 +51,26 @@ def _subjects(named: Named) -> Iterable[str]:
     yield from (getattr(row, "subject", "") for row in named.others)  # an event's
 
 
-def _ids_by_text(text: str, merchants: list[str]) -> Iterable[str]:
+def _ids_by_text(text: str, merchants: Merchants) -> Iterable[str]:
     spellings = sorted({text, text.lower(), text.upper()})
     beneficiaries = Q(destination__in=spellings)
     if len(text) >= SHORTEST_NAME and not looks_like_an_id(text):
         beneficiaries |= Q(name__icontains=text)
+    agents = sorted({*spellings, text.removeprefix("agent:")})
     conditions: list[tuple[type[Spending], Q]] = [
-        (Mandate, Q(agent__in=sorted({*spellings, text.removeprefix("agent:")}))),
+        (Mandate, Q(agent__in=agents) & probing(merchants)),
         (Beneficiary, beneficiaries),
         (Payout, Q(reference__in=spellings)),
     ]
     if digits := LAST_FOUR.fullmatch(text):
-        conditions.append((Card, Q(last4=digits[1])))
+        conditions.append((Card, Q(last4=digits[1]) & probing(merchants)))
     if text.startswith(("iauth_", "ipi_", "cau_")):
         authorizations = CardAuthorization.objects.filter(Q(reference=text) | Q(id=text))
         conditions.append((Card, Q(id__in=authorizations.values("card"))))
     if text.startswith("ipi_"):
         conditions.append((Card, Q(transactions__reference=text)))
     first, *others = (
-        model.objects.filter(condition, merchant_id__in=merchants)
+        model.objects.filter(condition, owned_by(merchants))
         .order_by("-id")
         .values_list("id", flat=True)[:MOST]
         for model, condition in conditions

@@ -20,9 +20,11 @@ from django.utils import timezone
 
 from orders.base.id_formats import ADDRESS, LONGEST, looks_like_an_id, unquoted
 from orders.base.inline import Inline
-from orders.models import CheckoutSession, Order
-from orders.search.lookups import checkouts_of_buyer, has_email, named_by, scope
+from orders.models import CheckoutSession, ExternalMovement, Operation, Order
+from orders.search.lookups import Named, checkouts_of_buyer, has_email
+from orders.search.merchant_scope import Merchants, owned_by, probing
 from orders.search.parse import Reading, readings
+from orders.search.references import find_named
 from orders.search.searchable_fields import total_mark
 from orders.search.similar_names import similar_names
 from orders.search_words import query
@@ -91,7 +93,7 @@ class HasWords(Func):
 class Scope:
     """Whose purchases are looked for, and in which time zone days begin.
 
-    `everywhere` says that `merchants` are all there are.
+    With `everywhere`, all merchants are searched and `merchants` is ignored.
     """
 
     merchants: list[str]
@@ -101,9 +103,13 @@ class Scope:
     @classmethod
     def of(cls, merchants: Sequence[str] | None, time_zone: str) -> Scope:
         """Return the scope of these merchants or, with None, of all there are."""
-        everywhere = merchants is None
-        ids = scope(None) if merchants is None else list(merchants)
-        return cls(merchants=ids, everywhere=everywhere, time_zone=time_zone)
+        ids = list(merchants or ())
+        return cls(merchants=ids, everywhere=merchants is None, time_zone=time_zone)
+
+    @property
+    def limit(self) -> Merchants:
+        """The merchants that the search is limited to, or None."""
+        return None if self.everywhere else self.merchants
 
 
 def matching(
@@ -117,15 +123,24 @@ def matching(
     text, whose = unquoted(text.replace("\0", "")), Scope.of(merchants, time_zone)
     if not text or len(text) > LONGEST:
         return rows.none()
-    named = named_by(text, merchants=whose.merchants)
-    is_id = looks_like_an_id(text)
-    matches = Matches() if is_id else text_matches(text, whose, now=timezone.now())
-    orders = (matches.orders | Selection(frozenset(named.order_ids))).condition
+    _, matches = purchase_matches(text, whose)
+    orders = matches.orders.condition
     if rows.model is Order:
         return rows.filter(orders)
-    checkouts = matches.checkouts | Selection(frozenset(named.checkout_ids))
-    ordered = Order.objects.filter(orders, merchant_id__in=whose.merchants)
-    return rows.filter(checkouts.condition | Q(pk__in=ordered.values("checkout_id")))
+    ordered = Order.objects.filter(orders, owned_by(merchants))
+    return rows.filter(matches.checkouts.condition | Q(pk__in=ordered.values("checkout_id")))
+
+
+def purchase_matches(text: str, scope: Scope) -> tuple[Named, Matches]:
+    """Return what has the text as an id, and all purchases that the text finds, those included."""
+    named, is_labelled = find_named(text, merchants=scope.limit)
+    is_id = is_labelled or looks_like_an_id(text)
+    matches = NO_MATCHES if is_id else text_matches(text, scope, now=timezone.now())
+    return named, Matches(
+        orders=matches.orders | Selection(frozenset(named.order_ids)),
+        checkouts=matches.checkouts | Selection(frozenset(named.checkout_ids)),
+        are_similar=matches.are_similar,
+    )
 
 
 def text_matches(text: str, scope: Scope, *, now: datetime) -> Matches:
@@ -136,16 +151,17 @@ def text_matches(text: str, scope: Scope, *, now: datetime) -> Matches:
     meant = list(readings(text, today=now.astimezone(ZoneInfo(scope.time_zone)).date()))
     matches = _of_readings(meant, scope, similar={}, are_similar=is_address)
     if not matches and (similar := similar_names(text)):
+        meant = [reading for reading in meant if reading.words]
         matches = _of_readings(meant, scope, similar=similar, are_similar=True)
     return matches or NO_MATCHES
 
 
 def _of_address(email: str, scope: Scope) -> Matches:
     """Return the purchases whose buyer has exactly this address."""
-    checkouts = checkouts_of_buyer(email, merchants=scope.merchants)
+    checkouts = checkouts_of_buyer(email, merchants=scope.limit)
     completed = CheckoutSession.Status.COMPLETED
     return Matches(
-        orders=_selected(Order, has_email(email, merchants=scope.merchants)),
+        orders=_selected(Order, has_email(email, merchants=scope.limit)),
         checkouts=Selection(frozenset(row.id for row in checkouts if row.status != completed)),
     )
 
@@ -161,31 +177,53 @@ def _of_readings(
     for reading in meant:
         words = query(
             reading.words,
-            merchants=None if scope.everywhere else scope.merchants,
+            merchants=scope.limit,
             whole=reading.is_number,
             similar=similar,
+            also=reading.phone,
         )
         if reading.words and not words:
             continue
-        condition = _condition(reading, scope)
+        own, days = owned_by(scope.limit), _on_days(reading, scope)
+        total = _has_amount(reading, "amount_total", "currency")
         has_words = Q(HasWords(words)) if words else Q()
-        orders |= _selected(Order, condition & has_words)
+        by_total = probing(scope.limit) & total if total else own
+        orders |= _selected(Order, by_total & days & has_words)
+        if reading.amounts:
+            orders |= _selected(Order, _moved_amount(reading, scope) & has_words)
         # No index has the totals of checkouts, but their words do.
         totals = " | ".join([f"'{total_mark(amount)}'" for amount in reading.amounts])
         has_words &= Q(HasWords(totals)) if totals else Q()
-        checkouts |= _selected(CheckoutSession, condition & has_words & WITHOUT_ORDER)
+        indexed = own & has_words if has_words else probing(scope.limit)
+        checkouts |= _selected(CheckoutSession, indexed & total & days & WITHOUT_ORDER)
     return Matches(orders=orders, checkouts=checkouts, are_similar=are_similar)
 
 
-def _condition(reading: Reading, scope: Scope) -> Q:
-    """Return what a reading says of the columns that orders and checkouts both have."""
-    zone = ZoneInfo(scope.time_zone)
+def _has_amount(reading: Reading, amount: str, currency: str) -> Q:
     amounts = [
-        Q(amount_total=Inline(amount), currency__in=codes)
-        for amount, codes in reading.amounts.items()
+        Q(**{amount: Inline(units), f"{currency}__in": codes})
+        for units, codes in reading.amounts.items()
     ]
-    days = [span.within("created_at", zone) for span in reading.days]
-    return Q(merchant_id__in=scope.merchants) & reduce(or_, amounts, Q()) & reduce(or_, days, Q())
+    return reduce(or_, amounts, Q())
+
+
+def _on_days(reading: Reading, scope: Scope, *fields: str) -> Q:
+    zone = ZoneInfo(scope.time_zone)
+    days = [span.within(field, zone) for span in reading.days for field in ("created_at", *fields)]
+    return reduce(or_, days, Q())
+
+
+def _moved_amount(reading: Reading, scope: Scope) -> Q:
+    """Return the condition that an order has a refund, capture or dispute of the amount.
+
+    A day may be that movement's or the order's.
+    """
+    condition = owned_by(scope.limit) & _has_amount(reading, "amount", "currency")
+    condition &= _on_days(reading, scope, "order__created_at")
+    types = [Inline(Operation.Type.CAPTURE), Inline(Operation.Type.REFUND)]
+    ours = Operation.objects.filter(condition, type__in=types).values("order")
+    external = ExternalMovement.objects.filter(condition).values("order")
+    return Q(pk__in=ours.union(external, all=True))
 
 
 def _selected(model: type[Order | CheckoutSession], condition: Q) -> Selection:

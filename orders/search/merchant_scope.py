@@ -1,0 +1,38 @@
+"""Limit a query to some merchants, or with None to none: staff search all of them.
+
+No query carries the list of all merchants, so its cost in Python and in planning stays constant.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from django.contrib.postgres.expressions import ArraySubquery
+from django.db.models import BooleanField, F, Field, Func, Q
+
+from orders.models import Merchant
+
+Merchants = Sequence[str] | None
+
+
+class IsAnyOf(Func):
+    """`value = ANY(array)`. Unlike a join, it always probes the value's index for each element."""
+
+    template = "%(expressions)s)"
+    arg_joiner = " = ANY("
+    output_field: Field = BooleanField()  # type: ignore[type-arg]
+
+
+def owned_by(merchants: Merchants) -> Q:
+    """Return the condition for a query that has an index without the merchant in front."""
+    return Q() if merchants is None else Q(merchant__in=merchants)
+
+
+def probing(merchants: Merchants) -> Q:
+    """Return the condition for a query whose index starts with the merchant.
+
+    Across all merchants it costs one index probe for each.
+    """
+    if merchants is None:
+        return Q(IsAnyOf(F("merchant"), ArraySubquery(Merchant.objects.order_by().values("id"))))
+    return Q(merchant__in=merchants)
