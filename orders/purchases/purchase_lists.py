@@ -7,7 +7,7 @@ Baskets that nobody has tried to pay for are not in them.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -18,6 +18,7 @@ from orders.base.inline import Inline
 from orders.core.paging import page_of, place_of
 from orders.core.purchase_signs import Sign
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
+from orders.purchases.purchase_dates import DateFilter
 from orders.purchases.purchase_facts import checkout_has_state
 from orders.purchases.work_queues import FEW, WorkQueue, orders_in, restoring_merchants
 from orders.search.order_lists import NEWEST_FIRST, Count
@@ -58,7 +59,9 @@ class PurchaseFilters:
     """What a list of purchases is narrowed to. Times are from the first on, before the second.
 
     `merchants` are whose purchases it shows, None for everybody's. `orders` is a condition that
-    only orders can meet; with one, tries without an order are left out.
+    only orders can meet; with one, tries without an order are left out. `without_order` leaves out
+    the orders instead, and names the states that the rest must be in. With `date`, the times are
+    those of that event, not of the purchase.
     """
 
     merchants: Sequence[str] | None
@@ -73,22 +76,37 @@ class PurchaseFilters:
     text: str = ""
     time_zone: str = "UTC"
     orders: Q = EVERY_ORDER
+    without_order: tuple[Sign, ...] = ()
+    date: DateFilter | None = None
 
     @property
     def signs(self) -> tuple[Sign, ...]:
         """The states of which a purchase must be in one; empty where any will do."""
-        if self.state is not None:
-            return (self.state,)
-        return self.queue.signs if self.queue else ()
+        first, *others = self._state_choices or [()]
+        return tuple(sign for sign in first if all(sign in other for other in others))
+
+    @property
+    def is_contradictory(self) -> bool:
+        """Whether the queue and the status filters have no state in common."""
+        return bool(self._state_choices) and not self.signs
+
+    @property
+    def _state_choices(self) -> list[tuple[Sign, ...]]:
+        state, queue = (self.state,) if self.state else (), self.queue.signs if self.queue else ()
+        return [signs for signs in (state, queue, self.without_order) if signs]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListedPurchase:
-    """An order, or else the checkout that was tried to be paid for, and when."""
+    """An order, or else the checkout that was tried to be paid for, and when.
+
+    Without an order, `charge` is the latest payment attempt, if there is one.
+    """
 
     checkout: CheckoutSession
     order: Order | None
     at: datetime
+    charge: Operation | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -110,7 +128,9 @@ def purchases_page(
 
     Raises `Invalid`: `after` is not a place in such a list.
     """
-    pages = [page_of(rows, order=order, size=size, after=after) for rows in _queries(filters)]
+    pages = [
+        page_of(rows, order=order, size=size, after=after) for rows in purchase_queries(filters)
+    ]
     rows = sorted(
         (row for page, _ in pages for row in page),
         key=lambda row: (row.created_at, row.id),
@@ -119,7 +139,7 @@ def purchases_page(
     shown = rows[:size]
     is_more = len(rows) > size or any(end for _, end in pages)
     return PurchasePage(
-        purchases=[_purchase(row) for row in shown],
+        purchases=[listed_purchase(row) for row in shown],
         begin=place_of(shown[0], order) if shown else [],
         end=place_of(shown[-1], order) if shown and is_more else [],
     )
@@ -128,26 +148,34 @@ def purchases_page(
 def count_purchases(filters: PurchaseFilters, *, at_most: int) -> Count:
     """Count the purchases that meet the filters, up to a bound."""
     number = 0
-    for rows in _queries(filters):
+    for rows in purchase_queries(filters):
         number += rows.order_by()[: at_most + 1 - number].count()
         if number > at_most:
             return Count(at_most, False)
     return Count(number, True)
 
 
-def _queries(filters: PurchaseFilters) -> list[QuerySet[Any]]:
+def purchase_queries(filters: PurchaseFilters) -> list[QuerySet[Any]]:
     """Return queries whose rows are the purchases: orders, charges and checkouts."""
+    if filters.is_contradictory:
+        return []
+    if filters.date:
+        had_event = filters.date.condition(filters.since, filters.before, filters.merchants)
+        queries = purchase_queries(replace(filters, date=None, since=None, before=None))
+        models = (Order,) if filters.date.needs_order else (Order, Operation)
+        return [rows.filter(had_event) for rows in queries if rows.model in models]
     if filters.queue and filters.queue.checkout_ids:
         ids = sorted(filters.queue.checkout_ids(filters.merchants, filters.is_staff))
         return _of_checkouts(ids, filters) if ids else []
     return [_orders(filters), *_tries(filters), *_lost(filters)]
 
 
-def _purchase(row: Any) -> ListedPurchase:
+def listed_purchase(row: Any) -> ListedPurchase:
     """Return the purchase of an order, a charge or a checkout."""
-    if isinstance(row, Order | Operation):
-        order = row if isinstance(row, Order) else None
-        return ListedPurchase(checkout=row.checkout, order=order, at=row.created_at)
+    if isinstance(row, Order):
+        return ListedPurchase(checkout=row.checkout, order=row, at=row.created_at)
+    if isinstance(row, Operation):
+        return ListedPurchase(checkout=row.purchase, order=None, at=row.created_at, charge=row)
     return ListedPurchase(checkout=row, order=None, at=row.created_at)
 
 
@@ -157,7 +185,7 @@ def _narrowed(rows: QuerySet[Any], filters: PurchaseFilters, *, amount: str) -> 
         "created_at__lt": filters.before,
         f"{amount}__gte": filters.amount_min,
         f"{amount}__lte": filters.amount_max,
-        "currency": filters.currency or None,
+        "currency": Inline(filters.currency) if filters.currency else None,
     }
     if filters.merchants is not None:
         rows = rows.filter(merchant__in=filters.merchants)
@@ -166,15 +194,14 @@ def _narrowed(rows: QuerySet[Any], filters: PurchaseFilters, *, amount: str) -> 
 
 def orders_that_meet(filters: PurchaseFilters) -> QuerySet[Order]:
     """Return the orders among the purchases that meet the filters."""
-    rows = _orders(filters)
-    if filters.queue and filters.queue.checkout_ids:
-        ids = filters.queue.checkout_ids(filters.merchants, filters.is_staff)
-        return rows.filter(checkout__in=sorted(ids))
-    return rows
+    orders = (rows for rows in purchase_queries(filters) if rows.model is Order)
+    return next(orders, Order.objects.none())
 
 
 def _orders(filters: PurchaseFilters) -> QuerySet[Order]:
     """Return the orders that meet all but a queue that has its own purchases."""
+    if filters.without_order:
+        return Order.objects.none()
     rows = _narrowed(Order.objects.filter(filters.orders), filters, amount="amount_total")
     if filters.signs:
         rows = orders_in(rows, filters.signs, merchants=filters.merchants)
@@ -196,8 +223,13 @@ def _of_checkouts(ids: list[str], filters: PurchaseFilters) -> list[QuerySet[Any
     untried = untried.exclude(
         amount_total=0, status=CheckoutSession.Status.COMPLETED
     )  # free orders
-    rest = [] if filters.text else [_narrowed(untried, filters, amount="amount_total")]
-    return [orders, *tries, *rest]
+    if filters.orders or filters.signs:
+        return [orders, *tries]
+    if filters.text:
+        untried = matching(
+            untried, filters.text, merchants=filters.merchants, time_zone=filters.time_zone
+        )
+    return [orders, *tries, _narrowed(untried, filters, amount="amount_total")]
 
 
 def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:

@@ -53,7 +53,7 @@ class TestAnotherShop:
         theirs = buy(rival, buyer={"name": "Åsa Lindqvist", "email": "asa@example.com"})
         for text in (theirs.id, theirs.key, theirs.payment, theirs.checkout, "asa@example.com"):
             manager.go(f"/orders/?q={text}")
-            manager.see("Nothing fits")
+            manager.see("No results")
             manager.go(f"/orders/what-happened?q={text}")
             manager.see("Nothing here has this key, id or address.")
             assert "35.00" not in manager.text

@@ -38,12 +38,12 @@ class TestFinding:
         do(acme, shipped, "ship")
         manager.go("/orders/")
         manager.page.get_by_text("Filter", exact=True).click()
-        manager.choose("State", "Shipped")
-        manager.press("Show")
-        manager.see("1 found")
+        manager.choose("Fulfilment status", "Shipped")
+        manager.press("Apply")
+        manager.see("1 result")
         manager.see(shipped.id[-8:])
         assert order.id[-8:] not in manager.text
-        manager.follow("Without Shipped")
+        manager.follow("Remove filter Fulfilment: Shipped")
         manager.see(order.id[-8:])
 
 

@@ -35,7 +35,7 @@ class TestTheSearchBox:
             someone.examine()
             someone.show(f"search-{'merchant' if someone is merchant else 'staff'}")
         other.search("asa lindqvist")
-        other.see("Nothing found")
+        other.see("No results")
         other.examine()
         other.show("search-nothing")
 
@@ -55,7 +55,7 @@ class TestTheSearchBox:
             acme.checkout()
 
         manager.search("35.00")
-        manager.see("52 purchases have this; 50 are here.")
+        manager.see("Showing 50 of 52 purchases.")
         manager.follow("Show more")
 
         manager.page.wait_for_url("**most=**")

@@ -25,7 +25,7 @@ SUMS = {
     "Authorised": "authorised",
     "Captured": "captured",
     "Refunded": "refunded",
-    "On its way back": "held_by_open_refunds",
+    "Refund pending": "held_by_open_refunds",
     "Refund delayed": "unfunded",
     "Refund being checked": "held_by_unknown_refunds",
     "Disputed": "disputed",
@@ -94,7 +94,7 @@ def _sums(purchases: Iterable[Purchase]) -> list[tuple[str, list[tuple[str, str]
         if purchase.order is not None:
             money = money_position(purchase.order)
             sums[money.currency].update({words: getattr(money, SUMS[words]) for words in SUMS})
-            sums[money.currency]["On its way back"] -= money.unfunded
+            sums[money.currency]["Refund pending"] -= money.unfunded
     return [
         (
             currency.upper(),

@@ -5,10 +5,11 @@ To add a filter: a field, and what it means in `purchase_filters`.
 
 from __future__ import annotations
 
-from datetime import date, timedelta
+import datetime as dt
 from functools import cache
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
+from zoneinfo import ZoneInfo
 
 from django import forms
 from django.db.models import Q
@@ -16,10 +17,17 @@ from django.db.models import Q
 from orders.base.id_formats import LONGEST
 from orders.core.purchase_signs import PurchaseFacts, Sign
 from orders.core.purchase_states import state_of
-from orders.currencies import AmountUnreadable, read_amount
+from orders.currencies import AmountUnreadable, is_currency, read_amount
 from orders.models import Merchant, Order
+from orders.people.merchant_choice import MerchantField, suggested_merchants
 from orders.people.viewer import Viewer
+from orders.purchases.purchase_dates import DATE_FILTERS
 from orders.purchases.purchase_lists import PurchaseFilters
+from orders.purchases.purchase_statuses import (
+    FULFILMENT_STATUSES,
+    PAYMENT_STATUSES,
+    StatusFilter,
+)
 from orders.purchases.work_queues import QUEUES
 from orders.reports.totals import start_of_day
 from orders.search.order_lists import (
@@ -29,10 +37,35 @@ from orders.search.order_lists import (
     shown_with_status,
 )
 
-FIRST_DAY, LAST_DAY = date(1, 1, 3), date(9998, 12, 31)  # there are days before and after them
+FIRST_DAY, LAST_DAY = (
+    dt.date(1, 1, 3),
+    dt.date(9998, 12, 31),
+)  # there are days before and after them
 # Baskets that nobody has tried to pay for are not in the list.
 NOT_LISTED = {Sign.CANCELED, Sign.EXPIRED, Sign.UNPAID}
 QUEUES_BY_NAME = {queue.name: queue for queue in QUEUES}
+DATES_BY_NAME = {each.name: each for each in DATE_FILTERS}
+# Values of `state` in bookmarks and saved views, and the filters that have replaced them.
+MOVED_STATES = {
+    Sign.SHIPPED.value: "fulfilment",
+    Sign.PARTIALLY_REFUNDED.value: "payment_status",
+}
+CHIPS = {
+    "q": "“{}”",
+    "merchant": "Merchant: {}",
+    "payment_status": "Payment: {}",
+    "fulfilment": "Fulfilment: {}",
+    "state": "Status: {}",
+    "date": "By: {}",
+    "since": "From {}",
+    "until": "To {}",
+    "zone": "Time zone: {}",
+    "currency": "Currency: {}",
+    "least": "Minimum: {}",
+    "most": "Maximum: {}",
+    "status": "Order status: {}",
+    "payment": "Payment: {}",
+}
 
 
 def word_of(sign: Sign) -> str:
@@ -45,7 +78,22 @@ def word_of(sign: Sign) -> str:
 
 @cache
 def _states() -> list[tuple[str, str]]:
-    return [("", "Any")] + [(sign.value, word_of(sign)) for sign in Sign if sign not in NOT_LISTED]
+    signs = [sign for sign in Sign if sign not in {*NOT_LISTED, *MOVED_STATES}]
+    return [("", "Any"), *((sign.value, word_of(sign)) for sign in signs)]
+
+
+def _status_field(label: str, statuses: dict[str, StatusFilter]) -> forms.ChoiceField:
+    choices = [(name, status.label) for name, status in statuses.items()]
+    return forms.ChoiceField(label=label, required=False, choices=choices)
+
+
+def _upgraded(given: Any) -> dict[str, str]:
+    """Return the parameters with a moved `state` under its new name."""
+    parameters = dict(given.items())
+    if name := MOVED_STATES.get(parameters.get("state", "")):
+        state = parameters.pop("state")
+        parameters[name] = parameters.get(name) or state
+    return parameters
 
 
 class Chip(NamedTuple):
@@ -56,9 +104,10 @@ class Chip(NamedTuple):
 
 
 class PurchaseFilterForm(forms.Form):
-    """The filters of a list of purchases. Days are those of who looks.
+    """The filters of a list of purchases. Days are in the viewer's time zone.
 
-    `status` and `payment` are in addresses of before; no field is shown for them.
+    `status` and `payment` are in addresses of before; no field is shown for them. Links for staff
+    can set `zone=merchant` to use the chosen merchant's days.
     """
 
     queue = forms.ChoiceField(
@@ -66,17 +115,24 @@ class PurchaseFilterForm(forms.Form):
         choices=[("", "All"), *((queue.name, queue.words) for queue in QUEUES)],
         widget=forms.HiddenInput,
     )
-    q = forms.CharField(label="Text", required=False, max_length=LONGEST)
-    merchant = forms.CharField(label="Merchant", required=False, max_length=63)
-    state = forms.ChoiceField(label="State", required=False, choices=_states)
-    since = forms.DateField(
-        label="From day", required=False, widget=forms.DateInput({"type": "date"})
+    q = forms.CharField(label="Search", required=False, max_length=LONGEST)
+    merchant = MerchantField(required=False)
+    payment_status = _status_field("Payment status", PAYMENT_STATUSES)
+    fulfilment = _status_field("Fulfilment status", FULFILMENT_STATUSES)
+    state = forms.ChoiceField(label="Status", required=False, choices=_states)
+    since = forms.DateField(label="From", required=False, widget=forms.DateInput({"type": "date"}))
+    until = forms.DateField(label="To", required=False, widget=forms.DateInput({"type": "date"}))
+    date = forms.ChoiceField(
+        label="Date type",
+        required=False,
+        choices=[("", "Order date"), *((each.name, each.label) for each in DATE_FILTERS)],
     )
-    until = forms.DateField(
-        label="To day", required=False, widget=forms.DateInput({"type": "date"})
+    zone = forms.ChoiceField(
+        required=False, choices=[("merchant", "merchant")], widget=forms.HiddenInput
     )
-    least = forms.CharField(label="At least", required=False, max_length=20)
-    most = forms.CharField(label="At most", required=False, max_length=20)
+    currency = forms.CharField(label="Currency", required=False, max_length=3)
+    least = forms.CharField(label="Minimum amount", required=False, max_length=20)
+    most = forms.CharField(label="Maximum amount", required=False, max_length=20)
     status = forms.ChoiceField(
         required=False,
         choices=[(each, each) for each in ("", *Order.Status.values, DISPUTED, BEING_REFUNDED)],
@@ -89,7 +145,7 @@ class PurchaseFilterForm(forms.Form):
     )
 
     def __init__(self, given: Any, *, viewer: Viewer) -> None:
-        super().__init__(given, auto_id="filter-%s")
+        super().__init__(_upgraded(given), auto_id="filter-%s")
         self.viewer = viewer
         self.shop = viewer.merchant
         if viewer.merchant is not None:
@@ -97,20 +153,23 @@ class PurchaseFilterForm(forms.Form):
         for name in ("least", "most"):
             self.fields[name].widget.attrs["inputmode"] = "decimal"
 
-    def clean_merchant(self) -> str:
-        """Find the merchant."""
-        merchant_id: str = self.cleaned_data["merchant"].strip()
-        if merchant_id:
-            self.shop = Merchant.objects.filter(id=merchant_id).first()
-            if self.shop is None:
-                raise forms.ValidationError("There is no merchant of this id.")
-        return merchant_id
+    def clean_merchant(self) -> Merchant | None:
+        """Remember the merchant, whose currency the amounts are in."""
+        self.shop = self.cleaned_data["merchant"]
+        return self.shop
 
-    def clean_since(self) -> date | None:
+    def clean_currency(self) -> str:
+        """Return the code in lower case."""
+        code: str = self.cleaned_data["currency"].lower()
+        if code and not is_currency(code):
+            raise forms.ValidationError("Enter a currency code, such as USD.")
+        return code
+
+    def clean_since(self) -> dt.date | None:
         """Leave room for the calendar's ends."""
         return self._day("since")
 
-    def clean_until(self) -> date | None:
+    def clean_until(self) -> dt.date | None:
         """Leave room for the calendar's ends."""
         return self._day("until")
 
@@ -125,13 +184,18 @@ class PurchaseFilterForm(forms.Form):
     def clean(self) -> dict[str, Any]:
         """Refuse ranges in which nothing can lie."""
         for first, last, words in (
-            ("since", "until", "This day is before the first one."),
-            ("least", "most", "This is less than the least amount."),
+            ("since", "until", "The end date is before the start date."),
+            ("least", "most", "The maximum is less than the minimum."),
         ):
             low, high = self.cleaned_data.get(first), self.cleaned_data.get(last)
             if low is not None and high is not None and low > high:
                 self.add_error(last, words)
         return self.cleaned_data
+
+    @property
+    def merchant_choices(self) -> list[tuple[str, str]]:
+        """The ids and names that the merchant field suggests."""
+        return suggested_merchants(self.viewer)
 
     @property
     def given(self) -> dict[str, str]:
@@ -149,28 +213,16 @@ class PurchaseFilterForm(forms.Form):
 
     @property
     def chips(self) -> list[Chip]:
-        """What the list is narrowed to beside its queue, each with the query without it."""
-        words = {
-            "q": "“{}”",
-            "merchant": "{}",
-            "state": "{}",
-            "since": "from {}",
-            "until": "until {}",
-            "least": "at least {}",
-            "most": "at most {}",
-            "status": "status {}",
-            "payment": "payment {}",
-        }
-        states = dict(_states())
+        """The filters that are set besides the queue, each with the query that removes it."""
         return [
-            Chip(words[name].format(states.get(text, text)), self.query_with(**{name: ""}))
+            Chip(CHIPS[name].format(self._label(name, text)), self.query_with(**{name: ""}))
             for name, text in self.given.items()
-            if name in words
+            if name in CHIPS
         ]
 
     def purchase_filters(self) -> PurchaseFilters:
         """Return what was filled in. The form is valid."""
-        values, zone = self.cleaned_data, self.viewer.clock.zone
+        values, zone = self.cleaned_data, self.time_zone
         since, until = values["since"], values["until"]
         has_amount = values["least"] is not None or values["most"] is not None
         return PurchaseFilters(
@@ -180,33 +232,58 @@ class PurchaseFilterForm(forms.Form):
             state=Sign(values["state"]) if values["state"] else None,
             # From the first moment of a day to the first of the next: days may have 23 or 25 hours.
             since=start_of_day(since, zone) if since else None,
-            before=start_of_day(until + timedelta(days=1), zone) if until else None,
+            before=start_of_day(until + dt.timedelta(days=1), zone) if until else None,
+            date=DATES_BY_NAME.get(values["date"]),
             amount_min=values["least"],
             amount_max=values["most"],
-            currency=self.shop.currency if has_amount and self.shop else "",
+            currency=self._amount_currency() if has_amount else values["currency"],
             text=values["q"].strip(),
             time_zone=str(zone),
-            orders=self._of_before(),
+            orders=self._of_before() & self.status_condition(),
+            without_order=PAYMENT_STATUSES[values["payment_status"]].without_order,
         )
+
+    def status_condition(self) -> Q:
+        """Return what the payment and fulfilment filters demand of an order."""
+        payment = PAYMENT_STATUSES[self.cleaned_data["payment_status"]]
+        return payment.orders & FULFILMENT_STATUSES[self.cleaned_data["fulfilment"]].orders
+
+    @property
+    def time_zone(self) -> ZoneInfo:
+        """The time zone in which the filter's days begin."""
+        if self.shop and self.data.get("zone") == "merchant":
+            return ZoneInfo(self.shop.time_zone)
+        return self.viewer.clock.zone
+
+    def _label(self, name: str, text: str) -> str:
+        if name == "zone":
+            return str(self.time_zone)
+        if name == "currency":
+            return text.upper()
+        return str(dict(getattr(self.fields[name], "choices", ())).get(text, text))
+
+    def _amount_currency(self) -> str:
+        return self.cleaned_data.get("currency") or (self.shop.currency if self.shop else "")
 
     def _of_before(self) -> Q:
         """Return what `status` and `payment` demand, which only orders have."""
         status, payment = self.cleaned_data["status"], self.cleaned_data["payment"]
         return shown_with_status(status) & shown_with_payment(payment)
 
-    def _day(self, name: str) -> date | None:
-        day: date | None = self.cleaned_data[name]
+    def _day(self, name: str) -> dt.date | None:
+        day: dt.date | None = self.cleaned_data[name]
         if day is not None and not FIRST_DAY <= day <= LAST_DAY:
-            raise forms.ValidationError("No purchase is of that year.")
+            raise forms.ValidationError("This date is out of range.")
         return day
 
     def _amount(self, name: str) -> int | None:
         text = self.cleaned_data[name].strip()
         if not text:
             return None
-        if self.shop is None:
-            raise forms.ValidationError("Name a merchant, whose currency it is.")
+        currency = self._amount_currency()
+        if not currency:
+            raise forms.ValidationError("Choose a merchant or a currency to filter by amount.")
         try:
-            return read_amount(text, self.shop.currency)
+            return read_amount(text, currency)
         except AmountUnreadable as error:
             raise forms.ValidationError(str(error)) from error

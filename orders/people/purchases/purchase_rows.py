@@ -74,7 +74,10 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
         buyer=source.buyer.get("name") or source.buyer.get("email") or "",
         goods=goods_of(source.line_items),
         state=state,
-        note=_top_up(facts) or _deadline(facts, state, viewer) or _captured_in_part(facts),
+        note=_top_up(facts)
+        or _deadline(facts, state, viewer)
+        or _captured_in_part(facts)
+        or _hidden_status(order, state),
         money=format_amount(source.amount_total, source.currency),
         refunded=format_amount(back, source.currency) if is_part else "",
         order_id=order.id if order and state.code == Sign.TO_SHIP else "",
@@ -97,6 +100,16 @@ def _captured_in_part(facts: PurchaseFacts) -> str:
     return f"{format_amount(facts.amount_captured, facts.currency)} captured"
 
 
+def _hidden_status(order: Order | None, state: PurchaseState) -> str:
+    """Return the fulfilment or payment status that the displayed status does not tell."""
+    if order is None:
+        return ""
+    if order.status == Order.Status.SHIPPED:
+        return "" if state.code == Sign.SHIPPED else "Shipped"
+    is_partly_refunded = order.payment_status == Order.Payment.PARTIALLY_REFUNDED
+    return "Partially refunded" if is_partly_refunded else ""
+
+
 def _deadline(facts: PurchaseFacts, state: PurchaseState, viewer: Viewer) -> str:
     """Return until when something must be done about it, if there is such a day."""
     if state.code == Sign.WAITING_FOR_BUYER and facts.action_expires_at:
@@ -104,8 +117,8 @@ def _deadline(facts: PurchaseFacts, state: PurchaseState, viewer: Viewer) -> str
     days: dict[str, tuple[str, datetime | None]] = {
         Sign.AUTHORISED: ("capture by", facts.capture_due_at),
         Sign.FRAUD_WARNING: ("capture by", facts.capture_due_at),
-        Sign.DISPUTED: ("answer by", facts.answer_due_at),
-        Sign.INQUIRY: ("answer by", facts.answer_due_at),
+        Sign.DISPUTED: ("respond by", facts.answer_due_at),
+        Sign.INQUIRY: ("respond by", facts.answer_due_at),
     }
     words, due_at = days.get(state.code, ("", None))
     if due_at is None:

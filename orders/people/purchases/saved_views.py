@@ -29,16 +29,16 @@ def views(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     if request.method == "POST":
         form = ViewForm(request.POST)
         if not form.is_valid():
-            messages.error(request, "A view needs a name of at most 60 characters.")
+            messages.error(request, "Enter a view name of up to 60 characters.")
         elif own.exclude(name=form.cleaned_data["name"]).count() >= MOST:
-            messages.error(request, f"You have {MOST} views. Delete one first.")
+            messages.error(request, f"You can save up to {MOST} views. Delete one first.")
         else:
             SavedView.objects.update_or_create(
                 owner=viewer.actor,
                 name=form.cleaned_data["name"],
                 defaults={"query": form.cleaned_data["query"]},
             )
-            messages.success(request, f"Saved as {form.cleaned_data['name']}.")
+            messages.success(request, f"View saved as {form.cleaned_data['name']}.")
             return redirect(f"{viewer.address('purchases')}?{form.cleaned_data['query']}")
     return viewer.page(request, "people/views.html", {"views": own}, section="orders")
 
@@ -53,11 +53,11 @@ def change_view(request: HttpRequest, viewer: Viewer, view_id: int) -> HttpRespo
     form = ViewForm(request.POST)
     if "delete" in request.POST:
         view.delete()
-        messages.success(request, f"{view.name} is deleted.")
+        messages.success(request, f"View {view.name} deleted.")
     elif not form.is_valid() or own.filter(name=form.cleaned_data["name"]).exclude(id=view_id):
-        messages.error(request, "A view needs a name of its own, of at most 60 characters.")
+        messages.error(request, "Enter a unique view name of up to 60 characters.")
     else:
         view.name = form.cleaned_data["name"]
         view.save(update_fields=["name"])
-        messages.success(request, f"Renamed to {view.name}.")
+        messages.success(request, f"View renamed to {view.name}.")
     return redirect(viewer.address("purchase-views"))

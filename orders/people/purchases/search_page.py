@@ -29,9 +29,9 @@ IN_DOUBT = {Sign.CHARGED_TWICE, Sign.CHARGED_WITHOUT_ORDER, Sign.BEING_CHECKED}
 # What staff call the rows that are no purchases.
 WORDS = {
     "idempotency record": "Idempotency key",
-    "external movement": "Movement at the provider",
-    "mutation attempt": "Attempt in the audit log",
-    "outbox event": "Notification",
+    "external movement": "External refund or dispute",
+    "mutation attempt": "Audit log entry",
+    "outbox event": "Event",
 }
 
 

@@ -49,7 +49,7 @@ class TestPurchases:
         self, finance: Person, name: str, day: str
     ) -> None:
         page = finance.see(f"/admin/purchases/?{name}={day}")
-        assert "No purchase is of that year." in page
+        assert "This date is out of range." in page
 
 
 class TestKeys:

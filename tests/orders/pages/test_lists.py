@@ -150,7 +150,7 @@ class TestDays:
     def test_at_the_calendars_ends_are_refused(self, viewer: Client) -> None:
         for query in ("until=9999-12-31", "since=0001-01-01", "since=2026-02-30"):
             _, page = listed(viewer, query)
-            assert "The list is not shown" in page
+            assert "A filter is not valid" in page
 
 
 class TestFilters:
@@ -181,7 +181,7 @@ class TestFilters:
         sell(acme)
         ids, page = listed(viewer, query)
         assert ids == []
-        assert "The list is not shown" in page
+        assert "A filter is not valid" in page
         assert viewer.post(f"/orders/export?{query}").status_code == 400
 
     @pytest.mark.parametrize("name", ["items", "keys", "values", "get", "0"])

@@ -96,7 +96,7 @@ def test_a_search_by_amount_is_complete_or_says_that_it_is_not(acme: Shop, side:
 
     for text in (amount, amount.replace(".", ","), f"{amount} {timezone.now():%d %b}"):
         page = side.see("search", q=text)
-        assert f"{AT_ONCE + 1} purchases have this; {AT_ONCE} are here." in page, text
+        assert f"Showing {AT_ONCE} of {AT_ONCE + 1} purchases." in page, text
 
 
 def test_money_of_which_the_provider_has_another_amount_is_told_with_that_amount(

@@ -88,5 +88,5 @@ class TestThePage:
         page = viewer.see("/orders/search?q=default")
 
         assert (used in page, unused in page, "Used up" in page) == (True, True, True)
-        assert "Nothing found" not in page
+        assert "No results" not in page
         assert "spending" not in viewer.client.get(f"/orders/search?q={order}").url

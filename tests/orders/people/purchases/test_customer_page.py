@@ -32,7 +32,7 @@ class TestACustomer:
             ("Captured", "35.00 USD"),
             ("Refunded", "5.00 USD"),
         ]
-        assert "1 payment refused." in page
+        assert "1 payment declined." in page
 
     def test_is_told_that_no_money_was_taken_only_where_that_is_known(
         self, acme: Shop, reader: Reader
@@ -58,5 +58,5 @@ class TestACustomer:
 
         page = reader.see(unknown, "/customer")
 
-        assert "<dt>On its way back</dt><dd>7.00 USD</dd>" in page
+        assert "<dt>Refund pending</dt><dd>7.00 USD</dd>" in page
         assert "<dt>Refund being checked</dt><dd>5.00 USD</dd>" in page

@@ -11,6 +11,7 @@ from django.utils import timezone
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.core.purchase_signs import Sign
 from orders.models import Comment, Merchant
+from orders.people.purchases.purchase_filters import MOVED_STATES
 from orders.people.purchases.purchase_list import AT_ONCE
 from orders.purchases.work_queues import QUEUES
 from orders.sandbox.client import SandboxControl
@@ -111,7 +112,7 @@ class TestTheList:
 
         assert set(names(manager.see("/orders/"))) == ends(tried | orders.keys())
         for sign in Sign:
-            if sign not in baskets:
+            if sign not in {*baskets, *MOVED_STATES}:
                 expected = {each for each, one in {**orders, **checkouts}.items() if one == sign}
                 page = manager.see(f"/orders/?state={sign}")
                 assert set(names(page)) == ends(expected), sign
@@ -196,7 +197,10 @@ class TestTheList:
         rival.bought()
 
         assert names(auditor.see(f"/admin/purchases/?merchant={acme.id}")) == [order[-8:]]
-        assert "There is no merchant of this id" in auditor.see("/admin/purchases/?merchant=nobody")
+        Merchant.objects.filter(id=acme.id).update(name="Zebra Tea")
+        assert names(auditor.see("/admin/purchases/?merchant=zebra+tea")) == [order[-8:]]
+        assert f"Did you mean: {acme.id} (Zebra" in auditor.see("/admin/purchases/?merchant=zeb")
+        assert "There is no merchant with this" in auditor.see("/admin/purchases/?merchant=nobody")
 
 
 class TestAView:
@@ -217,6 +221,6 @@ class TestAView:
         assert (
             other.send(address, {**other.form("/orders/views"), "delete": "yes"}).status_code == 404
         )
-        assert "Renamed to Refused" in manager.send(address, {**form, "name": "Refused"}).text
-        assert "Refused is deleted" in manager.send(address, {**form, "delete": "yes"}).text
-        assert "You have none" in manager.see("/orders/views")
+        assert "View renamed to Refused" in manager.send(address, {**form, "name": "Refused"}).text
+        assert "View Refused deleted" in manager.send(address, {**form, "delete": "yes"}).text
+        assert "No saved views" in manager.see("/orders/views")
