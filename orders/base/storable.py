@@ -86,6 +86,7 @@ COLUMNS: dict[str, Callable[[Any], Any]] = {
     "message": partial(text, most=500),
     "pending_reason": partial(text, most=64),
     "reason": partial(text, most=100),
+    "failure_reason": partial(text, most=100),
     "type": partial(text, most=100),
     "category": partial(text, most=64),
     "source": partial(name, most=255),

@@ -160,6 +160,10 @@ class Reversal(Storable):
     pending_reason: str = ""  # of a pending refund
     created_at: datetime | None = None  # of a refund, by the provider's clock
     allows_refund: bool = False  # of a dispute: the rest of the payment can still be refunded
+    failure_reason: str = ""  # of a failed refund: the provider's code or text
+    is_under_review: bool = (
+        False  # of an undecided dispute: it awaits no response from the merchant
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -188,6 +192,7 @@ class ProviderPayment(Storable):
     fraud_warning: str | None = None
     # A capture that was reported as successful has failed since. `captured_amount` excludes it.
     capture_failed: bool = False
+    has_expired: bool = False  # of a voided payment: the provider says the authorisation expired
 
     def is_made_for(self, merchant_id: str) -> bool:
         """Whether Sarvex created it for this merchant. Merchants can share a provider account."""

@@ -10,6 +10,7 @@ from orders.handlers.adyen.records import DISPUTE_STAGES, Record
 from orders.handlers.base import ProviderPayment, Reversal
 
 STAGES = list(DISPUTE_STAGES)
+CHARGEBACK = ("NOTIFICATION_OF_CHARGEBACK", "CHARGEBACK")
 # Values of the unsigned `disputeStatus`. It closes a stage, but never returns disputed money.
 CLOSED = {
     ("inquiry", "Expired"): "won",
@@ -55,6 +56,7 @@ def payment_of(events: Iterable[Record], merchant_id: str) -> ProviderPayment:
         reversals=(*refunds, *_disputes(history)),
         fraud_warning="early_fraud_warning" if is_fraud else "",
         capture_failed=capture_failed,
+        has_expired=status == "voided" and any(event.code == "EXPIRE" for event in history),
     )
 
 
@@ -126,6 +128,7 @@ def _refunds(history: list[Record]) -> Iterator[Reversal]:
         failures = [event for event in group if event.code in records.REFUND_FAILURES]
         has_failed = bool(failures) or not any(event.success for event in group)
         sender = _refund_sender(group)
+        reason = (failures or group)[0].reason if has_failed else ""
         yield Reversal(
             kind="refund",
             reference=reference,
@@ -134,7 +137,8 @@ def _refunds(history: list[Record]) -> Iterator[Reversal]:
             status="failed" if has_failed else "succeeded",
             operation_id=sender.operation_id,
             request_digits=sender.request_digits,
-            reason=(failures or group)[0].reason if has_failed else "",
+            reason=reason,
+            failure_reason=reason,
             created_at=group[0].at,
         )
 
@@ -156,17 +160,34 @@ def _disputes(history: list[Record]) -> Iterator[Reversal]:
         groups[event.reference if event.reference in known else first].append(event)
     for reference, group in groups.items():
         latest = max(group, key=_progress)
-        status = DISPUTE_STAGES[latest.code]
+        stage = DISPUTE_STAGES[latest.code]
+        status = CLOSED.get((stage, latest.dispute_status), stage)
         deadlines = [records.parse_time(event.defend_by) for event in group]
         yield Reversal(
             kind="dispute",
             reference=reference,
             amount=latest.amount,
             currency=latest.currency,
-            status=CLOSED.get((status, latest.dispute_status), status),
+            status=status,
             reason=group[0].reason,
             answer_due_at=max(filter(None, deadlines), default=None),
+            is_under_review=status in ("inquiry", "open") and _is_defended(latest, group, history),
         )
+
+
+def _is_defended(latest: Record, group: list[Record], history: list[Record]) -> bool:
+    """Whether the dispute's current stage was answered. A chargeback's notice starts its stage."""
+    codes = CHARGEBACK if latest.code in CHARGEBACK else (latest.code,)
+    stage = [event for event in group if event.code in codes]
+    began_at = min(event.at for event in stage)
+    references = {event.reference for event in group}
+    return any(event.dispute_status == "Responded" for event in stage) or any(
+        event.code == records.DEFENDED
+        and event.success
+        and event.reference in references
+        and event.at >= began_at
+        for event in history
+    )
 
 
 def _progress(event: Record) -> tuple[int, bool]:

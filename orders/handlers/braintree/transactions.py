@@ -105,6 +105,7 @@ class Transaction:
             request_digits=self.metadata.request,
             shop_order_digits=self.metadata.shop_order,
             is_undecided=status == "other" and self.status not in DECLINED,
+            has_expired=self.status == "AUTHORIZATION_EXPIRED",
             refunded_amount=sum(r.amount for r in self.refunds if r.status != "failed"),
             capture_failed=self.status in DECLINED and bool(self.event(SUBMITTED)),
         )
@@ -131,6 +132,7 @@ def refund_of(node: dict[str, Any]) -> Reversal:
         status=_REFUND_STATUSES[node["status"]],
         operation_id=metadata.operation,
         request_digits=metadata.request,
+        failure_reason=node["status"].lower() if node["status"] in (*RELEASED, *DECLINED) else "",
         created_at=timestamp(node["createdAt"]),
     )
 
@@ -156,6 +158,7 @@ def _dispute(node: dict[str, Any]) -> Reversal:
         status=status,
         reason=((node["processorResponse"] or {}).get("reason") or "").lower(),
         answer_due_at=timestamp(node["responseDeadline"]),
+        is_under_review=node["status"] in ("DISPUTED", "UNDER_REVIEW"),
     )
 
 

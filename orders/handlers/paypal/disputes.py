@@ -81,5 +81,6 @@ def to_reversal(dispute: object) -> Reversal:
         status=status,
         reason=text(dispute, "reason").lower(),
         answer_due_at=None if is_resolved else timestamp(dispute, "seller_response_due_date"),
+        is_under_review=text(dispute, "status") in ("UNDER_REVIEW", "WAITING_FOR_BUYER_RESPONSE"),
         created_at=timestamp(dispute, "create_time"),
     )

@@ -78,6 +78,7 @@ def to_payment(order: Order, order_disputes: list[Reversal], merchant_id: str) -
         refunded_amount=refunded,
         reversals=(*refunds, *order_disputes),
         capture_failed=has_failed or unexplained > 0,
+        has_expired=attempt is not None and attempt.status == "EXPIRED",
     )
 
 
@@ -121,5 +122,6 @@ def _to_reversal(refund: Transaction) -> Reversal:
         request_digits=refund.metadata.request,
         trace_reference=refund.trace_reference,
         pending_reason=refund.reason if refund.status == PENDING else "",
+        failure_reason="refund_canceled" if refund.status == "CANCELLED" else "",
         created_at=refund.created_at,
     )

@@ -99,6 +99,7 @@ def _payment(receipt: Receipt, reversals: tuple[Reversal, ...] = ()) -> Provider
         is_undecided=receipt.is_undecided,
         refunded_amount=sum(item.amount for item in order.live_refunds) if order else 0,
         reversals=reversals,
+        has_expired=order is not None and order.financial_status == "EXPIRED",
     )
 
 
@@ -112,6 +113,7 @@ def _refund(refund: Refund) -> Reversal:
         operation_id=refund.metadata.get("sarvex_operation", ""),
         request_digits=refund.metadata.get("sarvex_request", ""),
         reason=refund.metadata.get("reason", ""),
+        failure_reason=refund.transactions[0].error_code if refund.status == "failed" else "",
         created_at=refund.created_at,
     )
 
@@ -130,6 +132,7 @@ def _dispute(client: Client, dispute_id: str) -> Reversal:
             status=status,
             reason=node["reasonDetails"]["reason"].lower(),
             answer_due_at=timestamp(due_at) if due_at else None,
+            is_under_review=node["status"] == "UNDER_REVIEW",
             allows_refund=status in ("inquiry", "won"),
         )
 

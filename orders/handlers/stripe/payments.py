@@ -30,6 +30,7 @@ from orders.handlers.stripe.radar import fraud_warning
 log = structlog.get_logger(__name__)
 
 UNDECIDED = frozenset({"processing", "requires_action"})
+EXPIRY_REASONS = ("automatic", "expired")  # of a PaymentIntent's `cancellation_reason`
 REFUND_STATUSES = {
     "pending": "pending",
     "requires_action": "pending",
@@ -177,6 +178,7 @@ def _seen(intent: dict[str, Any], refunds: list[Reversal]) -> ProviderPayment:
         shop_order_digits=sent_with(intent, "shop_order"),
         is_undecided=intent.get("status") in UNDECIDED,
         refunded_amount=_refunded_amount(intent, refunds),
+        has_expired=intent.get("cancellation_reason") in EXPIRY_REASONS,
     )
 
 
@@ -207,6 +209,8 @@ def _refund(refund: dict[str, Any]) -> Reversal:
         reason=str(refund.get("reason") or ""),
         trace_reference=trace_reference_of(refund),
         pending_reason=pending_reason or "",
+        failure_reason=optional_text(refund.get("failure_reason"))
+        or ("refund_canceled" if refund.get("status") == "canceled" else ""),
         created_at=datetime.fromtimestamp(created, UTC) if isinstance(created, int) else None,
     )
 
@@ -220,6 +224,7 @@ def _dispute(dispute: dict[str, Any]) -> Reversal:
         status=_dispute_status(dispute),
         reason=str(dispute.get("reason") or ""),
         answer_due_at=_answer_due_at(dispute),
+        is_under_review=str(dispute.get("status")).endswith("under_review"),
         allows_refund=dispute.get("is_charge_refundable") is True,
     )
 
