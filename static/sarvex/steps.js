@@ -1,10 +1,21 @@
 // A button says what its form will do, also while somebody types an amount.
+function patternFor({ pattern, limit, patternAbove, anyAmount }, typed) {
+  if (!limit) return pattern;
+  // The limit has the currency's decimals. The server reads every other spelling.
+  const decimals = (limit.split(".")[1] ?? "").length;
+  const plain = /^\d+(?:[.,](\d+))?$/.exec(typed);
+  if (!plain || (plain[1] ?? "").length > decimals) return anyAmount;
+  return Number(typed.replace(",", ".")) > Number(limit) ? patternAbove : pattern;
+}
+
 for (const button of document.querySelectorAll("button[data-field]")) {
   const field = button.form.elements[button.dataset.field];
   const say = () => {
-    button.value = button.textContent = button.dataset.pattern.replace("{}", () => field.value.trim());
+    const typed = field.value.trim();
+    button.value = button.textContent = patternFor(button.dataset, typed).replace("{}", () => typed);
   };
   field.addEventListener("input", say);
+  if (button.value === button.dataset.anyAmount) say();
   window.addEventListener("pageshow", () => {
     if (field.value !== field.defaultValue) say(); // the browser has put back what was typed before
   });

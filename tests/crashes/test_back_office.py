@@ -41,7 +41,7 @@ FORKS = {
 }
 # What is said as long as sending the form again may still change something.
 AGAIN = (
-    "Still under way.",
+    "Still in progress.",
     "it is being checked.",
     "Press the button again.",
 )

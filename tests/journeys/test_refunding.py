@@ -9,7 +9,8 @@ from tests.journeys.browser import Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.double_click import double_click_refund
 from tests.journeys.goods import Bought
-from tests.people import member_of
+from tests.orders.admin.conftest import limit
+from tests.people import member_of, staff_of
 from tests.shop import Shop
 
 REFUNDS = "/v1/refunds"
@@ -45,6 +46,25 @@ class TestRefunding:
         manager.page.keyboard.press("Enter")
 
         manager.see("35.00 USD refunded.")
+        assert refunds(stripe, acme) == 1
+
+    def test_within_the_support_limit_takes_one_press(
+        self, acme: Shop, order: Bought, stripe: SandboxControl, visitor: Visitor
+    ) -> None:
+        limit(acme, 2500)
+        staff_of("support").enter(visitor)
+        visitor.go(f"/admin/purchases/{order.id}/refund/")
+        visitor.see("Ask finance to refund 35.00 USD")
+        for typed, label in (("25", "Refund 25 USD"), ("25,01", "Ask finance to refund 25,01 USD")):
+            visitor.fill("Amount in USD", typed)
+            visitor.page.get_by_role("button", name=label, exact=True).wait_for()
+        visitor.fill("Amount in USD", "20.00")
+        visitor.fill("Reason", "Late")
+        visitor.show("refund-within-limit")
+
+        visitor.press("Refund 20.00 USD")
+
+        visitor.see("20.00 USD refunded.")
         assert refunds(stripe, acme) == 1
 
     def test_by_a_double_click_sends_the_money_back_once(

@@ -28,6 +28,7 @@ from orders.refunds.refund_request_rules import Seen
 from orders.refunds.request_refund import request_refund
 
 WITHOUT_LIMIT = "orders.refund_order_without_limit"
+REFUND, ASK = "Refund", "Ask finance to refund"
 
 
 class RefundForm(AmountForm):
@@ -36,7 +37,7 @@ class RefundForm(AmountForm):
     reason = forms.CharField(
         max_length=500,
         widget=forms.TextInput({"autocomplete": "off"}),
-        help_text="Kept in the history. The payment provider may see it too.",
+        help_text="Shown in the order's history. The payment provider may also see it.",
     )
     seen_refunded = SeenAmount()
     seen_pending = SeenAmount()
@@ -57,7 +58,7 @@ class Refund(OrderStep):
     @property
     def title(self) -> str:
         """What the viewer can do: refund, or ask for it."""
-        return "Refund" if self.alone else "Ask finance to refund"
+        return REFUND if self.alone else ASK
 
     @property
     def is_grave(self) -> bool:
@@ -90,11 +91,11 @@ class Refund(OrderStep):
     def sentences(self) -> list[str]:
         """Say what follows, and what the viewer may do alone."""
         if self.viewer.may(WITHOUT_LIMIT):
-            return ["The buyer gets it back the way it was paid. It cannot be undone."]
+            return ["The refund goes to the original payment method. It cannot be undone."]
         if not self.alone:
-            return ["Finance approves it before any money moves."]
+            return ["Finance must approve this refund before it is sent."]
         alone = format_amount(self.alone, self.row.currency)
-        return [f"You can refund up to {alone} yourself. Finance approves what is above that."]
+        return [f"You can refund up to {alone} yourself. A larger refund needs approval from finance."]
 
     def button(self, form: StepForm) -> Button:
         """Return words with the amount as it stands in the form.
@@ -102,12 +103,23 @@ class Refund(OrderStep):
         What can be read in two ways, such as 12.345, is spelt out: the person is asked once more.
         """
         typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
-        shown, is_alone = amount_on_button(typed, currency), self.is_grave
+        shown, pattern = amount_on_button(typed, currency), f"{{}} {currency.upper()}"
+        limit = self.alone
+        if self.viewer.may(WITHOUT_LIMIT) or limit in (0, self.row.amount_refundable):
+            verb = REFUND if limit or self.viewer.may(WITHOUT_LIMIT) else ASK
+            return Button(words=f"{verb} {shown}", field="amount", pattern=f"{verb} {pattern}")
+        verb = REFUND
         with suppress(AmountUnreadable):
-            is_alone = read_amount(typed, currency) <= self.alone
-        verb = "Refund" if is_alone or self.viewer.may(WITHOUT_LIMIT) else "Ask finance to refund"
-        pattern = f"{verb} {{}} {currency.upper()}"
-        return Button(words=f"{verb} {shown}", field="amount", pattern=pattern)
+            verb = ASK if read_amount(typed, currency) > limit else REFUND
+        return Button(
+            words=f"{verb} {shown}",
+            field="amount",
+            pattern=f"{REFUND} {pattern}",
+            limit=decimal_text(limit, currency),
+            pattern_above=f"{ASK} {pattern}",
+            any_amount=f"Refund, or ask finance if above {format_amount(limit, currency)}",
+            is_ambiguous=shown != pattern.format(typed),
+        )
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
         """Refund it, or ask for it where a second person is needed."""
@@ -130,8 +142,8 @@ class Refund(OrderStep):
                 now=timezone.now(),
             )
         return (
-            f"You have asked finance to refund {self.money(form_data)}. No money moves until"
-            " somebody of finance approves it."
+            f"You have asked finance to refund {self.money(form_data)}. The refund is sent after"
+            " they approve it."
         )
 
     def money(self, form_data: dict[str, Any]) -> str:

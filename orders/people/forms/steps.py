@@ -45,12 +45,23 @@ class Button:
     Where that depends on a field, `field` names it, and `pattern` has `{}` in the place of what is
     typed there: a script keeps the words true. Without it the server asks once more, and then
     shows the `explanation` too.
+
+    Where a larger amount leads to another action, `pattern_above` applies above `limit`, a decimal
+    text. `any_amount` is then true of both, and is shown until the amount is known.
     """
 
     words: str
     explanation: str = ""
     field: str = ""
     pattern: str = ""
+    limit: str = ""
+    pattern_above: str = ""
+    any_amount: str = ""
+    is_ambiguous: bool = False  # the typed amount can be read in two ways
+
+    def is_described_by(self, label: str) -> bool:
+        """Whether the label of the pressed button was true of what the form will do."""
+        return label in ("", self.words) or (label == self.any_amount and not self.is_ambiguous)
 
 
 class Step(Generic[Row]):
@@ -196,7 +207,7 @@ def _do(request: HttpRequest, step: Step[Any]) -> HttpResponse:
     if not form.is_valid():
         return _ask(request, step, form=form, status=UNPROCESSABLE)
     intent = form.cleaned_data["intent"]
-    says_otherwise = request.POST.get("says", "") not in {"", step.button(form).words}
+    says_otherwise = not step.button(form).is_described_by(request.POST.get("says", ""))
     if says_otherwise and earlier_request(step.viewer, step.merchant_id, intent) is None:
         return _ask(request, step, form=form, is_changed=True)
     claim = claim_of(

@@ -30,6 +30,23 @@ class TestARefundWithinTheLimit:
         assert "10.00 USD refunded." in page_text
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.parametrize(
+        ("typed", "refunded", "requests"),
+        [("20.00", 2000, 0), ("25", 2500, 0), ("25,01", 0, 1), ("1.000", 0, 0)],
+    )
+    def test_takes_one_press_without_a_script_unless_the_amount_is_ambiguous(
+        self, acme: Shop, support: Person, typed: str, refunded: int, requests: int
+    ) -> None:
+        limit(acme, 2500)
+        order_id = order_of(acme)
+        path, label = page(order_id, "refund"), "Refund, or ask finance if above 25.00 USD"
+        assert f">{label}</button>" in support.see(path)
+
+        support.do(path, amount=typed, reason="Late", says=label)
+
+        assert acme.order(order_id)["amount_refunded"] == refunded
+        assert RefundRequest.objects.filter(order_id=order_id).count() == requests
+
     def test_is_made_once_however_often_its_form_is_sent(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:

@@ -188,7 +188,7 @@ class TestARefundAboveTheLimit:
 
         response = support.send(page(order_id, "refund"), form)
 
-        assert "No money moves until somebody of finance approves it." in response.text
+        assert "The refund is sent after they approve it." in response.text
         assert stripe.summary(acme.account).refunds == 0
 
     def test_waits_on_while_another_refund_is_under_way_that_nobody_had_seen(
