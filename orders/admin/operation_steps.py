@@ -12,6 +12,7 @@ from idempotency.answers import Answer, Claim
 from orders.admin.showing import age, amount_of, end_of, link_to_subject
 from orders.admin.steps import RowStep
 from orders.clock import database_now
+from orders.core.dashboards import dashboard_name
 from orders.core.operation_messages import (
     MAY_COMPLETE_LATE,
     pending_message,
@@ -35,31 +36,25 @@ from orders.reconciliation.possible_verdicts import (
 )
 from orders.reconciliation.resolve_operation import resolve_operation
 
-VERDICTS = {SUCCEEDED: "The money moved", FAILED: "No money moved"}
+VERDICTS = {SUCCEEDED: "Succeeded", FAILED: "Failed"}
 WORDS = {
-    "succeeded": "it was done: the money moved.",
-    "declined": "it was not done: no money moved.",
-    "not_sent": "it shows no trace of it.",
-    "unknown": "it does not know yet. Money may have moved.",
+    "succeeded": "succeeded. The money moved.",
+    "declined": "failed. No money moved.",
+    "not_sent": "no record found.",
+    "unknown": "unknown. Money may have moved.",
 }
 # The same, for operations that move no money.
-WRITE_VERDICTS = {SUCCEEDED: "It was done", FAILED: "It was not done"}
 WRITE_WORDS = WORDS | {
-    "succeeded": "it was done.",
-    "declined": "it was not done.",
-    "unknown": "it does not know yet.",
+    "succeeded": "succeeded.",
+    "declined": "failed.",
+    "unknown": "unknown.",
 }
 CONSEQUENCES = {
-    "checkout": "an order is made, refunded or released, or it is not",
+    "checkout": "the order and its amounts are updated",
     "payout": "the payout counts as paid, or its hold and its reference are released",
     "card": "the card and its mandate are updated",
     "beneficiary": "the beneficiary gets the account, or fails",
 }
-
-
-def verdicts_of(operation: Operation) -> dict[str, str]:
-    """Return the label of each verdict."""
-    return VERDICTS if operation.amount else WRITE_VERDICTS
 
 
 class OperationStep(RowStep[Operation]):
@@ -69,7 +64,9 @@ class OperationStep(RowStep[Operation]):
         """Return why it cannot be done in the operation's status."""
         if self.row.status in self.begins:
             return []
-        return [f"The operation is {self.row.status}; this is for one that is {self.begins[0]}."]
+        return [
+            f"The operation is {self.row.status}. This action requires the status {self.begins[0]}."
+        ]
 
     def facts(self) -> list[tuple[str, Any]]:
         """Return what was to be moved, and for how long nobody has known."""
@@ -78,13 +75,13 @@ class OperationStep(RowStep[Operation]):
             ("Operation", self.row.id),
             ("Merchant", self.row.merchant_id),
             (
-                "What",
+                "Type",
                 f"{name} at {label_of(self.row.handler)}",
             ),
             ("Amount", amount_of(self.row)),
             ("Status", end_of(self.row)),
-            ("Provider's key", self.row.handler_key),
-            ("Provider's id", self.row.reference or "–"),
+            ("Provider idempotency key", self.row.handler_key),
+            ("Provider ID", self.row.reference or "–"),
         ]
         if not self.row.checkout_id:
             told.append((self.row.subject_field.capitalize(), link_to_subject(self.row.subject_id)))
@@ -92,7 +89,7 @@ class OperationStep(RowStep[Operation]):
             told.append(("Sent", f"{age(timezone.now() - self.row.submitted_at)} ago"))
         if self.row.looks:
             told.append(
-                ("Looked up", f"{self.row.looks} times; last told: {self.row.error_message or '–'}")
+                ("Status checks", f"{self.row.looks}; last result: {self.row.error_message or '–'}")
             )
         return told
 
@@ -101,12 +98,12 @@ class Cancel(OperationStep):
     """Take back what was accepted and not sent yet."""
 
     route, permission = "cancel_operation", "orders.cancel_operation"
-    title, button_words = "Take back", "Take it back"
+    title, button_words = "Cancel operation", "Cancel operation"
     begins = (Operation.Status.ACCEPTED,)
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        return ["It has not been sent, and will not be. Its key stays cancelled with it."]
+        return ["It has not been sent and will not be. Its idempotency key cannot be used again."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         """Take it back, unless a worker sends it first."""
@@ -114,35 +111,30 @@ class Cancel(OperationStep):
 
     def done(self, form_data: dict[str, Any]) -> str:
         """Say that it is off."""
-        return "The operation was taken back before it was sent."
+        return "The operation was cancelled before it was sent."
 
 
 class LookUp(OperationStep):
     """Ask the provider now, and settle what it says. Never sends."""
 
     route, permission = "look_up_operation", "orders.look_up_operation"
-    title, button_words = "Look up", "Ask the provider now"
+    title, button_words = "Look up", "Check status"
     begins = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
 
     def sentences(self) -> list[str]:
         """Say what follows."""
         return [
-            (
-                "The provider is asked what became of it, and what it says is settled. Nothing is"
-                " sent again."
-            )
+            ("Sarvex fetches the status from the provider and records it. Nothing is sent again.")
         ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         reconcile.look_up(self.row.id, actor=claim.actor, now=database_now())
         self.row.refresh_from_db()
         if self.row.is_final:
-            return f"The provider was asked: the operation {self.row.status}."
+            return f"Status checked: the operation {self.row.status}."
         if self.row.is_waiting:
-            return f"The provider was asked: it is {pending_message(self.row.waiting_for)}."
-        return (
-            f"The provider was asked, and it is still {self.row.status}: {self.row.error_message}"
-        )
+            return f"Status checked: it is {pending_message(self.row.waiting_for)}."
+        return f"Status checked: it is still {self.row.status}: {self.row.error_message}"
 
 
 class SettleForm(StepForm):
@@ -150,16 +142,15 @@ class SettleForm(StepForm):
 
     verdict = forms.ChoiceField(label="Outcome", choices=[("", "–"), *VERDICTS.items()])
     reference = forms.CharField(
-        label="Provider's id",
+        label="Provider ID",
         required=False,
         max_length=255,
-        help_text="From the provider's dashboard; needed for a charge or refund that moved money.",
     )
     reason = reason_field("Evidence", "What you saw, and where. It is kept in the audit log.")
     accept_late_completion = forms.BooleanField(
         label="I accept that the provider may still complete it, so the money may move twice",
         required=False,
-        help_text="Required for “No money moved”. It is recorded in the audit log.",
+        help_text="Required for “Failed”. It is recorded in the audit log.",
     )
 
     def __init__(self, *args: Any, **named: Any) -> None:
@@ -167,33 +158,31 @@ class SettleForm(StepForm):
         self.ask_only_if("accept_late_completion", is_asked=may_still_complete(self.step.row))
         verdict = self.fields["verdict"]
         assert isinstance(verdict, forms.ChoiceField)
-        labels = verdicts_of(self.step.row)
-        verdict.choices = [("", "–"), *labels.items()]
-        if not self.step.row.checkout_id:
-            self._reword(labels[FAILED])
+        self._reword()
         if isinstance(self.step, Settle) and not self.is_bound and not self.step.obstacles():
-            possible = [item for item in labels.items() if item[0] not in self.step.impossible]
+            possible = [item for item in VERDICTS.items() if item[0] not in self.step.impossible]
             verdict.choices = [("", "–"), *possible]
             if len(possible) == 1:
                 self.initial["verdict"] = possible[0][0]
 
-    def _reword(self, failed: str) -> None:
-        """Describe the fields for a payout, card or beneficiary."""
+    def _reword(self) -> None:
+        """Describe the fields for this provider and type of operation."""
+        operation = self.step.row
+        created = "charge or refund" if operation.checkout_id else "payout, card or account"
         self.fields[
             "reference"
         ].help_text = (
-            "From the provider's dashboard; needed for a payout, card or account that it created."
+            f"From the {dashboard_name(operation.handler)}. Required for a successful {created}."
         )
         if not self.step.row.amount and (field := self.fields.get("accept_late_completion")):
             field.label = "I accept that the provider may still complete it"
-            field.help_text = f"Required for “{failed}”. It is recorded in the audit log."
 
 
 class Settle(OperationStep):
     """Settle what the provider cannot tell us, on a person's word."""
 
     route, permission = "resolve_operation", "orders.resolve_operation"
-    title, button_words, is_grave = "Settle by hand", "Settle", True
+    title, button_words, is_grave = "Resolve manually", "Resolve", True
     begins = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
     form_class = SettleForm
 
@@ -228,23 +217,23 @@ class Settle(OperationStep):
         return [
             self.provider_says(),
             *(
-                f"“{verdicts_of(self.row)[name]}” is not possible: {why}"
+                f"“{VERDICTS[name]}” is not possible: {why}"
                 for name, why in self.impossible.items()
             ),
             (
-                "Your verdict is taken for the provider's own:"
-                f" {CONSEQUENCES[self.row.subject_field]}. It ends the operation, and cannot be"
-                " undone."
+                "Your choice is recorded as the outcome:"
+                f" {CONSEQUENCES[self.row.subject_field]}. This cannot be undone."
             ),
         ]
 
     def notice(self) -> str:
         """Warn that finding nothing at the provider does not prove a failure."""
         if self.row.error_code == NO_PROOF and not may_still_complete(self.row):
-            claim = "no money moved" if self.row.amount else "it was not done"
+            claim = "no money moved" if self.row.amount else "it failed"
             return (
                 f"Sarvex cannot prove from {label_of(self.row.handler)}'s records that {claim}."
-                " Search for this operation in the provider's dashboard before you decide."
+                f" Search for this operation in the {dashboard_name(self.row.handler)} before you"
+                " decide."
             )
         if not may_still_complete(self.row) or self.outcome.result is not Result.UNKNOWN:
             return ""
@@ -263,14 +252,14 @@ class Settle(OperationStep):
         """Return what the provider says now, in words."""
         outcome = self.outcome
         words = WORDS if self.row.amount else WRITE_WORDS
-        status = "it is pending." if outcome.waiting_for else words[outcome.result.value]
-        sentences = [f"The provider was asked just now, and says: {status}"]
+        status = "pending." if outcome.waiting_for else words[outcome.result.value]
+        sentences = [f"Current status at {label_of(self.row.handler)}: {status}"]
         if outcome.message:
             sentences.append(outcome.message)
         if outcome.reference:
-            sentences.append(f"Its id there is {outcome.reference}.")
+            sentences.append(f"Provider ID: {outcome.reference}.")
         if outcome.amount and not self.row.is_of(outcome.amount, outcome.currency):
-            sentences.append(f"There it is of {format_amount(outcome.amount, outcome.currency)}.")
+            sentences.append(f"Amount there: {format_amount(outcome.amount, outcome.currency)}.")
         return " ".join(sentences)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
@@ -286,7 +275,7 @@ class Settle(OperationStep):
 
     def done(self, form_data: dict[str, Any]) -> str:
         """Say how it ended."""
-        return f"The operation is settled by your word: {form_data['verdict']}."
+        return f"The operation was marked as {form_data['verdict']}."
 
 
 OPERATION_STEPS: dict[str, type[OperationStep]] = {

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from orders.base.verbs import VERBS
+from orders.core.error_charges import error_charge_of, error_charges_among
 from orders.core.money import is_settling
 from orders.core.operation_messages import (
     RELEASED_UNCONFIRMED,
@@ -25,8 +26,8 @@ NOT_KNOWN, UNDER_WAY = "not_known", "under_way"
 UNKNOWN_KEY, NO_MONEY = "unknown_key", "no_money"
 
 STILL_COMPARED = (
-    "Not known yet: the database was restored, and the payments that it has lost are still being"
-    " looked for at the provider."
+    "Not known yet: the database was restored, and reconciliation with the provider is still"
+    " running."
 )
 
 # The verdicts to show before any other; one that is not here is no reason to worry.
@@ -58,20 +59,32 @@ def verdict_about(
     declined, for none. Money of which nobody knows is never counted as not moved.
     """
     if not operations:
-        return NO_MONEY, "Nothing was asked of a payment provider."
+        return NO_MONEY, "No payment was attempted."
     movements = [*_succeeded(operations), *_contradicted(operations)]
     remaining = [movement for movement in movements if not movement.is_over]
     unfinished = [operation for operation in operations if not operation.is_final]
     released = [operation for operation in operations if is_released_unconfirmed(operation)]
+    # Those that contradict their operation are among the movements.
+    in_error = error_charges_among(
+        operation
+        for operation in operations
+        if operation.is_final and not operation.contradicted_by
+    )
+    errors = [f"{charge.summary}." for charge in in_error]
+    is_held = not all(charge.is_returned for charge in in_error)
     if remaining:
         verdict, sentence = _of_moved(remaining, unfinished, later_requests)
+        if verdict == ONCE and is_held:
+            verdict, sentence = NOT_KNOWN, f"Not known yet: a refund is not confirmed. {sentence}"
         if verdict == ONCE and released:
             verdict, sentence = NOT_KNOWN, f"{sentence} {_unconfirmed(released[-1])}"
-        return verdict, " ".join([sentence, *_besides(movements)])
+        return verdict, " ".join([sentence, *_besides(movements), *errors])
     if unfinished:
         return _of_unfinished(unfinished[-1])
     if released:
         return NOT_KNOWN, _unconfirmed(released[-1])
+    if errors:
+        return NOT_KNOWN if is_held else NOT_AT_ALL, " ".join(errors)
     return NOT_AT_ALL, _given_up(movements[-1]) if movements else _not_moved(operations[-1])
 
 
@@ -101,8 +114,8 @@ def with_possible_charge(
         return verdict, sentence
     return NOT_KNOWN, (
         f"Not known: the provider took {format_amount(charge.amount, charge.currency)} as"
-        f" {charge.reference}, which may be for this, and the database has lost that purchase. Of"
-        f" what is known: {sentence}"
+        f" {charge.reference}, which may be for this, and the database has lost that purchase. From"
+        f" the remaining records: {sentence}"
     )
 
 
@@ -117,19 +130,19 @@ def with_released_charge(
         return verdict, sentence
     money = format_amount(released.amount, released.currency)
     given_up = (
-        f"{money} was charged as {released.reference}; the database has lost that purchase, and a"
-        " person has given it up."
+        f"{money} was charged as {released.reference}; the database has lost that purchase, and"
+        " staff released it."
     )
     if verdict == NO_MONEY:
         return NOT_AT_ALL, given_up
-    return verdict, f"{sentence} Besides, {given_up}"
+    return verdict, f"{sentence} In addition, {given_up}"
 
 
 def after_restore(verdict: str, sentence: str, merchant: Merchant) -> tuple[str, str]:
     """Return the verdict and its sentence, as long as payments may be lost that nobody knows of."""
     if merchant.restored_since is None or verdict not in (NO_MONEY, NOT_AT_ALL):
         return verdict, sentence
-    return NOT_KNOWN, f"{STILL_COMPARED} Of what is known: {sentence}"
+    return NOT_KNOWN, f"{STILL_COMPARED} From the remaining records: {sentence}"
 
 
 def _succeeded(operations: Sequence[Operation]) -> list[Movement]:
@@ -171,8 +184,8 @@ def _besides(movements: Iterable[Movement]) -> list[str]:
     over = [
         movement.reference for movement in movements if movement.is_over and _has_no_order(movement)
     ]
-    verb = "was charged besides, and is" if len(over) == 1 else "were charged besides, and are"
-    return [f"{' and '.join(over)} {verb} back with the buyer."] if over else []
+    verb = "was" if len(over) == 1 else "were"
+    return [f"{' and '.join(over)} {verb} also charged, and returned to the buyer."] if over else []
 
 
 def _has_no_order(movement: Movement) -> bool:
@@ -196,15 +209,13 @@ def _of_moved(
         descriptions = "; ".join(
             f"{_done(movement.operation).lower()} {_moved(movement)}" for movement in movements
         )
-        sentences = [
-            f"{len(movements)} different movements of money, each made once: {descriptions}."
-        ]
+        sentences = [f"{len(movements)} separate transactions, each made once: {descriptions}."]
     else:
         sentences = [f"{_done(movements[0].operation)} once: {_moved(movements[0])}."]
     if unfinished and all(operation.is_waiting for operation in unfinished):
         return UNDER_WAY, " ".join([*sentences, _of_unfinished(unfinished[-1])[1]])
     if any(operation.status != Status.ACCEPTED for operation in unfinished):
-        sentences.append("Of another one it is not known yet whether it moved money.")
+        sentences.append("The outcome of another attempt is not known yet.")
         return NOT_KNOWN, " ".join(sentences)
     return ONCE, " ".join([*sentences, *repeats(later_requests)])
 
@@ -213,31 +224,32 @@ def _done(operation: Operation) -> str:
     is_manual = operation.purchase.capture == CheckoutSession.Capture.MANUAL
     is_taken = operation.order is not None and operation.order.amount_captured > 0
     if operation.type == Type.CHARGE and is_manual and not is_taken:
-        return "Reserved"
+        return "Authorised"
     return VERBS[operation.type].money.capitalize()
 
 
 def _moved(movement: Movement) -> str:
     operation = movement.operation
-    money = format_amount(operation.amount, operation.currency)
+    charge = error_charge_of(operation) if _has_no_order(movement) else None
+    money = charge.money if charge else format_amount(operation.amount, operation.currency)
     text = f"{money} as {movement.reference}"
     if _has_no_order(movement):
         return f"{text}, and there is no order for it"
     text = f"{text}, for order {operation.order_id}"
     if operation.reversed_at is not None:
-        text += ", which the bank turned back afterwards"
+        text += ", which later failed at the bank"
     order = operation.order
     if operation.type == Type.CHARGE and order is not None:
         text += _taken_otherwise(order)
         if is_settling(order):
-            text += ", of which it is not known whether it was taken since"
+            text += ", which may have been captured since"
     if operation.type == Type.CHARGE and order is not None and order.amount_refunded:
         text += f", of which {format_amount(order.amount_refunded, order.currency)} was refunded"
     if operation.type == Type.CHARGE and order is not None and order.amount_disputed:
         disputed = format_amount(order.amount_disputed, order.currency)
-        text += f", of which the buyer's bank has taken {disputed} back in a dispute"
+        text += f", of which {disputed} was withdrawn in a dispute"
     if order is not None and order.provider_differs:
-        text += f", and the provider has it otherwise: {order.provider_differs}"
+        text += f", and the provider's record differs: {order.provider_differs}"
     return text
 
 
@@ -245,7 +257,7 @@ def _taken_otherwise(order: Order) -> str:
     """Return how much was taken, where that is not what was agreed."""
     if order.amount_captured in (0, order.amount_total):
         return ""
-    return f", for which {format_amount(order.amount_captured, order.currency)} was taken"
+    return f", for which {format_amount(order.amount_captured, order.currency)} was captured"
 
 
 def repeats(later_requests: Mapping[str, int]) -> list[str]:
@@ -257,10 +269,10 @@ def repeats(later_requests: Mapping[str, int]) -> list[str]:
     same = sum(later_requests.get(outcome, 0) for outcome in ("replayed", "waited", "taken_up"))
     mismatched = later_requests.get("mismatch", 0)
     counts = {
-        "was sent after one of which nothing had come": again,
-        "got the same answer": same,
-        "said something else under a taken key and was refused": mismatched,
-        "was told to wait, or refused": total - again - same - mismatched,
+        "retried an attempt that was never sent": again,
+        "got the same response": same,
+        "reused the key for a different request": mismatched,
+        "got an error or had to wait": total - again - same - mismatched,
     }
     parts = ", ".join(f"{count} {outcome}" for outcome, count in counts.items() if count)
     sentences = [f"{total} more request{'s' if total > 1 else ''} arrived: {parts}."]
@@ -272,20 +284,24 @@ def repeats(later_requests: Mapping[str, int]) -> list[str]:
 def _of_unfinished(operation: Operation) -> tuple[str, str]:
     money = format_amount(operation.amount, operation.currency)
     if operation.status == Status.ACCEPTED:
-        return UNDER_WAY, f"The {operation.type} of {money} is written down and not sent yet."
+        return UNDER_WAY, f"The {operation.type} of {money} is accepted and not sent yet."
     if operation.status == Status.SUBMITTING:
         return UNDER_WAY, (
-            f"The {operation.type} of {money} is being sent, and may have moved money. If its"
-            " sender does not come back, the provider will be asked."
+            f"The {operation.type} of {money} is being sent, and may have moved money. If it"
+            " is interrupted, Sarvex checks with the provider."
         )
     if operation.is_waiting:
         return UNDER_WAY, f"The {operation.type} of {money} is {_pending(operation)}"
+    if charge := error_charge_of(operation):
+        return (
+            NOT_KNOWN,
+            f"Not resolved yet. {charge.summary}. The {operation.type} was for {money}.",
+        )
     if operation.error_code == AMOUNT_MISMATCH:
-        return NOT_KNOWN, f"Not settled: {operation.error_message} A person has to look at it."
+        return NOT_KNOWN, f"Not resolved yet. {operation.error_message} Staff must review it."
     return NOT_KNOWN, (
-        f"Not known yet: the {operation.type} of {money} may have moved money. The provider has"
-        f" been asked {operation.looks} times and will be asked again; nothing is sent a second"
-        " time meanwhile."
+        f"Not known yet: the {operation.type} of {money} may have moved money. Sarvex keeps"
+        f" checking with the provider (checks so far: {operation.looks}) and does not resend it."
     )
 
 
@@ -304,20 +320,20 @@ def _unconfirmed(operation: Operation) -> str:
 
 def _given_up(movement: Movement) -> str:
     money = format_amount(movement.operation.amount, movement.operation.currency)
-    if movement.operation.released_at is None:
-        return f"No money is left: {movement.reference} was charged, and is back with the buyer."
-    return f"No money was taken: {money} was reserved as {movement.reference}, and released again."
+    if charge := error_charge_of(movement.operation):
+        return f"{charge.summary} ({movement.reference})."
+    return f"No money was taken: the authorisation of {money} ({movement.reference}) was released."
 
 
 def _not_moved(operation: Operation) -> str:
     if operation.status == Status.CANCELLED:
-        return f"No money moved: the {operation.type} was taken back before it was sent."
+        return f"No money moved: the {operation.type} was cancelled before it was sent."
     if cause := failure_cause(operation):
         return f"No money moved: the {operation.type} failed. {cause}"
     if operation.error_code == "not_sent":
         return f"No money moved: the {operation.type} was not sent. {operation.error_message}"
     if operation.error_code == BY_HAND:
-        return f"No money moved, by a person's word: they settled the {operation.type} by hand."
+        return f"No money moved, according to staff: they marked the {operation.type} as failed."
     if operation.error_code == "already_captured":
-        return f"The {operation.type} was not done: {operation.error_message}"
-    return f"No money moved: the provider refused the {operation.type}. {public_error(operation)}"
+        return f"The {operation.type} was not made: {operation.error_message}"
+    return f"No money moved: the provider declined the {operation.type}. {public_error(operation)}"

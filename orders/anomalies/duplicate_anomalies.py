@@ -8,7 +8,12 @@ from typing import Any
 from django.db.models import QuerySet
 
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, LOOKED_BACK, Anomaly, Page
-from orders.anomalies.likely_duplicates import known_repeats, repeated_lately, repeated_purchases
+from orders.anomalies.likely_duplicates import (
+    buyer_name,
+    known_repeats,
+    repeated_lately,
+    repeated_purchases,
+)
 from orders.currencies import format_amount
 from orders.models import AnomalyRun, Order
 
@@ -19,11 +24,9 @@ LONGEST_COMMIT = timedelta(minutes=1)
 def likely_duplicates(page: Page) -> list[Anomaly]:
     """Return those of a page. Until a first run has ended, the orders of a week are sorted."""
     since = page.now - LOOKED_BACK
-    if page.anew:
-        return _repeats(page, repeated_purchases(since=since))
-    run = AnomalyRun.objects.filter(kind=LIKELY_DUPLICATE).first()
+    run = None if page.anew else AnomalyRun.objects.filter(kind=LIKELY_DUPLICATE).first()
     if run is None:
-        return _repeats(page, repeated_purchases(since=since))
+        return _repeats(page, repeated_purchases(since=since, merchant_id=page.merchant_id))
     known = page.of(
         known_repeats().filter(occurred_at__gt=since),
         kind=LIKELY_DUPLICATE,
@@ -58,7 +61,7 @@ def _repeats(page: Page, rows: QuerySet[Order]) -> list[Anomaly]:
             key=order.idempotency_key,
             at=order.created_at,
             detail=(
-                f"{order.buyer.get('email')} bought the same for"
+                f"{buyer_name(order)} bought the same for"
                 f" {format_amount(order.amount_total, order.currency)} under another key within 24"
                 " hours before."
             ),

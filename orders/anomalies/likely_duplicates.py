@@ -2,16 +2,35 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import datetime, timedelta
+from functools import cache, reduce
+from operator import or_
 from typing import Any
 
-from django.db.models import Case, Exists, F, OuterRef, Q, QuerySet, Value, When, Window
-from django.db.models.fields.json import KT
-from django.db.models.functions import Coalesce, Lag, Lower
-from django.db.models.lookups import Exact
+from django.contrib.postgres.expressions import ArraySubquery
+from django.db import connection
+from django.db.models import (
+    Case,
+    Exists,
+    F,
+    Func,
+    JSONField,
+    OuterRef,
+    Q,
+    QuerySet,
+    Subquery,
+    Value,
+    When,
+    Window,
+)
+from django.db.models.fields.json import KT, KeyTransform
+from django.db.models.functions import Coalesce, Lag, NullIf
+from django.db.models.lookups import Exact, IsNull
 
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.double_charge_rules import STILL_COMPARED
+from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
 from orders.base.inline import Inline
 from orders.models import (
     CheckoutSession,
@@ -22,7 +41,6 @@ from orders.models import (
     Order,
     OrphanCharge,
 )
-from orders.models.buyers import BuyerEmail
 
 MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)
 # Whose dispute is open may have the money back, and was charged all the same.
@@ -45,59 +63,163 @@ NUMBERED_BY_MERCHANT = Q(metadata__has_key="merchant_order_id") & ~Q(metadata__m
 IN_CURRENT_STORE = Q(store_order__store=F("merchant__store"))
 _PURCHASE = Coalesce(Case(When(NUMBERED_BY_MERCHANT, then="merchant_order_id")), "id")
 DAY = timedelta(days=1)
-_COMPARED = ("currency", "amount_total", "buyer", "line_items", "created_at")
+MAX_MATCHES = 50  # of one order, for each indexed key and on each side of its time
 
-
-# Whose money is, or may be, with the merchant.
+# Orders whose money is, or may be, with the merchant, and is not being refunded in full.
 _STANDING = (
     Order.objects.exclude(status__in=MONEY_IS_BACK)
-    .exclude(payment_status=Order.Payment.REFUNDED)  # after it was shipped
+    .exclude(
+        amount_captured__gt=0,
+        amount_captured__lte=F("amount_refunded") + F("amount_refund_pending"),
+    )
     .exclude(amount_total=0)
-    .annotate(email=BuyerEmail("buyer"), purchase=_PURCHASE)
-    .exclude(email=None)
 )
 
 
-def repeated_purchases(*, since: datetime) -> QuerySet[Order]:
+def _identity(field: Any = F) -> Identity:
+    """Return an order's identity; with `OuterRef`, that of the outer query's order."""
+    return Identity.of(
+        buyer=field("buyer"),
+        address=field("shipping_address"),
+        payment_method=PaymentMethod(field("pk")),
+    )
+
+
+def _matches(orders: QuerySet[Order]) -> list[QuerySet[Order]]:
+    """Return subqueries for the orders with the outer order's buyer, goods and price.
+
+    There is one for each index. The caller limits their time.
+    """
+    alike = orders.filter(
+        # `+ 0` avoids `orders_by_amount`, which would read every order of a popular price.
+        Exact(F("amount_total") + 0, OuterRef("amount_total")),
+        merchant=OuterRef("merchant"),
+        currency=OuterRef("currency"),
+        line_items__contains=OuterRef("line_items"),  # in any order
+        line_items__contained_by=OuterRef("line_items"),
+    ).exclude(idempotency_key=OuterRef("idempotency_key"))
+    return [alike.filter(condition) for condition in same_buyer(_identity(), _identity(OuterRef))]
+
+
+def _in_day_before(orders: QuerySet[Order]) -> QuerySet[Order]:
+    at = OuterRef("created_at")
+    return orders.filter(
+        Q(created_at__lt=at) | Q(id__lt=OuterRef("id")),
+        created_at__lte=at,
+        created_at__gt=at - DAY,
+    ).order_by("-created_at", "-id")
+
+
+def _in_day_after(orders: QuerySet[Order]) -> QuerySet[Order]:
+    at = OuterRef("created_at")
+    return orders.filter(created_at__gte=at, created_at__lt=at + DAY).order_by("created_at", "id")
+
+
+def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]]:
+    """Return the ids of each order's nearest matches, if it has any, in one query."""
+    if not order_ids:
+        return {}
+    with connection.cursor() as cursor:
+        cursor.execute(_matching_statement(standing=standing), [order_ids])
+        return {order_id: set().union(*ids) for order_id, *ids in cursor.fetchall() if any(ids)}
+
+
+@cache
+def _matching_statement(*, standing: bool) -> str:
+    """Compile the query once: that takes longer than running it."""
+    orders = _STANDING if standing else Order.objects.all()
+    arrays = [
+        ArraySubquery(side(matches).values("id")[:MAX_MATCHES])
+        for matches in _matches(orders)
+        for side in (_in_day_before, _in_day_after)
+    ]
+    query = orders.order_by().values_list("id", *arrays).query
+    operations: Any = connection.ops
+    text = operations.compose_sql(*query.sql_with_params()).replace("%", "%%")
+    return f"SELECT * FROM ({text}) AS purchase (id) WHERE id = ANY(%s)"  # noqa: S608 (ours)
+
+
+def unresolved_duplicates(orders: Iterable[Order]) -> dict[str, list[Order]]:
+    """Return each order's likely duplicates, oldest first, in at most three queries.
+
+    A pair is resolved when either order is voided, fully refunded or being so, or when a user has
+    marked it as not a duplicate. Orders without an unresolved pair are left out.
+    """
+    by_id = {order.id: order for order in orders if can_be_compared(order)}
+    ids = _matching_ids(list(by_id), standing=True)
+    if not ids:
+        return {}
+    others = Order.objects.defer("search").in_bulk(set().union(*ids.values()))
+    checkouts = [by_id[order_id].checkout_id for order_id in ids]
+    repeats = IntendedRepeat.objects.filter(Q(first__in=checkouts) | Q(second__in=checkouts))
+    intended = {frozenset(pair) for pair in repeats.values_list("first_id", "second_id")}
+    duplicates = {}
+    for order_id, other_ids in ids.items():
+        twins = [
+            others[other_id]
+            for other_id in other_ids
+            if {by_id[order_id].checkout_id, others[other_id].checkout_id} not in intended
+        ]
+        if twins:
+            duplicates[order_id] = sorted(twins, key=lambda twin: (twin.created_at, twin.id))
+    return duplicates
+
+
+def repeated_purchases(*, since: datetime, merchant_id: str | None = None) -> QuerySet[Order]:
     """Return the orders that repeat a purchase of the 24 hours before; both are after `since`.
 
-    Each has the one before it as `before_id`, `before_key`, `before_at`, `before_checkout_id`.
+    Each has the one before it as `before_id` and `before_checkout_id`.
 
-    The orders are put beside their like by one sort, so that this costs what the orders of that
-    time cost, whether there are duplicates among them or none.
+    One sort for each indexed key finds the candidates, and only those are compared in full.
     """
-    return _repeats_among(_STANDING.filter(created_at__gt=since))
+    recent = _STANDING.filter(created_at__gt=since)
+    if merchant_id is not None:
+        recent = recent.filter(merchant=merchant_id)
+    first, *others = (_following_their_like(recent, key) for key in _identity().indexed)
+    return _repeats_among(Order.objects.filter(id__in=first.union(*others)), recent)
+
+
+def _following_their_like(orders: QuerySet[Order], key: Func) -> QuerySet[Order, Any]:
+    """Return the ids of orders within a day after one of the same key and price."""
+    previous = Window(
+        Lag("created_at"),
+        partition_by=["merchant_id", "amount_total", key],
+        order_by=["created_at", "id"],
+    )
+    rows = orders.filter(IsNull(key, False)).annotate(previous=previous)
+    return rows.filter(previous__gt=F("created_at") - DAY).values("id")
 
 
 def repeated_lately(*, since: datetime) -> QuerySet[Order]:
     """Return the orders after `since` that repeat a purchase of the 24 hours before.
 
-    And others of the same buyers. This costs what the purchases of those buyers cost.
+    This costs a few index look-ups for each of those orders.
     """
-    latest = _STANDING.filter(created_at__gt=since)
-    of_buyer = latest.filter(merchant=OuterRef("merchant"), email=OuterRef("email"))
-    return _repeats_among(_STANDING.filter(Exists(of_buyer), created_at__gt=since - DAY))
+    return _repeats_among(_STANDING.filter(created_at__gt=since), _STANDING)
 
 
-def _repeats_among(orders: QuerySet[Order, Any]) -> QuerySet[Order]:
-    window: dict[str, Any] = {
-        "partition_by": ["merchant_id", "currency", "amount_total", "email", "line_items"],
-        "order_by": ["created_at", "id"],
-    }
+class _Latest(Func):
+    """A column of the latest of the orders whose ids are given; some ids can be NULL."""
+
+    template = (
+        "(SELECT latest.%(column)s FROM orders_order latest"
+        " WHERE latest.order_id = ANY(ARRAY[%(expressions)s])"
+        " ORDER BY latest.created_at DESC, latest.order_id DESC LIMIT 1)"
+    )
+
+
+def _repeats_among(orders: QuerySet[Order], earlier: QuerySet[Order]) -> QuerySet[Order]:
+    # Two payments for one merchant order are an anomaly of their own.
+    earlier = earlier.exclude(Exact(_PURCHASE, OuterRef("purchase")))
+    nearest = [Subquery(_in_day_before(matches).values("id")[:1]) for matches in _matches(earlier)]
     return (
-        orders.annotate(
-            before_at=Window(Lag("created_at"), **window),
-            before_key=Window(Lag("idempotency_key"), **window),
-            before_id=Window(Lag("id"), **window),
-            before_checkout_id=Window(Lag("checkout_id"), **window),
-            before_purchase=Window(Lag(_PURCHASE), **window),
+        orders.alias(purchase=_PURCHASE)
+        .annotate(
+            before_id=_Latest(*nearest, column="order_id"),
+            before_checkout_id=_Latest(*nearest, column="checkout_id"),
         )
-        .filter(before_at__gt=F("created_at") - DAY)
-        .exclude(before_key=F("idempotency_key"))
-        # Those stand out as payments for one order.
-        .exclude(before_purchase=F("purchase"))
-        # What is sorted is kept small.
-        .only("merchant", "checkout", "idempotency_key", "status", *_COMPARED)
+        .filter(before_id__isnull=False)
+        .defer("search")
     )
 
 
@@ -133,21 +255,19 @@ def is_money_back(order: Order) -> bool:
 
 def looking_like(order: Order) -> QuerySet[Order]:
     """Return the other orders that look like the same purchase, a day before or after it."""
-    if not order.buyer.get("email"):
-        return Order.objects.none()
-    return (
-        Order.objects.filter(
-            Exact(BuyerEmail("buyer"), Lower(Value(order.buyer["email"]))),
-            merchant_id=order.merchant_id,
-            amount_total=order.amount_total,
-            currency=order.currency,
-            line_items=order.line_items,
-            created_at__gt=order.created_at - DAY,
-            created_at__lt=order.created_at + DAY,
-        )
-        .exclude(idempotency_key=order.idempotency_key)
-        .order_by("created_at", "id")
-    )
+    ids = _matching_ids([order.id], standing=False)
+    return Order.objects.filter(id__in=ids.get(order.id, ())).order_by("created_at", "id")
+
+
+def can_be_compared(order: Order) -> bool:
+    """Whether anything identifies the order's buyer."""
+    return bool(order.shipping_address) or any(map(order.buyer.get, ("email", "name", "phone")))
+
+
+def buyer_name(order: Order) -> str:
+    """Return how a sentence names the order's buyer."""
+    buyer, address = order.buyer, order.shipping_address or {}
+    return str(buyer.get("email") or buyer.get("name") or address.get("name") or "this customer")
 
 
 def intended_repeats_of(checkout_id: str) -> dict[str, IntendedRepeat]:
@@ -165,8 +285,7 @@ def unsettled_like(order: Order) -> list[Operation]:
     The outcome of some is not known. Others were reported by the provider after they had ended,
     and have no order. The tries of the order's own checkout are left out: its verdict has them.
     """
-    email = str(order.buyer.get("email") or "").lower()
-    if not email:
+    if not can_be_compared(order):
         return []
     charges = Operation.objects.filter(
         merchant_id=order.merchant_id,
@@ -183,14 +302,35 @@ def unsettled_like(order: Order) -> list[Operation]:
         charges.filter(status=Inline(Operation.Status.INDETERMINATE)),
         charges.exclude(contradicted_by=Inline("")) & Operation.stray_charges(),
     )
-    same = {
-        charge.id: charge
-        for rows in unsettled
-        for charge in rows.select_related("checkout")
-        if str(charge.buyer.get("email") or "").lower() == email
-        and charge.checkout.line_items == order.line_items
-    }
-    return list(same.values())
+    by_id = {charge.id: charge for rows in unsettled for charge in rows}
+    if not by_id:
+        return []
+    requested = NullIf(KeyTransform("buyer", "handler_request"), _json({}))
+    identity = Identity.of(
+        buyer=Coalesce(requested, "checkout__buyer"),
+        address="checkout__shipping_address",
+        payment_method="payment_method",
+    )
+    alike = Operation.objects.filter(
+        _has_buyer_of(order, identity),
+        id__in=by_id,
+        checkout__line_items__contains=order.line_items,
+        checkout__line_items__contained_by=order.line_items,
+    )
+    return list(alike.order_by("id"))
+
+
+def _has_buyer_of(order: Order, identity: Identity) -> Q:
+    known = Identity.of(
+        buyer=_json(order.buyer),
+        address=_json(order.shipping_address or {}),
+        payment_method=PaymentMethod(Value(order.id)),
+    )
+    return reduce(or_, same_buyer(identity, known))
+
+
+def _json(value: dict[str, Any]) -> Value:
+    return Value(value, JSONField())
 
 
 def lost_like(order: Order) -> list[OrphanCharge]:
@@ -215,9 +355,9 @@ def lost_like(order: Order) -> list[OrphanCharge]:
 def _may_be_like(order: Order, basket: CheckoutSession | None) -> bool:
     if basket is None:
         return True
-    email = str(order.buyer.get("email") or "").lower()
-    is_buyer = str(basket.buyer.get("email") or email).lower() == email
-    return is_buyer and basket.line_items == order.line_items
+    # Only another email rules the buyer out: the request to pay could have named anybody.
+    emails = {str(each.buyer.get("email") or "").lower() for each in (order, basket)} - {""}
+    return len(emails) < 2 and basket.line_items == order.line_items
 
 
 def doubt_about(
@@ -227,13 +367,13 @@ def doubt_about(
     unsettled = unsettled_like(order) if unsettled is None else unsettled
     if operations := [charge for charge in unsettled if not charge.is_waiting]:
         return (
-            f"Not known yet: {order.buyer['email']} asked for the same goods for {money} under"
-            f" another key within 24 hours, and whether operation {operations[0].id} moved money"
-            " for it is not settled."
+            f"Not known yet: {buyer_name(order)} made another payment of {money} for the same items"
+            f" within 24 hours, and its outcome is unknown (operation {operations[0].id})."
         )
     if charges := lost_like(order):
         return (
-            f"Not known yet: the provider took {money} within 24 hours as {charges[0].reference},"
-            " too, and the database has lost that purchase. It may be the same buyer's."
+            f"Not known yet: the provider also charged {money} within 24 hours"
+            f" ({charges[0].reference}), and the database has lost that purchase. It may be the"
+            " same customer's."
         )
     return STILL_COMPARED if is_alone and order.merchant.restored_since is not None else ""

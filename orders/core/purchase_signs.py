@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
 
+from orders.core.error_charges import ErrorCharge
+
 
 class Sign(StrEnum):
     """What can be true of a purchase, the gravest first."""
@@ -99,4 +101,7 @@ class PurchaseFacts:
     fraud_warning: str = ""
     amount_unfunded: int = 0  # of refunds that wait for the merchant's balance
     action_expires_at: datetime | None = None
+    error_charge: ErrorCharge | None = None  # the newest payment made in error; it has no order
+    dashboard: str = "payment provider's dashboard"
+    duplicate: str = ""  # the warning about its unresolved likely duplicates
     has_unconfirmed_refund: bool = False  # staff released one that may still complete

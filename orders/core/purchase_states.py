@@ -17,7 +17,7 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from orders.core import purchase_words as words
-from orders.core.purchase_signs import PurchaseFacts, Sign
+from orders.core.purchase_signs import NOTHING_TAKEN, PurchaseFacts, Sign
 from orders.core.purchase_warnings import warnings_of
 from orders.core.purchase_words import Words
 
@@ -39,6 +39,8 @@ class PurchaseState:
     mark: str
     headline: str
     advice: str
+    is_nothing_taken: bool = False  # it is known that the buyer was never charged
+    is_likely_duplicate: bool = False
 
 
 class Telling(NamedTuple):
@@ -83,11 +85,40 @@ STATES: dict[Sign, Telling] = {
 }
 
 
+# The states of a checkout that a payment made in error explains better.
+IN_ERROR = {*NOTHING_TAKEN, Sign.BEING_CHECKED, Sign.CHARGED_WITHOUT_ORDER}
+CHECK_FIRST = "Check with the customer before you ship or capture."
+CHECK_BEFORE_SHIPPING = "Check with the customer before you ship."
+CHECK_AFTERWARDS = "Check with the customer."
+# What replaces the usual next step of a likely duplicate.
+DUPLICATE_ADVICE = {
+    Sign.AUTHORISED: CHECK_FIRST,
+    Sign.OUT_OF_STOCK: CHECK_BEFORE_SHIPPING,
+    Sign.TO_CONFIRM: CHECK_BEFORE_SHIPPING,
+    Sign.TO_SHIP: CHECK_BEFORE_SHIPPING,
+    Sign.PARTIALLY_REFUNDED: CHECK_AFTERWARDS,
+    Sign.SHIPPED: CHECK_AFTERWARDS,
+}
+RESOLVE_DUPLICATE = "Then refund or void one order, or choose “Not a duplicate”."
+
+
 def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
     """Return the state of a purchase; dates in its sentences are those of `zone`."""
     sign = next(sign for sign in Sign if sign in facts.signs)
     telling = STATES[sign]
+    charge = facts.error_charge
+    if charge is not None and sign in IN_ERROR:
+        tone = "warn" if sign == Sign.BEING_CHECKED else "idle"
+        telling = Telling(tone if charge.is_returned else "bad", "back", words.charged_in_error)
     text = telling.say(facts, zone)
+    if facts.duplicate and sign in DUPLICATE_ADVICE:
+        telling = telling._replace(tone="warn")
+        advice = f"{DUPLICATE_ADVICE[sign]} {RESOLVE_DUPLICATE}"
+        if sign == Sign.AUTHORISED:
+            advice = f"{advice} {text.advice}"  # it has the capture deadline
+        text = text._replace(headline=f"{facts.duplicate} {text.headline}", advice=advice)
+    elif facts.duplicate:
+        text = text._replace(advice=f"{text.advice} {facts.duplicate}".strip())
     return PurchaseState(
         code=sign.value,
         word=text.word,
@@ -95,4 +126,6 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         mark=telling.mark,
         headline=text.headline,
         advice=" ".join([*warnings_of(facts), text.advice]).strip(),
+        is_nothing_taken=sign in NOTHING_TAKEN and charge is None,
+        is_likely_duplicate=bool(facts.duplicate),
     )

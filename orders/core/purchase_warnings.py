@@ -2,8 +2,33 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from orders.core.purchase_signs import PurchaseFacts, Sign
 from orders.currencies import format_amount
+from orders.models import Order
+
+MAX_NAMED = 3
+
+
+def order_names(orders: Sequence[Order]) -> str:
+    """Return "order A", "orders A and B" or "orders A, B, C and 2 more"."""
+    names = [order.merchant_order_id or order.id for order in orders[:MAX_NAMED]]
+    if len(orders) > MAX_NAMED:
+        names.append(f"{len(orders) - MAX_NAMED} more")
+    *first, last = names
+    return f"orders {', '.join(first)} and {last}" if first else f"order {last}"
+
+
+def duplicate_warning(twins: Sequence[Order]) -> str:
+    """Return the warning for an order with these likely duplicates."""
+    shipped = [twin for twin in twins if twin.status == Order.Status.SHIPPED]
+    if not shipped:
+        return f"Possible duplicate of {order_names(twins)}."
+    verb = "has" if len(shipped) == 1 else "have"
+    if len(shipped) == len(twins):
+        return f"Possible duplicate of {order_names(twins)}, which {verb} already shipped."
+    return f"Possible duplicate of {order_names(twins)}; {len(shipped)} {verb} already shipped."
 
 
 def fraud_warning(kind: str, provider: str) -> str:

@@ -11,12 +11,13 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from orders.base.verbs import VERBS
-from orders.core.purchase_signs import PurchaseFacts
+from orders.core.purchase_signs import PurchaseFacts, Sign
 from orders.currencies import format_amount
 from orders.models.orders import CAPTURE_FAILED
 
 BANKS_TAKE = "Banks usually take 5 to 10 days."
 NO_MONEY_TAKEN = "No money was taken."
+SETTLE_TO_RELEASE = "The buyer cannot pay again until Sarvex staff resolve the payment."
 FREE_ORDER = "Free order: there is nothing to pay."
 DECLINED = "Refused"
 
@@ -59,6 +60,21 @@ def charged_without_order(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         " no order for it.",
         "Make the order, or refund the payment at the payment provider.",
     )
+
+
+def charged_in_error(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+    charge = facts.error_charge
+    assert charge is not None
+    headline = (
+        f"{charge.summary}. The checkout was for {_money(facts.amount_total, facts)}, and no order"
+        " was created."
+    )
+    is_open = Sign.BEING_CHECKED in facts.signs
+    if charge.is_returned:
+        return Words(charge.label, headline, SETTLE_TO_RELEASE if is_open else "")
+    action = "Refund it in full" if charge.was_charged else "Void it"
+    advice = f"{action} in the {facts.dashboard}."
+    return Words(charge.label, headline, f"{advice} {SETTLE_TO_RELEASE}" if is_open else advice)
 
 
 def being_checked(facts: PurchaseFacts, zone: ZoneInfo) -> Words:

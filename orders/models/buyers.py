@@ -1,4 +1,4 @@
-"""How a buyer is found by the whole address.
+"""Expressions that identify a buyer: email, name, street and phone number.
 
 The expressions are of built-in functions over the row's own JSON, so that an index can be made of
 them without an extension; their literals are spelt out, because an index is only used by an
@@ -8,6 +8,8 @@ expression that is spelt like its own.
 from __future__ import annotations
 
 from django.db.models import Field, Func, TextField
+from django.db.models.expressions import Combinable
+from django.db.models.functions import Coalesce
 
 
 class BuyerEmail(Func):
@@ -22,3 +24,45 @@ class RequestedBuyerEmail(Func):
 
     template = "(lower(%(expressions)s -> 'buyer' ->> 'email'))"
     output_field: Field = TextField()  # type: ignore[type-arg]
+
+
+class NormalisedText(Func):
+    """A field of a JSON object in lower case, without accents, spaces and punctuation."""
+
+    template = (
+        "nullif(regexp_replace(lower(normalize(%(expressions)s ->> '%(name)s', NFKD)),"
+        r" '[[:space:][:punct:]\u0300-\u036f\u2010-\u2019]', '', 'g'), '')"
+    )
+    output_field: Field = TextField()  # type: ignore[type-arg]
+
+
+class PhoneDigits(Func):
+    """The last eight digits, which the national and international forms of a number share.
+
+    NULL for a shorter number, and for a placeholder such as 000 0000 0000.
+    """
+
+    template = (
+        "substring(regexp_replace(%(expressions)s ->> 'phone', '[^0-9]', '', 'g')"
+        " from '(?!0{8}|1{8}|9{8})[0-9]{8}$')"
+    )
+    output_field: Field = TextField()  # type: ignore[type-arg]
+
+
+def street_key(address: Combinable | str) -> Func:
+    """Return the first line of a shipping address, normalised for comparison."""
+    return NormalisedText(address, name="line1")
+
+
+def name_key(buyer: Combinable | str, address: Combinable | str) -> Func:
+    """Return the buyer's normalised name, or else the recipient's, or else the street."""
+    return Coalesce(
+        NormalisedText(buyer, name="name"),
+        NormalisedText(address, name="name"),
+        street_key(address),
+    )
+
+
+def phone_key(buyer: Combinable | str, address: Combinable | str) -> Func:
+    """Return the end of the buyer's phone number, or else of the recipient's."""
+    return Coalesce(PhoneDigits(buyer), PhoneDigits(address))

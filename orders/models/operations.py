@@ -184,6 +184,12 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     contradicted_by = models.CharField(max_length=255, blank=True, default="")
     # When all the money of that movement was back with the buyer.
     contradiction_ended_at = models.DateTimeField(null=True)
+    # A payment made in error for this charge, usually of another amount or currency. It has no
+    # order. `mismatch_status` is `authorized`, `captured` or `voided`, as last read.
+    mismatch_amount = models.BigIntegerField(null=True)
+    mismatch_currency = models.CharField(max_length=3, blank=True, default="", db_default="")
+    mismatch_status = models.CharField(max_length=10, blank=True, default="", db_default="")
+    mismatch_refunded = models.BigIntegerField(null=True)
     # When the provider gave up a charge that had only reserved money, whoever asked for it.
     released_at = models.DateTimeField(null=True)
     # When the bank turned back a refund that the provider had reported as done.
@@ -339,6 +345,11 @@ class Operation(ConcurrentTransitionMixin, models.Model):
                 fields=["merchant"],
                 condition=~Q(contradicted_by=""),
                 name="operations_contradicted",
+            ),
+            models.Index(
+                fields=["mismatch_amount", "merchant"],
+                condition=Q(mismatch_amount__isnull=False),
+                name="operations_by_mismatch_amount",
             ),
             # A charge and its order are written together, so this index stays empty.
             models.Index(

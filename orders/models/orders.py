@@ -12,9 +12,10 @@ from django.contrib.postgres.search import SearchVectorField
 from django.db import models
 from django.db.models import F, Q
 from django.db.models.functions import Now
+from django.db.models.lookups import IsNull
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
-from orders.models.buyers import BuyerEmail
+from orders.models.buyers import BuyerEmail, name_key, phone_key
 from orders.models.checkouts import CheckoutSession
 from orders.models.mandates import Mandate
 from orders.models.merchants import Merchant
@@ -251,6 +252,16 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 BuyerEmail("buyer"),
                 F("created_at").desc(),
                 name="orders_by_email",
+            ),
+            # For likely duplicates: `orders.anomalies.same_buyer`.
+            *(
+                models.Index(
+                    F("merchant"), key, F("created_at"), condition=Q(IsNull(key, False)), name=name
+                )
+                for name, key in (
+                    ("orders_by_buyer_name", name_key("buyer", "shipping_address")),
+                    ("orders_by_buyer_phone", phone_key("buyer", "shipping_address")),
+                )
             ),
             GinIndex(fields=["search"], name="orders_by_words"),
             models.Index(

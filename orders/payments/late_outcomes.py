@@ -13,7 +13,7 @@ from orders.core import audit_lines, events
 from orders.core.answers import answer_of
 from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
 from orders.models import CheckoutSession, Operation
-from orders.payments import reservations
+from orders.payments import mismatches, reservations
 from orders.payments.double_charges import update_charged_twice
 from orders.payments.movements import SUBJECT_MOVEMENTS
 from orders.payments.movements.base import provider_origin
@@ -134,6 +134,10 @@ def _keep_hold(operation: Operation, outcome: Outcome, *, actor: str, now: datet
         reference=outcome.reference,
         actor=actor,
     )
+    if operation.mismatch_amount and outcome.reference != (
+        operation.contradicted_by or operation.reference
+    ):
+        operation.mismatch_amount = operation.mismatch_refunded = None  # that was another payment
     operation.contradicted_by, operation.contradiction_ended_at = outcome.reference, None
     had_moved = operation.status == Operation.Status.SUCCEEDED
     if not had_moved:
@@ -147,6 +151,8 @@ def _keep_hold(operation: Operation, outcome: Outcome, *, actor: str, now: datet
     )
     is_charge = operation.type == Operation.Type.CHARGE
     rows: Rows = [operation, line, *reservations.count_late(operation, _amount(operation, outcome))]
+    if not operation.is_of(outcome.amount, outcome.currency):
+        rows += mismatches.note_outcome(operation, outcome, now=now)
     if movement := SUBJECT_MOVEMENTS.get(operation.type):
         rows += movement.contradicted(operation, outcome, now=now)
     if is_charge or movement or not had_moved:

@@ -29,7 +29,7 @@ from orders.handlers.base import (
 )
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
-from orders.payments import balance, fraud_warnings, reconcile, reservations
+from orders.payments import balance, fraud_warnings, mismatches, reconcile, reservations
 from orders.payments.discrepancies import discrepancy
 from orders.payments.double_charges import update_charged_twice
 from orders.payments.external_movements import MOVED_NOTHING, apply_dispute_terms, apply_external
@@ -90,6 +90,8 @@ def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: da
     operation = locks.operation(operation_id)
     if payment.reference != operation.contradicted_by:
         return NOTHING_NEW
+    if operation.mismatch_amount or payment.is_all_back or payment.refunded_amount:
+        write([operation, *mismatches.note_payment(operation, payment, now=now)])
     if payment.is_all_back != (operation.contradiction_ended_at is not None):
         operation.contradiction_ended_at = now if payment.is_all_back else None
         entry = audit_lines.contradiction_followed(operation, now=now)

@@ -26,7 +26,7 @@ from orders.handlers.calls import provider_call
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation
-from orders.payments import absences, hand_offs, lost_requests, untimed
+from orders.payments import absences, hand_offs, lost_requests, mismatches, untimed
 from orders.payments.movements import MOVEMENTS
 from orders.payments.settle import pause_before_look, settle, settle_locked
 
@@ -75,7 +75,10 @@ def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = ""
         Operation.objects.filter(id=operation_id, next_look_at__gt=due_at).update(
             next_look_at=due_at
         )
-    return settle(operation_id, outcome, actor=actor, now=now)
+    answer = settle(operation_id, outcome, actor=actor, now=now)
+    if outcome.result is Result.SUCCEEDED and not answer.final:
+        mismatches.refresh(operation_id, now=database_now())
+    return answer
 
 
 def is_being_looked_up(operation: Operation, *, now: datetime) -> bool:

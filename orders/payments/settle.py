@@ -6,7 +6,7 @@ The request that sent it, the reconciler, a provider's event and the back office
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import asdict, replace
 from datetime import datetime, timedelta
 from functools import partial
 
@@ -22,10 +22,12 @@ from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.core import audit_lines, events, locks
 from orders.core.answers import declined, done, nothing_was_sent
+from orders.core.error_charges import error_charge_of
+from orders.core.operation_messages import CAUSES
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
 from orders.models import Operation, Order
-from orders.payments import reservations
+from orders.payments import mismatches, reservations
 from orders.payments.late_outcomes import record_late_outcome, response_for_audit
 from orders.payments.lost_requests import held_for_another
 from orders.payments.movements import MOVEMENTS
@@ -83,7 +85,10 @@ def settle_locked(operation: Operation, outcome: Outcome, *, actor: str, now: da
     is_same = operation.is_of(outcome.amount, outcome.currency) and movement.may_have_captured(
         operation, outcome.captured_amount
     )
-    if outcome.result is Result.SUCCEEDED and not is_same:
+    is_mismatch = outcome.result is Result.SUCCEEDED and not is_same
+    if is_mismatch or (operation.mismatch_amount and outcome.result is Result.DECLINED):
+        write(mismatches.note_outcome(operation, outcome, now=now))
+    if is_mismatch:
         outcome = _mismatch(operation, outcome)
     outcome = held_for_another(operation, outcome)
     if outcome.result is Result.NOT_SENT and operation.reference and operation.names_itself:
@@ -149,7 +154,12 @@ def _moved_nothing(operation: Operation, outcome: Outcome, *, actor: str, now: d
     rows += reservations.release(operation)
     if operation.type != Operation.Type.REFUND:  # which has an event of its own
         rows.append(events.operation_updated(operation))
-    line = audit_lines.completed(operation, response=response_for_audit(outcome, operation, actor))
+    response = response_for_audit(outcome, operation, actor)
+    if operation.error_code in CAUSES:
+        response["failure"] = operation.error_code  # a late payment overwrites the operation's
+    if charge := error_charge_of(operation):
+        response["charged_in_error"] = asdict(charge)
+    line = audit_lines.completed(operation, response=response)
     answer = declined(operation, outcome) if is_declined else nothing_was_sent(operation)
     if is_declined:
         answered(key, answer, "", settings.SARVEX_REPLAY_WINDOW)

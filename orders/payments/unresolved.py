@@ -37,6 +37,8 @@ def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) 
     if is_first:
         operation.lose_sight()
         pending = {"waiting_for": outcome.waiting_for} if outcome.waiting_for else {}
+        if outcome.pending_reason:
+            pending["pending_reason"] = outcome.pending_reason
         entry = audit_lines.unresolved(operation, response=outcome.response | pending)
         rows += [unresolved(operation.record), entry]
         if is_charge:

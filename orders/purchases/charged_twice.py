@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from orders.anomalies import double_charge_rules as rules
+from orders.core.error_charges import ErrorCharge, error_charges_among
 from orders.core.purchase_words import FREE_ORDER, NO_MONEY_TAKEN
 from orders.core.request_log import Requests
 from orders.currencies import format_amount
@@ -48,16 +49,20 @@ def was_charged_twice(purchase: Purchase) -> Answer:
     verdict = checkout_verdict(purchase.checkout)
     about_buyer = buyer_verdict(purchase.order) if purchase.order else None
     of_purchase = _sentence(verdict, purchase.order)
-    sentences = [of_purchase, about_buyer.sentence if about_buyer else ""]
     grave = _gravest(verdict, about_buyer)
-    if about_buyer is not None and grave == about_buyer.verdict:
-        sentences = [about_buyer.sentence, f"Of this purchase: {of_purchase.removeprefix('No. ')}"]
-    elif grave:
-        sentences = sentences[:1]  # that all is well elsewhere is no news
+    if about_buyer is None:
+        sentences = [of_purchase]
+    elif grave == about_buyer.verdict or (about_buyer.is_reversed and not grave):
+        own = of_purchase.removeprefix("No. ")
+        sentences = [about_buyer.sentence, about_buyer.detail, f"This order: {own}"]
+    elif grave and about_buyer.verdict != LIKELY_DUPLICATES:
+        sentences = [of_purchase]  # that all is well elsewhere is no news
+    else:
+        sentences = [of_purchase, about_buyer.sentence]
     return Answer(
         tone=TONES.get(grave, "good"),
         sentence=sentences[0],
-        besides=" ".join(sentences[1:]),
+        besides=" ".join(filter(None, sentences[1:])),
         similar=about_buyer.similar if about_buyer else [],
         requests=verdict.requests,
     )
@@ -72,18 +77,36 @@ def _gravest(verdict: Verdict, about_buyer: BuyerVerdict | None) -> str:
 
 def _sentence(verdict: Verdict, order: Order | None) -> str:
     """Return what was charged for the purchase itself, as it can be read out."""
+    in_error = error_charges_among(verdict.operations)
     if verdict.verdict == rules.MORE_THAN_ONCE:
         return f"Yes. {verdict.sentence}"
     if verdict.verdict == rules.NOT_AT_ALL:
-        went_back = any(operation.contradicted_by for operation in verdict.operations)
+        went_back = in_error or any(operation.contradicted_by for operation in verdict.operations)
         return f"No. {verdict.sentence if went_back else NO_MONEY_TAKEN}"
     if verdict.verdict == rules.NO_MONEY:
         return (
-            f"No. {FREE_ORDER}" if order and order.is_free else "No. Nobody has tried to pay yet."
+            f"No. {FREE_ORDER}"
+            if order and order.is_free
+            else "No. There has been no payment attempt."
         )
     if verdict.verdict != rules.ONCE or order is None or order.provider_differs:
         return verdict.sentence
-    return f"No. {_charged_once(order)}"
+    if not in_error:
+        return f"No. {_charged_once(order)}"
+    return f"{_besides(order, in_error)} For the order, {_charged_once(order)}"
+
+
+def _besides(order: Order, in_error: list[ErrorCharge]) -> str:
+    """Return the answer for an order whose checkout had other payments, all returned since."""
+    charged = [charge for charge in in_error if charge.was_charged]
+    opening = "Yes" if len(charged) + bool(order.amount_captured) > 1 else "No"
+    parts = []
+    for charge in in_error:
+        noun = "charge" if charge.was_charged else "authorisation"
+        is_same = (charge.amount, charge.currency) == (order.amount_total, order.currency)
+        name = f"the second {noun}" if is_same else f"the incorrect {noun} of {charge.money}"
+        parts.append(f"{name} was {charge.outcome}")
+    return f"{opening}; {', and '.join(parts)}."
 
 
 def _charged_once(order: Order) -> str:
@@ -94,5 +117,5 @@ def _charged_once(order: Order) -> str:
         parts.append(f"{format_amount(order.amount_refunded, order.currency)} of it was refunded")
     if order.amount_disputed:
         money = format_amount(order.amount_disputed, order.currency)
-        parts.append(f"the buyer's bank has taken {money} back in a dispute")
+        parts.append(f"{money} of it was withdrawn in a dispute")
     return f"{', and '.join(parts)}."

@@ -1,35 +1,44 @@
-"""The sentences of a purchase's history, as people read them."""
+"""The text of a purchase's history entries.
+
+An entry never changes, so its text uses only its audit entry and fields that are fixed by then.
+"""
 
 from __future__ import annotations
 
+import re
 from typing import Any, NamedTuple
 
 from audit.models import MutationAttempt
 from orders.base.actor_names import PEOPLE
+from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.base.verbs import VERBS
+from orders.core.dashboards import dashboard_name
+from orders.core.error_charges import ErrorCharge
 from orders.core.operation_messages import (
+    CAUSES,
+    MISCONFIGURED,
     RELEASED_UNCONFIRMED,
-    failure_cause,
     pending_message,
-    public_error,
 )
 from orders.core.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
-from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
+from orders.handlers.base import BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
 from orders.models import CheckoutSession, Operation, Order
+from orders.payments.mismatches import CHARGED_IN_ERROR
 from orders.purchases.store_history import store_entry
 from orders.stores.results import ACTOR as STORE
 
 Type = Operation.Type
-BEING_CHECKED = "It is being looked up, and is not sent a second time meanwhile."
+BEING_CHECKED = "Sarvex is checking with the provider and does not send it again."
+MISMATCH = re.compile(r"The payment provider has .+ instead of ")
 
 # What an operation did, by its type; of a charge that only reserves money see `_done`.
 DONE = {
     Type.CHARGE: "{money} paid",
     Type.CAPTURE: "{money} captured",
     Type.REFUND: "{money} refunded",
-    Type.VOID: "Authorisation of {money} released",
+    Type.VOID: "Authorisation of {money} voided",
 }
 # The audit log's names of movements of money.
 MOVEMENTS = {VERBS[kind].trail for kind in Type.values}
@@ -38,55 +47,58 @@ ATTEMPTS = {
     **{verb.trail: verb.entry for verb in VERBS.values()},
     "update_checkout": "Changing the checkout",
     "cancel_checkout": "Cancelling the checkout",
-    "cancel_operation": "Cancelling it",
-    "resolve_operation": "Settling it by hand",
+    "cancel_operation": "Cancelling the operation",
+    "resolve_operation": "Manual resolution",
+    "offline_refund": "Recording a payment made another way",
+    "update_shipping": "Updating the shipping details",
     "send_receipt": "Sending a receipt",
 }
 # What became known of an operation after its end, by the line's status.
 LATER = {
-    "reversed": "Refund of {money} came back: the buyer's bank did not take it",
-    "contradicted": "{money} moved at {provider} after all",
-    "contradiction_ended": "{money} is back with the buyer",
-    "contradicted_again": "{money} that had gone back has returned",
+    "reversed": "Refund of {money} failed",
+    "contradicted": "{provider} reported an unexpected transaction",
+    "contradiction_ended": "Unexpected transaction returned to the buyer",
+    "contradicted_again": "Refund of the unexpected transaction failed",
 }
 STATUSES: dict[str, str] = {
     Order.Status.CONFIRMED: "Order confirmed",
     Order.Status.SHIPPED: "Order shipped",
     Order.Status.CANCELLED: "Order cancelled",
-    Order.Status.REFUNDED: "Order closed as refunded",
+    Order.Status.REFUNDED: "Order refunded",
 }
 EXTERNAL = {
-    ("external_refund", "pending"): "Refund of {money} made at {provider}, pending",
-    ("external_refund", "succeeded"): "{money} refunded at {provider}",
-    ("external_refund", "failed"): "Refund of {money}, made at {provider}, came back",
-    ("external_dispute", "inquiry"): "The buyer's bank asks about {money}",
-    ("external_dispute", "open"): "Disputed: the buyer's bank took back {money}",
-    ("external_dispute", "won"): "Dispute won: {money} is back with the merchant",
-    ("external_dispute", "lost"): "Dispute lost: {money} stays with the buyer",
-    ("external_capture", "succeeded"): "{money} captured at {provider}",
+    ("external_refund", "pending"): "Refund of {money} made in the {dashboard}, pending",
+    ("external_refund", "succeeded"): "{money} refunded in the {dashboard}",
+    ("external_refund", "failed"): "Refund of {money} made in the {dashboard} failed",
+    ("external_dispute", "inquiry"): "Inquiry opened for {money}",
+    ("external_dispute", "open"): "Dispute opened: {money} withdrawn",
+    ("external_dispute", "won"): "Dispute won: {money} returned to the merchant",
+    ("external_dispute", "lost"): "Dispute lost: {money} returned to the buyer",
+    ("external_capture", "succeeded"): "{money} captured in the {dashboard}",
 }
 # What people of the back office decide about a refund that one of them may not send alone.
 DECISIONS = {
-    "request_refund": "Refund of {money} requested; it waits for a second person",
+    "request_refund": "Refund of {money} requested, awaiting approval",
     "approve_refund": "Refund of {money} approved",
-    "refuse_refund": "Refund of {money} not approved",
+    "refuse_refund": "Refund of {money} rejected",
 }
 FRAUD_WARNINGS = {
     "review": "Fraud review opened",
-    "early_fraud_warning": "Early fraud warning from the card's issuer",
+    "early_fraud_warning": "Early fraud warning from the card issuer",
     "cleared": "Fraud warning cleared",
 }
 OTHERS = {
-    "create_checkout": "Checkout opened",
+    "create_checkout": "Checkout created",
     "cancel_checkout": "Checkout cancelled",
     "cancel_operation": "Cancelled before it was sent",
-    "resolve_operation": "Settled by hand",
-    "export_list": "Evidence taken away",
+    "resolve_operation": "Resolved manually",
+    "update_shipping": "Shipping details updated",
+    "export_list": "Evidence exported",
 }
 # A charge whose operation the database has lost.
 LOST = {
-    "held": "{money} found at the provider: its records here were lost",
-    "released": "Payment of {money} given up: the checkout can be paid again",
+    "held": "Payment of {money} found at the provider with no record in Sarvex",
+    "released": "Payment of {money} released: the checkout can be paid again",
 }
 
 
@@ -113,10 +125,10 @@ def actor_name(actor: str) -> str:
 
 
 def opened(checkout: CheckoutSession) -> str:
-    """Return that a checkout was opened, and for how much unless it has changed since."""
-    if checkout.version > 1:
-        return "Checkout opened"
-    return f"Checkout of {format_amount(checkout.amount_total, checkout.currency)} opened"
+    """Return that a checkout was created, and for how much unless its total can change."""
+    if checkout.pricing is not None:
+        return "Checkout created"
+    return f"Checkout created for {format_amount(checkout.amount_total, checkout.currency)}"
 
 
 def sent(operation: Operation) -> str:
@@ -141,17 +153,16 @@ def of_operation(
             return Sentence(f"{noun} not possible", line.error_message)
         case "cancelled":
             return Sentence(f"{noun} cancelled before it was sent")
+        case "indeterminate" if MISMATCH.match(line.error_message):
+            return Sentence(f"{noun}: {provider} reported a different amount", line.error_message)
         case "indeterminate" if _is_on_its_way(line, operation):
-            reasons = (operation.pending_reason, line.handler_response.get("pending_reason"))
-            if INSUFFICIENT_FUNDS in reasons:
+            if line.handler_response.get("pending_reason") == INSUFFICIENT_FUNDS:
                 return Sentence(f"{noun} delayed", f"The {provider} balance did not cover it.")
-            return Sentence(f"{noun} on its way to the buyer", BANKS_TAKE)
+            return Sentence(f"{noun} pending", BANKS_TAKE)
         case "indeterminate" if waiting_for := line.handler_response.get("waiting_for"):
             return Sentence(f"{noun} {pending_message(waiting_for)}")
-        case "indeterminate" if operation.error_code == AMOUNT_MISMATCH:
-            return Sentence(f"{noun}: {provider} has another amount", line.error_message)
         case "indeterminate":
-            return Sentence(f"{noun}: {provider} gave no clear answer", BEING_CHECKED)
+            return Sentence(f"{noun}: outcome unknown", BEING_CHECKED)
     title = LATER.get(line.local_status, "{noun}: {status}")
     status = line.local_status.replace("_", " ")
     return Sentence(title.format(money=money, provider=provider, noun=noun, status=status))
@@ -167,20 +178,24 @@ def _done(operation: Operation, checkout: CheckoutSession, money: str) -> str:
 
 
 def _failed(line: MutationAttempt, operation: Operation, noun: str) -> Sentence:
-    message = line.error_message
-    if operation.may_complete_late and line.handler_response.get(BY_HAND):
+    facts, message = line.handler_response, line.error_message
+    if facts.get(BY_HAND) and operation.may_complete_late:
         return Sentence(f"{noun} not confirmed", RELEASED_UNCONFIRMED)
-    if operation.error_code == BY_HAND:
-        return Sentence(f"{noun} settled by hand: no money moved", message)
+    if facts.get(BY_HAND):
+        return Sentence(f"{noun} marked as failed", message)
+    if charge := facts.get(CHARGED_IN_ERROR):
+        return Sentence(f"{noun} failed", f"{ErrorCharge(**charge).summary}.")
     if operation.pending_reason == NOT_SETTLED:
         return Sentence(f"{noun} not possible yet", after_settlement(operation.handler))
-    was_refused = line.handler_response.get("result") == "declined"
-    title = f"{noun} refused" if was_refused else f"{noun} not sent"
-    if failure_cause(operation):
-        title = f"{noun} failed"
-    if operation.type != Type.CHARGE or operation.contradicted_by:
+    # Entries of earlier releases have no `failure`.
+    cause = CAUSES.get(facts.get("failure") or operation.error_code, "")
+    cause = MISCONFIGURED if operation.misconfigured else cause
+    outcome = "declined" if facts.get("result") == "declined" else "not sent"
+    title = f"{noun} {'failed' if cause else outcome}"
+    if operation.type != Type.CHARGE:
         return Sentence(title, message)
-    return Sentence(title, f"{why_refused(public_error(operation))} {NO_MONEY_TAKEN}")
+    reason = GENERIC_MESSAGE if operation.decline_code in CONFIDENTIAL_CODES else cause or message
+    return Sentence(title, f"{why_refused(reason)} {NO_MONEY_TAKEN}")
 
 
 def after_settlement(handler: str) -> str:
@@ -213,12 +228,12 @@ def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
     """Return what a line of the audit log says about an order or a checkout."""
     if entry := store_entry(line):
         return Sentence(*entry)
+    if sentence := _without_operation(line):
+        return sentence
     if line.mutation_type in DECISIONS:
         return _decision(line)
     if line.mutation_type.startswith("external_"):
         return _external(line, order)
-    if line.mutation_type == "orphan_charge" and line.local_status in LOST:
-        return Sentence(LOST[line.local_status].format(money=_amount(line)), line.error_message)
     if (
         line.mutation_type == "create"
         and line.local_status == "succeeded"
@@ -231,7 +246,7 @@ def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
         title = STATUSES[line.to_status]
         if is_shipped and line.actor == STORE:
             title = "Order shipped in the store"
-        return Sentence(title, _shipment(order) if is_shipped else "")
+        return Sentence(title)
     name = line.mutation_type.replace("_", " ").capitalize()
     if line.local_status == "refused":
         attempt = ATTEMPTS.get(line.mutation_type, name)
@@ -241,28 +256,32 @@ def of_order(line: MutationAttempt, order: Order | None) -> Sentence:
     return Sentence(OTHERS.get(line.mutation_type, name), line.error_message)
 
 
+def _without_operation(line: MutationAttempt) -> Sentence | None:
+    """Return the entry for money that no operation accounts for."""
+    if line.mutation_type == CHARGED_IN_ERROR:
+        return Sentence(ErrorCharge(**line.handler_response).event)
+    if line.mutation_type == "offline_refund" and line.local_status == "succeeded":
+        return Sentence(f"{_amount(line)} paid to the buyer another way", line.error_message)
+    if line.mutation_type == "orphan_charge" and line.local_status in LOST:
+        return Sentence(LOST[line.local_status].format(money=_amount(line)), line.error_message)
+    return None
+
+
 def _decision(line: MutationAttempt) -> Sentence:
     facts, money = line.handler_response, _amount(line)
     if line.mutation_type == "refuse_refund" and facts.get("asked_by") == line.actor:
-        return Sentence(f"Request for a refund of {money} taken back", line.error_message)
+        return Sentence(f"Refund request for {money} withdrawn", line.error_message)
     return Sentence(DECISIONS[line.mutation_type].format(money=money), line.error_message)
 
 
 def _external(line: MutationAttempt, order: Order | None) -> Sentence:
     kind = line.mutation_type.removeprefix("external_").capitalize()
     words = EXTERNAL.get((line.mutation_type, line.to_status), f"{kind} of {{money}}")
-    provider = provider_name(order.payment_handler) if order else "the provider"
-    return Sentence(words.format(money=_amount(line), provider=provider))
+    dashboard = dashboard_name(order.payment_handler) if order else "provider's dashboard"
+    return Sentence(words.format(money=_amount(line), dashboard=dashboard))
 
 
 def _amount(line: MutationAttempt) -> str:
     facts: dict[str, Any] = line.handler_response
     amount = facts.get("amount", facts.get("amount_captured"))
     return "money" if amount is None else format_amount(amount, facts["currency"])
-
-
-def _shipment(order: Order | None) -> str:
-    if order is None:
-        return ""
-    parts = [order.carrier, order.tracking_number and f"tracking number {order.tracking_number}"]
-    return ", ".join(part for part in parts if part)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from functools import cache, reduce
 from itertools import takewhile
@@ -18,6 +19,9 @@ from zoneinfo import ZoneInfo
 from django.db import connection
 from django.db.models import BooleanField, Case, ExpressionWrapper, Q, Sum, When
 
+from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.core.dashboards import dashboard_name
+from orders.core.error_charges import error_charges_among
 from orders.core.operation_messages import (
     failure_cause,
     is_released_unconfirmed,
@@ -27,6 +31,7 @@ from orders.core.operation_messages import (
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_signs import PurchaseFacts, Sign
 from orders.core.purchase_states import UTC, PurchaseState, state_of
+from orders.core.purchase_warnings import duplicate_warning
 from orders.core.refunds_owed import amounts_owed
 from orders.core.wording import provider_name
 from orders.handlers.base import AMOUNT_MISMATCH
@@ -79,6 +84,14 @@ def states_of_orders(orders: Iterable[Order], *, zone: ZoneInfo = UTC) -> dict[s
     return {
         order_id: state_of(facts, zone=zone) for order_id, facts in facts_of_orders(orders).items()
     }
+
+
+def full_state_of(order: Order, *, zone: ZoneInfo = UTC) -> PurchaseState:
+    """Return one order's state with the warning about likely duplicates, which lists omit."""
+    facts = facts_of_orders([order])[order.id]
+    if twins := unresolved_duplicates([order]).get(order.id):
+        facts = replace(facts, duplicate=duplicate_warning(twins))
+    return state_of(facts, zone=zone)
 
 
 def states_of_checkouts(
@@ -151,6 +164,7 @@ def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, Purcha
             currency=row.currency,
             amount_total=row.amount_total,
             **_failure(charges[row.id]),
+            **_error_charge(charges[row.id]),
             **_unknown(charges[row.id], amount=row.amount_total),
         )
         for row in rows
@@ -227,6 +241,23 @@ def _unknown(operations: Sequence[Operation], *, amount: int = 0) -> dict[str, A
     return {"amount_unknown": amount, "unknown_verb": "charge"}
 
 
+def _error_charge(charges: Sequence[Operation]) -> dict[str, Any]:
+    """Return the newest payment made in error, unless another charge matters more."""
+    in_error = error_charges_among(charges)
+    is_overshadowed = any(
+        (not charge.is_final or (charge.contradicted_by and not charge.contradiction_ended_at))
+        and charge.mismatch_amount is None
+        for charge in charges
+    )
+    if not in_error or is_overshadowed:
+        return {}
+    held = [charge for charge in in_error if not charge.is_returned]
+    return {
+        "error_charge": (held or in_error)[-1],
+        "dashboard": dashboard_name(charges[-1].handler),
+    }
+
+
 def _lost_charges(checkout_ids: list[str]) -> dict[str, int]:
     """Return what the provider took for each checkout by a charge that the database has lost."""
     if not checkout_ids:
@@ -263,7 +294,7 @@ def _requests(order_ids: list[str]) -> dict[str, int]:
 
 
 def _pending_elsewhere(order_ids: list[str]) -> dict[str, int]:
-    """Return what was refunded at the provider's desk, and not confirmed by the bank yet."""
+    """Return what was refunded in the provider's dashboard, and not confirmed by the bank yet."""
     if not order_ids:
         return {}
     pending = ExternalMovement.objects.filter(

@@ -11,7 +11,7 @@ from audit.queries import lines_of_order
 from orders.core.documents import PurchaseDocument, order_document
 from orders.core.purchase_states import UTC, PurchaseState
 from orders.models import CheckoutSession, Operation, Order
-from orders.purchases.purchase_facts import states_of_checkouts, states_of_orders
+from orders.purchases.purchase_facts import full_state_of, states_of_checkouts, states_of_orders
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -127,7 +127,7 @@ def purchase_document(checkout: CheckoutSession, *, order: Order | None = None) 
     if order is None or checkout.status == CheckoutSession.Status.COMPLETING:
         state = states_of_checkouts([checkout])[checkout.id]
     else:
-        state = states_of_orders([order])[order.id]
+        state = full_state_of(order)
     return PurchaseDocument.of(
         checkout,
         status_detail=state.code,

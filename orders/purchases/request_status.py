@@ -16,7 +16,7 @@ from orders.base.id_formats import EMAIL, KEY, unquoted
 from orders.core import wording
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
-from orders.purchases.purchase_facts import states_of_orders
+from orders.purchases.purchase_facts import full_state_of
 from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.search.lookups import checkouts_of_buyer, named_by
 from orders.search.spending import Spending, spending_matches
@@ -189,5 +189,5 @@ def _standing(order: Order | None) -> list[str]:
     """Return what an order's state means, and what to do next."""
     if order is None:
         return []
-    state = states_of_orders([order])[order.id]
+    state = full_state_of(order)
     return [sentence for sentence in (state.headline, state.advice) if sentence]

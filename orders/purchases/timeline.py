@@ -1,14 +1,18 @@
-"""A purchase's whole history in one list, from the basket to the last refund."""
+"""A purchase's whole history in one list, from the basket to the last refund.
+
+Entries are only ever added. Anything that can still change belongs in an entry's `current`.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Any
 
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
+from orders.anomalies.likely_duplicates import can_be_compared, intended_repeats_of
 from orders.core import wording
 from orders.core.events import FOR_MERCHANTS
 from orders.mails import history as mail_history
@@ -21,6 +25,7 @@ from orders.purchases.order_records import (
     trail_lines,
     webhooks_of,
 )
+from orders.purchases.shipping_history import shipping_details
 
 # Equal requests that come within so long of one another are shown as one entry.
 CLOSE = timedelta(seconds=10)
@@ -37,6 +42,7 @@ class HistoryEntry:
     `kind` is request, provider_call, provider_event, transition, event_out, external, checkout or
     mail.
     `is_technical` says that it is a message between systems, of which people need not know.
+    `current` is the present status of a delivery, and is not part of the record.
     `reference` names what it is about; `data` holds the details that may be shown to whoever may
     see the order, such as the provider's allow-listed answer.
     """
@@ -45,6 +51,7 @@ class HistoryEntry:
     kind: str
     title: str
     detail: str = ""
+    current: str = ""
     actor: str = ""
     is_technical: bool = False
     request_id: str = ""
@@ -66,38 +73,33 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
     arrivals = Arrival.objects.filter(merchant=checkout.merchant_id, subject__in=subjects)
     later = list(arrivals.order_by("id")[:MOST])
     keys = {record.key for record in first} | {arrival.key for arrival in later}
-    lines = trail_lines(checkout, orders, keys)
+    lines = trail_lines(checkout, orders, keys | {row.idempotency_key for row in operations})
     to_approve = {line.idempotency_key for line in lines if line.mutation_type == REQUEST_REFUND}
-    above_limit = [line for line in lines if _was_above_limit(line, to_approve)]
-    refused = {line.request_id for line in above_limit}
+    refused = {line.request_id for line in lines if _was_above_limit(line)}
     entries = [
         _opened(checkout),
         *_requests(
             [record for record in first if record.key not in to_approve],
             [arrival for arrival in later if arrival.request_id not in refused],
         ),
-        *_sent(operations, lines),
-        *_from_audit_log(
-            [line for line in lines if line not in above_limit], checkout, orders, operations
-        ),
+        *_sent(operations),
+        *_from_audit_log(lines, checkout, orders, operations),
         *_provider_events(checkout, orders, operations),
         *_events_out(orders, operations),
         *_receipts(checkout),
+        *(_intended_repeats(checkout) if any(map(can_be_compared, orders)) else ()),
     ]
     return sorted(entries, key=lambda entry: (entry.at, ORDER_AT_ONE_TIME[entry.kind]))
 
 
-# A refund that somebody may not send alone is refused, and the same request asks a second person
-# for it. The history shows that, the approval and the refund itself. The refusal and the approval's
-# own request would say the same again, and wrongly.
 REQUEST_REFUND = "request_refund"
 SEND_RECEIPT = "send_receipt"
 
 
-def _was_above_limit(line: MutationAttempt, to_approve: set[str]) -> bool:
-    """Whether the line is the refusal after which a second person was asked, under the same key."""
+def _was_above_limit(line: MutationAttempt) -> bool:
+    """Whether a refund was rejected for its amount. A request for approval usually follows."""
     checked = {condition.get("name") for condition in line.preconditions}
-    return line.idempotency_key in to_approve and "within_support_limit" in checked
+    return line.local_status == "refused" and "within_support_limit" in checked
 
 
 # What comes first of the things that were written down with one time.
@@ -163,7 +165,7 @@ def _repeated(alike: list[Arrival]) -> HistoryEntry:
     return HistoryEntry(
         at=first.arrived_at,
         kind=REQUEST,
-        title="One more request" if count == 1 else f"{count} more equal requests",
+        title="Request repeated" if count == 1 else f"Request repeated {count} times",
         detail=wording.outcome(first.outcome) if count == 1 else wording.outcomes(first.outcome),
         actor=first.actor,
         is_technical=True,
@@ -173,22 +175,16 @@ def _repeated(alike: list[Arrival]) -> HistoryEntry:
     )
 
 
-def _sent(
-    operations: Iterable[Operation], lines: Iterable[MutationAttempt]
-) -> Iterator[HistoryEntry]:
-    """Yield what the provider was asked; people see it as long as nothing has come of it."""
-    answered = {
-        line.operation_id for line in lines if line.phase != MutationAttempt.Phase.ATTEMPTED
-    }
+def _sent(operations: Iterable[Operation]) -> Iterator[HistoryEntry]:
     for operation in operations:
         if operation.submitted_at is not None:
             yield HistoryEntry(
                 at=operation.submitted_at,
                 kind=PROVIDER_CALL,
                 title=history_words.sent(operation),
-                detail=f"Try {operation.retry_count + 1}." if operation.retry_count else "",
+                detail=f"Attempt {operation.retry_count + 1}." if operation.retry_count else "",
                 actor=operation.actor,
-                is_technical=operation.id in answered,
+                is_technical=True,
                 request_id=operation.request_id,
                 reference=operation.id,
                 data={"provider's key": operation.handler_key},
@@ -196,13 +192,14 @@ def _sent(
 
 
 def _from_audit_log(
-    lines: Iterable[MutationAttempt],
+    lines: Sequence[MutationAttempt],
     checkout: CheckoutSession,
     orders: Sequence[Order],
     operations: Sequence[Operation],
 ) -> Iterator[HistoryEntry]:
     order_of = {order.id: order for order in orders}
     operation_of = {operation.id: operation for operation in operations}
+    shipments = shipping_details(lines, orders)
     for line in lines:
         if line.phase == MutationAttempt.Phase.ATTEMPTED:
             continue  # the operation's own `submitted_at` says when it was sent
@@ -215,9 +212,9 @@ def _from_audit_log(
             at=line.completed_at or line.recorded_at,
             kind=_kind(line),
             title=sentence.title,
-            detail=sentence.detail,
+            detail=shipments.get(line.mutation_id, sentence.detail),
             actor=_actor(line, operation_of.get(line.operation_id)),
-            is_technical=_says_less_than_the_refund(line),
+            is_technical=_says_less_than_the_refund(line) or _was_above_limit(line),
             request_id=line.request_id,
             reference=line.operation_id or line.order_id or line.checkout_session_id,
             data={
@@ -245,6 +242,8 @@ def _sentence(
     order_of: Mapping[str, Order],
     operation_of: Mapping[str, Operation],
 ) -> history_words.Sentence:
+    if _was_above_limit(line):
+        return history_words.Sentence("Refund needs approval", line.error_message)
     operation = operation_of.get(line.operation_id)
     moves_money = line.mutation_type in history_words.MOVEMENTS
     if operation is not None and moves_money:
@@ -283,8 +282,8 @@ def _events_out(orders: Sequence[Order], operations: Sequence[Operation]) -> Ite
         yield HistoryEntry(
             at=event.created_at,
             kind=EVENT_OUT,
-            title=f"Notification {event.topic}",
-            detail=wording.webhooks(webhooks) if webhooks else wording.delivery(event),
+            title=f"Event {event.topic}",
+            current=wording.webhooks(webhooks) if webhooks else wording.delivery(event),
             is_technical=True,
             reference=event.event_id,
             data={"sequence": event.sequence, "attempts": event.attempts},
@@ -293,12 +292,28 @@ def _events_out(orders: Sequence[Order], operations: Sequence[Operation]) -> Ite
 
 def _receipts(checkout: CheckoutSession) -> Iterator[HistoryEntry]:
     for mail in mail_history.receipts_of(checkout.id):
-        yield HistoryEntry(
-            at=mail.ended_at or mail.created_at,
+        title, detail = mail_history.title(mail), mail_history.detail(mail)
+        requested = HistoryEntry(
+            at=mail.created_at,
             kind=MAIL,
-            title=mail_history.title(mail),
-            detail=mail_history.detail(mail),
+            title=f"Receipt requested for {mail.recipient}",
+            current="" if mail.ended_at else f"{title}. {detail}".strip(),
             actor=mail.requested_by,
             reference=mail.id,
-            data={"status": mail.status},
+        )
+        yield requested
+        if mail.ended_at:
+            data = {"status": mail.status}
+            yield replace(requested, at=mail.ended_at, title=title, detail=detail, data=data)
+
+
+def _intended_repeats(checkout: CheckoutSession) -> Iterator[HistoryEntry]:
+    for other_id, repeat in intended_repeats_of(checkout.id).items():
+        yield HistoryEntry(
+            at=repeat.confirmed_at,
+            kind=TRANSITION,
+            title="Marked as not a duplicate",
+            detail=repeat.reason,
+            actor=repeat.confirmed_by,
+            reference=other_id,
         )

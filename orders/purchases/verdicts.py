@@ -23,9 +23,10 @@ from orders.anomalies.double_charge_rules import (
     with_released_charge,
 )
 from orders.anomalies.likely_duplicates import (
+    buyer_name,
+    can_be_compared,
     doubt_about,
     intended_repeats_of,
-    is_money_back,
     looking_like,
     paying_for,
     unsettled_like,
@@ -35,10 +36,18 @@ from orders.core.operation_messages import (
     pending_message,
 )
 from orders.core.pending import IS_WAITING
+from orders.core.purchase_warnings import order_names
 from orders.core.request_log import Requests, requests_about
 from orders.currencies import format_amount
 from orders.handlers.base import BY_HAND
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
+from orders.purchases.refunded_duplicates import (
+    UNFINISHED,
+    answer_about,
+    incomplete_refunds,
+    position_of,
+    reversals_of,
+)
 
 ALONE, LIKELY_DUPLICATES, CANNOT_TELL = "alone", "likely_duplicates", "cannot_tell"
 MOST = 500
@@ -56,10 +65,15 @@ class Verdict:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BuyerVerdict:
-    """Whether the same buyer bought the same under another key within a day."""
+    """Whether the same buyer bought the same under another key within a day.
+
+    `is_reversed` says that a duplicate was refunded or voided, which answers the question.
+    """
 
     verdict: str
     sentence: str
+    detail: str = ""
+    is_reversed: bool = False
     similar: list[Order] = field(default_factory=list)
 
 
@@ -137,8 +151,8 @@ def _with_other_payments(
             references = " and ".join(payment.payment_reference for payment in payments)
             verdict = MORE_THAN_ONCE if verdict == ONCE else verdict
             sentence = (
-                f"Paid more than once: the provider took {references} for one order of the shop,"
-                f" {merchant_order_id}. Of what was asked about: {sentence}"
+                f"Paid more than once: order {merchant_order_id} has the payments {references}."
+                f" This purchase: {sentence}"
             )
             continue
         other = _paid_beside(merchant_id, merchant_order_id, operations)
@@ -148,8 +162,8 @@ def _with_other_payments(
                 (UNDER_WAY, "Pending") if is_waiting else (NOT_KNOWN, "Not known yet")
             )
             sentence = (
-                f"{opening}: checkout {other.id} is being paid for the same order of the shop,"
-                f" {merchant_order_id}. Of what was asked about: {sentence}"
+                f"{opening}: checkout {other.id} is also being paid for order {merchant_order_id}."
+                f" This purchase: {sentence}"
             )
     return verdict, sentence
 
@@ -170,7 +184,9 @@ def _that_count(rows: QuerySet[Operation]) -> list[Operation]:
     """
     rows = rows.select_related("checkout", "order")
     nothing = Q(
-        status__in=(Operation.Status.FAILED, Operation.Status.CANCELLED), contradicted_by=""
+        status__in=(Operation.Status.FAILED, Operation.Status.CANCELLED),
+        contradicted_by="",
+        mismatch_amount=None,
     ) & ~Q(may_complete_late=True, error_code=BY_HAND)
     by_id = {row.id: row for row in [*rows.exclude(nothing), *rows.order_by("-id")[:1]]}
     return [by_id[operation_id] for operation_id in sorted(by_id)]
@@ -184,42 +200,56 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
     """Return the buyer's other orders of the same goods at the same price, a day around this."""
     if order.is_free:
         return BuyerVerdict(verdict=ALONE, sentence="")
-    email = order.buyer.get("email")
-    if not email:
+    if not can_be_compared(order):
         return BuyerVerdict(
             verdict=CANNOT_TELL,
-            sentence="The buyer left no address, so other orders cannot be compared with this one.",
+            sentence="This order has no customer details to compare with other orders.",
         )
-    similar = list(looking_like(order)[:MOST])
-    paid = [other for other in similar if not is_money_back(other)]
-    money = format_amount(order.amount_total, order.currency)
+    # An earlier order of the same checkout was released before it could be paid again.
+    alike = looking_like(order).exclude(checkout=order.checkout_id)
+    similar = list(alike.select_related("checkout")[:MOST])
+    intended = intended_repeats_of(order.checkout_id) if similar else {}
+    twins = [other for other in similar if other.checkout_id not in intended]
+    reversals = reversals_of([order, *twins]) if twins else {}
+    paid = [other for other in twins if other.id not in reversals]
+    money, buyer = format_amount(order.amount_total, order.currency), buyer_name(order)
     unsettled = unsettled_like(order)
     if doubt := doubt_about(order, money, is_alone=not paid, unsettled=unsettled):
         return BuyerVerdict(verdict=NOT_KNOWN, sentence=doubt, similar=similar)
     if not paid and (waiting := [charge for charge in unsettled if charge.is_waiting]):
         sentence = (
-            f"Not so far: another payment of {money} by {email} for the same goods is"
+            f"Not so far: another payment of {money} by {buyer} for the same items is"
             f" {pending_message(waiting[0].waiting_for)}."
         )
         return BuyerVerdict(verdict=UNDER_WAY, sentence=sentence, similar=similar)
     if not similar:
-        sentence = f"{email} has no other order of these goods for {money} within 24 hours."
+        sentence = f"No other order by {buyer} has the same items for {money} within 24 hours."
         return BuyerVerdict(verdict=ALONE, sentence=sentence)
-    if not paid:
+    if not twins:
         sentence = (
-            f"{email} has ordered the same for {money} once more within 24 hours, and that money is"
-            " back."
+            f"The matching {order_names(similar)} was marked as not a duplicate:"
+            if len(similar) == 1
+            else f"The matching {order_names(similar)} were marked as not duplicates:"
         )
-        return BuyerVerdict(verdict=ALONE, sentence=sentence, similar=similar)
-    intended = intended_repeats_of(order.checkout_id)
-    if all(other.checkout_id in intended for other in paid):
+        reason = intended[similar[0].checkout_id].reason
+        return BuyerVerdict(verdict=ALONE, sentence=f"{sentence} {reason}", similar=similar)
+    orders = sorted([order, *twins], key=lambda each: (each.created_at, each.id))
+    standing = [each for each in orders if each.id not in reversals]
+    if len(standing) > 1 and order.id not in reversals:
         sentence = (
-            f"{email} bought the same for {money} within 24 hours, and meant to:"
-            f" {intended[paid[0].checkout_id].reason}"
+            f"Possibly: {buyer} also placed {order_names(paid)} with the same items for {money}"
+            " within 24 hours. Ask the customer whether that was intended."
         )
-        return BuyerVerdict(verdict=ALONE, sentence=sentence, similar=similar)
-    sentence = (
-        f"Perhaps: {email} has {len(paid)} other order{'s' if len(paid) > 1 else ''} of the same"
-        f" goods for {money} within 24 hours. Ask the buyer whether that was meant."
+        earlier = [answer_about(orders, reversals).partition("; ")[2]] if reversals else []
+        details = [*(text[0].upper() + text[1:] for text in earlier), *incomplete_refunds(standing)]
+        return BuyerVerdict(
+            verdict=LIKELY_DUPLICATES, sentence=sentence, detail=" ".join(details), similar=similar
+        )
+    is_finished = len(standing) < 2 and not set(reversals.values()) & set(UNFINISHED)
+    return BuyerVerdict(
+        verdict=ALONE if is_finished else LIKELY_DUPLICATES,
+        sentence=answer_about(orders, reversals),
+        detail=position_of(order, orders),
+        is_reversed=True,
+        similar=similar,
     )
-    return BuyerVerdict(verdict=LIKELY_DUPLICATES, sentence=sentence, similar=similar)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from orders.clock import database_now
+from orders.core.dashboards import dashboard_name
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.handlers.base import NO_SUCH_ID, PROVIDER, Outcome, Result
@@ -13,7 +14,7 @@ from orders.payments.absences import NOT_SEEN_YET
 from orders.payments.movements import SUBJECT_MOVEMENTS
 
 SUCCEEDED, FAILED = "succeeded", "failed"
-BACK_FIRST = "Refund it in full in the provider's dashboard, then settle it here as not moved."
+BACK_FIRST = "Refund or void it in full in the {dashboard}, then mark it as failed here."
 # What the provider says of it, for the verdict that says the same.
 SAME = {Result.SUCCEEDED: SUCCEEDED, Result.DECLINED: FAILED, Result.NOT_SENT: FAILED}
 
@@ -58,7 +59,8 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
     if outcome.result is Result.UNKNOWN and outcome.reference:
         return ProviderSaysOtherwise(
             f"{outcome.reference} exists at the provider but is not final ({outcome.code}). Sarvex"
-            " keeps checking until it finishes. To end it now, use the provider's dashboard.",
+            " keeps checking until it finishes. To end it now, use the"
+            f" {dashboard_name(operation.handler)}.",
             violations=["The outcome at the provider is not final."],
         )
     if outcome.waiting_for == PROVIDER and verdict == FAILED:
@@ -99,11 +101,11 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
         )
     if not differs and SAME.get(outcome.result, verdict) != verdict:
         mention = f" ({outcome.reference})" if outcome.reference else ""
-        state = "done" if was_made else "not done"
+        state = "succeeded" if was_made else "failed"
         return ProviderSaysOtherwise(
-            f"The provider says that it was {state}{mention}. Look up the operation to record that"
+            f"The provider reports that it {state}{mention}. Look up the operation to record that"
             " outcome.",
-            violations=[f"The provider says that it was {state}."],
+            violations=[f"The provider reports that it {state}."],
         )
     return None
 
@@ -131,8 +133,8 @@ def _may_be_given_up(operation: Operation, outcome: Outcome) -> bool:
 
 def _advice(operation: Operation) -> str:
     if operation.type == Operation.Type.REFUND:
-        return "Settle it here as not moved. The refunded amount is synced from the provider."
-    return BACK_FIRST
+        return "Mark it as failed here. The refunded amount is synced from the provider."
+    return BACK_FIRST.format(dashboard=dashboard_name(operation.handler))
 
 
 def was_other_refund(operation: Operation, outcome: Outcome) -> bool:

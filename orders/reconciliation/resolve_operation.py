@@ -18,17 +18,18 @@ from orders.base.constraints import violated_rule
 from orders.core import audit_lines, events, locks
 from orders.core.answers import done
 from orders.core.documents import operation_document
+from orders.core.error_charges import error_charge_of
 from orders.core.operation_messages import RELEASED_UNCONFIRMED
 from orders.currencies import format_amount
 from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.base import BUYER, BY_HAND, NO_SUCH_ID, OTHER_PAYMENT, Outcome, Result
 from orders.handlers.registry import handler_for, label_of
 from orders.models import Operation
-from orders.payments import keys, reconcile
+from orders.payments import keys, mismatches, reconcile
 from orders.payments.keys import Change
 from orders.payments.movements import MOVEMENTS
 from orders.payments.provider_changes import ProviderSilent, sync_payment
-from orders.payments.settle import ONE_MOVEMENT_ONE_OPERATION, settle_locked
+from orders.payments.settle import ONE_MOVEMENT_ONE_OPERATION, settle, settle_locked
 from orders.reconciliation.possible_verdicts import (
     FAILED,
     SUCCEEDED,
@@ -82,6 +83,8 @@ def resolve_operation(
         raise NotFound("No such operation.")
     try:
         provider_outcome = _ask_provider(operation, verdict, reference)
+        if provider_outcome is not None and verdict == FAILED:
+            _record_error_charge(operation, provider_outcome, actor=claim.actor, now=now)
         if (
             _is_unconfirmed_release(operation, verdict, provider_outcome)
             and not accept_late_completion
@@ -166,6 +169,17 @@ def _ask_provider(operation: Operation, verdict: str, reference: str) -> Outcome
     if (refusal := why_not(operation, verdict, outcome)) is not None:
         raise refusal
     return outcome
+
+
+def _record_error_charge(
+    operation: Operation, outcome: Outcome, *, actor: str, now: datetime
+) -> None:
+    """Record a payment of another amount and its refund, before its charge is marked as failed."""
+    if operation.type != Operation.Type.CHARGE or outcome.result is not Result.SUCCEEDED:
+        return
+    if not operation.is_of(outcome.amount, outcome.currency):
+        settle(operation.id, outcome, actor=actor, now=now)  # stays unknown, with that amount
+    mismatches.refresh(operation.id, now=now)
 
 
 def _count_as_made(operation: Operation, claim: Claim) -> None:
@@ -260,6 +274,8 @@ def _outcome(operation: Operation, verdict: str, reference: str, outcome: Outcom
         message = "A staff member determined that no funds moved."
         if operation.may_complete_late:
             message = RELEASED_UNCONFIRMED
+        elif charge := error_charge_of(operation):
+            message = f"{charge.summary}."
         elif was_other_refund(operation, outcome):
             money = format_amount(outcome.amount or 0, outcome.currency)
             message = f"The provider refunded {money} instead."

@@ -52,10 +52,10 @@ def test_finance_releases_a_charge_after_a_stored_500(acme, stripe, visitor):
     staff_of("finance").enter(visitor)
     visitor.go(settle_page(operation))
 
-    visitor.choose("Outcome", "No money moved")
+    visitor.choose("Outcome", "Failed")
     visitor.fill("Evidence", "Stripe support confirms that it will not complete")
     visitor.page.get_by_label("I accept that the provider may still complete it").check()
     visitor.examine()
-    visitor.press("Settle")
+    visitor.press("Resolve")
 
-    visitor.see("The operation is settled")
+    visitor.see("The operation was marked as")

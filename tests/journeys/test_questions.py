@@ -66,7 +66,7 @@ class TestWhatCustomersAsk:
         reader.search("jm@example.com")
         reader.follow(number)
 
-        reader.see("1 other order of the same goods for 35.00 USD within 24 hours")
+        reader.see("with the same items for 35.00 USD within 24 hours")
         reader.see("35.00 USD was charged once")
         took("Was I charged twice?", reader)
 

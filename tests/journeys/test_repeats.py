@@ -20,11 +20,11 @@ def test_a_likely_duplicate_was_meant(acme: Shop, visit: Visit, size: ViewportSi
     someone.go("/admin/anomalies/?kind=likely_duplicate")
     someone.see(f"zoe@{acme.id}.example.com bought the same")
 
-    someone.page.get_by_role("link", name="This was meant").first.click()
-    someone.see("Were both purchases meant?")
+    someone.page.get_by_role("link", name="Not a duplicate").first.click()
+    someone.see("Mark as not a duplicate")
     someone.examine()
     someone.show("confirm-repeat")
-    someone.page.get_by_label("How do you know?").fill("One is a present")
-    someone.press("Both were meant")
+    someone.page.get_by_label("Reason").fill("One is a present")
+    someone.press("Not a duplicate")
 
-    someone.see("Both purchases were meant.")
+    someone.see("Marked as not a duplicate.")

@@ -95,7 +95,9 @@ class Refund(OrderStep):
         if not self.alone:
             return ["Finance must approve this refund before it is sent."]
         alone = format_amount(self.alone, self.row.currency)
-        return [f"You can refund up to {alone} yourself. A larger refund needs approval from finance."]
+        return [
+            f"You can refund up to {alone} yourself. A larger refund needs approval from finance."
+        ]
 
     def button(self, form: StepForm) -> Button:
         """Return words with the amount as it stands in the form.

@@ -21,6 +21,7 @@ class Entry:
     at: SafeString
     title: str
     detail: str
+    current: str
     who: str
     reference: str
     details: list[tuple[str, str]]
@@ -40,6 +41,7 @@ def _entry(entry: HistoryEntry, viewer: Viewer) -> Entry:
         at=viewer.clock.exact(entry.at) if entry.is_technical else viewer.clock.brief(entry.at),
         title=entry.title,
         detail=entry.detail,
+        current=entry.current,
         who=actor_name(entry.actor),
         reference=entry.reference,
         details=_details(entry) if viewer.is_staff else [],

@@ -13,7 +13,7 @@ from audit.snapshot import one_moment
 from orders.anomalies.likely_duplicates import intended_repeats_of
 from orders.core.line_items import line_subtotal
 from orders.core.money import MoneyPosition, money_position
-from orders.core.purchase_signs import NOTHING_TAKEN, Sign
+from orders.core.purchase_signs import Sign
 from orders.core.purchase_states import PurchaseState
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
@@ -30,11 +30,13 @@ from orders.people.purchases.repeats import repeat_of
 from orders.people.stores.sync_card import sync_context
 from orders.people.viewer import Viewer
 from orders.purchases.charged_twice import Answer, was_charged_twice
-from orders.purchases.purchases import Purchase
+from orders.purchases.purchase_facts import full_state_of
+from orders.purchases.purchases import Purchase, purchases_of
 from orders.stores.quotes import Quote
 
 # The states in which the next step brings the order to its buyer.
 LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.INQUIRY}
+MAX_ALIKE = 10
 MOST_OTHERS = 4  # purchases of the same buyer; the customer's page has them all
 
 
@@ -48,6 +50,8 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
             return lost_purchase(request, viewer, payments)
         raise
     with one_moment():
+        if found.order is not None:
+            found = replace(found, state=full_state_of(found.order, zone=viewer.clock.zone))
         answer = was_charged_twice(found)
         context = {
             "purchase": found,
@@ -57,8 +61,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
             "offers": _offers(viewer, found.order, found.state)
             if found.order
             else _settling(viewer, found.checkout),
-            "is_nothing_taken": found.state.code in NOTHING_TAKEN
-            or not found.checkout.amount_total,
+            "is_nothing_taken": found.state.is_nothing_taken or not found.checkout.amount_total,
             "money": _money(money_position(found.order))
             if found.order and not found.order.is_free
             else [],
@@ -90,7 +93,7 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
     None of it stands out where the order's state asks for something else first.
     """
     offers = steps_for(viewer, order)
-    if state.code not in LEADS_ON:
+    if state.code not in LEADS_ON or state.is_likely_duplicate:
         offers = [replace(offer, is_main=False) for offer in offers]
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting is None or not viewer.is_staff:
@@ -211,7 +214,12 @@ def _mandates(checkout: CheckoutSession) -> list[Mandate]:
 def _others(purchase: Purchase, answer: Answer, viewer: Viewer) -> list[dict[str, Any]]:
     """Return the customer's other purchases, those that look like this one first."""
     alike = {order.checkout_id for order in answer.similar}
-    rows = rows_of(of_customer(viewer, purchase, first=alike, at_most=MOST_OTHERS), viewer)
+    nearest = [order.checkout for order in answer.similar[:MAX_ALIKE]]
+    others = purchases_of(nearest, zone=viewer.clock.zone) if nearest else []
+    if len(others) < MOST_OTHERS:
+        of_email = of_customer(viewer, purchase, first=alike, at_most=MOST_OTHERS)
+        others += [other for other in of_email if other.checkout.id not in alike]
+    rows = rows_of(others[: max(MOST_OTHERS, len(nearest))], viewer)
     intended = intended_repeats_of(purchase.checkout.id) if alike else {}
     for row in rows:
         other_id = row["purchase"].checkout.id

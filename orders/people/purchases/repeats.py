@@ -25,10 +25,10 @@ CONFIRM = "orders.add_intendedrepeat"
 
 class ReasonForm(forms.Form):
     reason = forms.CharField(
-        label="How do you know?",
+        label="Reason",
         max_length=500,
         widget=forms.Textarea(attrs={"rows": 3}),
-        help_text="Others will read this, such as: the buyer says that one is a present.",
+        help_text="Shown on both orders. For example: the customer confirmed that one is a gift.",
     )
 
 
@@ -64,7 +64,7 @@ def confirm(request: HttpRequest, viewer: Viewer, checkout_id: str, other_id: st
             actor=viewer.actor,
             now=timezone.now(),
         )
-        messages.success(request, "Both purchases were meant. They are no longer duplicates.")
+        messages.success(request, "Marked as not a duplicate.")
         return redirect(viewer.address("purchase", purchase_id=purchases[0].id))
     context = {
         "form": form,
@@ -74,7 +74,7 @@ def confirm(request: HttpRequest, viewer: Viewer, checkout_id: str, other_id: st
                 "name": name_of(order),
                 "address": viewer.address("purchase", purchase_id=order.id),
                 "at": viewer.clock.brief(order.created_at),
-                "buyer": order.buyer.get("email", ""),
+                "buyer": order.buyer.get("email") or order.buyer.get("name", ""),
                 "money": format_amount(order.amount_total, order.currency),
             }
             for order in purchases

@@ -32,7 +32,7 @@ class TestAnOperation:
 
         page_text = support.do(f"/admin/orders/operation/{operation['id']}/look-up/")
 
-        assert "The provider was asked: the operation succeeded." in page_text
+        assert "Status checked: the operation succeeded." in page_text
         assert acme.orders()[0]["amount_refunded"] == 1000
 
     def test_is_settled_by_hand_with_what_the_provider_says_beside_it(
@@ -44,14 +44,14 @@ class TestAnOperation:
         before = acme.operations()
 
         page_text = finance.see(path)
-        assert "The provider was asked just now, and says:" in page_text
+        assert "Current status at Stripe:" in page_text
         assert acme.operations() == before
         form = finance.form(
             path, verdict="failed", reference="", reason="The dashboard shows no refund"
         )
         first, second = finance.send(path, form), finance.send(path, form)
 
-        assert "The operation is settled by your word: failed." in first.text
+        assert "The operation was marked as failed." in first.text
         assert second.status_code == 200
         assert "nothing was done a second time" in second.text
         assert (acme.orders()[0]["amount_refund_pending"], acme.orders()[0]["amount_refunded"]) == (
@@ -85,5 +85,5 @@ class TestAnOperation:
 
         page_text = support.do(f"/admin/orders/operation/{response.json()['id']}/cancel/")
 
-        assert "taken back before it was sent" in page_text
+        assert "cancelled before it was sent" in page_text
         assert acme.operations()[0]["status"] == "cancelled"

@@ -33,7 +33,7 @@ class TestTheHistory:
         request = asked_by(support, order_of(acme))
 
         assert history(support, request) == [
-            f"{support.username}: Refund of 35.00 USD requested; it waits for a second person"
+            f"{support.username}: Refund of 35.00 USD requested, awaiting approval"
         ]
 
     def test_says_who_approved_it_and_that_it_was_sent(
@@ -55,6 +55,6 @@ class TestTheHistory:
 
         entries = history(finance, request)
 
-        assert entries[1] == f"{finance.username}: Refund of 35.00 USD not approved"
-        assert entries[3] == (f"{support.username}: Request for a refund of 35.00 USD taken back")
+        assert entries[1] == f"{finance.username}: Refund of 35.00 USD rejected"
+        assert entries[3] == (f"{support.username}: Refund request for 35.00 USD withdrawn")
         assert len(entries) == 4

@@ -57,7 +57,7 @@ class TestAVerdict:
         )
 
         assert response.status_code == 409
-        assert "The provider says that it was done" in response.text
+        assert "The provider reports that it succeeded" in response.text
         assert acme.operations(order_id=order_id)[0]["status"] == "indeterminate"
         assert acme.order(order_id)["amount_refund_pending"] == 3500
         refused = [
@@ -93,7 +93,7 @@ class TestAVerdict:
         )
 
         assert response.status_code == 409
-        assert "The provider says that it was not done" in response.text
+        assert "The provider reports that it failed" in response.text
         assert acme.order(order_id)["status"] == "created"
 
     @pytest.mark.parametrize("verdict", ["succeeded", "failed"])
@@ -136,8 +136,8 @@ class TestAVerdict:
         operation = acme.complete(checkout, key, "pm_sandbox_wrong_amount").json()
         path = settle_page(operation)
         page = finance.see(path)
-        assert "it is of " in page
-        assert "Refund it in full in the provider&#x27;s dashboard" in page
+        assert "Amount there: 36.00 USD" in page
+        assert "Refund or void it in full in the Stripe Dashboard" in page
         assert 'name="verdict"' not in page
 
         def not_moved() -> int:
@@ -186,7 +186,7 @@ class TestAVerdict:
         late = finance.do(path, verdict="failed", reference="", reason=FINDING)
 
         assert (early.status_code, other.json()["code"]) == (409, "checkout_in_progress")
-        assert "settled by your word: failed" in late
+        assert "was marked as failed" in late
 
     @pytest.mark.parametrize(
         ("reference", "said"),
@@ -276,7 +276,7 @@ class TestAVerdict:
 
         pages = [finance.send(path, form).text for _ in range(2)]
 
-        assert all("settled by your word: succeeded" in page for page in pages)
+        assert all("was marked as succeeded" in page for page in pages)
         assert "nothing was done a second time" in pages[1]
         [order] = acme.orders(checkout_session_id=checkout)
         assert (order["payment"]["reference"], order["amount_captured"]) == (made, 3500)

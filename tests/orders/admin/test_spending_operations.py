@@ -68,8 +68,8 @@ class TestAnUnknownOperation:
         finance.do(page(operation, "settle"), verdict=verdict, reference=reference, reason="Seen")
 
         assert status(operation) == verdict
-        assert "an order is made" not in form
-        assert ("No money moved" in form) == bool(operation.amount)
+        assert "the order and its amounts" not in form
+        assert ("Money may have moved" in form) == bool(operation.amount)
 
 
 class TestAPayout:

@@ -151,7 +151,7 @@ class TestWhatWasSettledWrongly:
 
         assert (known["id"], known["error"]["code"]) == (second["id"], "reference_taken")
         assert "Refund it in full" in early.text
-        assert "settled by your word: failed" in late
+        assert "was marked as failed" in late
         assert acme.complete(checkouts[1], new_key()).status == 200
 
     def test_and_refunded_once_more_is_told_as_it_is(
@@ -205,8 +205,8 @@ class TestARefundWhoseIdWasTakenForAnothers:
         deliver(acme, mine["idempotency_key"])
 
         assert (known["id"], known["error"]["code"]) == (mine["id"], "reference_taken")
-        assert "Settle it here as not moved" in refused.text
-        assert "settled by your word: failed" in page
+        assert "Mark it as failed here" in refused.text
+        assert "was marked as failed" in page
         answer = acme.ask(order_id, "refund", {"amount": 1000}, key=mine["idempotency_key"])
         assert f"{made} was created for this operation" in answer.json()["detail"]
         order = acme.order(order_id)

@@ -58,7 +58,12 @@ def deliver() -> None:
 def history(mail: Mail) -> tuple[str, str]:
     """Return what the purchase's history says of its receipt."""
     assert mail.checkout is not None
-    [entry] = [entry for entry in purchase_timeline(mail.checkout) if entry.kind == MAIL]
+    requested, *ended = [entry for entry in purchase_timeline(mail.checkout) if entry.kind == MAIL]
+    assert requested.title.startswith("Receipt requested for ")
+    if not ended:
+        title, _, detail = requested.current.partition(". ")
+        return title.removesuffix("."), detail
+    [entry] = ended
     return entry.title, entry.detail
 
 

@@ -139,7 +139,7 @@ class TestARefundThatTheBankHasYetToConfirm:
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
-        assert "Refund of 10.00 USD on its way to the buyer" in page
+        assert "Refund of 10.00 USD pending" in page
         assert "Usually 5 to 10 days" in page
         assert "no clear answer" not in page
         assert acme.get("{m}/anomalies").json()["data"] == []
@@ -160,7 +160,7 @@ class TestAnOrderWhoseCaptureIsNotKnownToHaveHappened:
         verdict = key_verdict(acme.id, key).sentence
         step = staff_of("finance").see(f"/admin/purchases/{order_id}/capture/")
 
-        assert "whether it was taken since" in verdict
+        assert "may have been captured since" in verdict
         assert "It is being checked." in step
         for answer in (refund, confirmed):
             assert (answer.status, answer.json()["code"]) == (409, "operation_in_progress")

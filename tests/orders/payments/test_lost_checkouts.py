@@ -69,7 +69,7 @@ class TestALostCheckout:
         for name in (checkout, key):
             verdict = what_happened(name, merchant_id=acme.id)
             words = " ".join([verdict.headline, *verdict.sentences])
-            assert "the payments that it has lost are still being looked for" in words, name
+            assert "reconciliation with the provider is still running" in words, name
             assert "can be sent again" not in words
         after_restore()
         assert what_happened(key, merchant_id=acme.id).headline.startswith("Charged once")

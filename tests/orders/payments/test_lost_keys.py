@@ -174,7 +174,7 @@ class TestACheckoutWithALostCharge:
         assert (before.verdict, after.verdict) == ("not_at_all", "once")
         for verdict in (before, after):
             assert f"charged as {payment}" in verdict.sentence
-            assert "a person has given it up" in verdict.sentence
+            assert "staff released it" in verdict.sentence
 
 
 class TestAKeyOfOursWhoseLostChargeAPersonHasGivenUp:

@@ -118,7 +118,7 @@ def test_a_refund_that_came_back_is_not_said_to_be_the_doing_of_who_asked_for_it
     stripe.end_refund(acme.ask(order_id, "refund").json()["reference"], "failed")
     acme.hear_all(stripe, "refund.failed")
 
-    _, _, history = side.see(order_id).partition("came back: the buyer&#x27;s bank did not take it")
+    _, _, history = side.see(order_id).rpartition("Refund of 35.00 USD failed")
 
     assert "Stripe" in history[:200]
 
@@ -131,11 +131,11 @@ def test_settling_by_hand_offers_the_verdict_that_it_takes(
 
     page = finance.see(path)
     [verdict] = OFFERED.findall(page)
-    [reference] = re.findall(r"Its id there is (\w+)", page)
+    [reference] = re.findall(r"Provider ID: (\w+)", page)
     settled = finance.do(path, verdict=verdict, reference=reference, reason=FINDING)
 
-    assert "“No money moved” is not possible:" in page
-    assert "The operation is settled by your word: succeeded." in settled
+    assert "“Failed” is not possible:" in page
+    assert "The operation was marked as succeeded." in settled
     assert acme.order(order_id)["amount_refunded"] == 3500
 
 

@@ -58,12 +58,12 @@ class TestABuyer:
             verdict = buyer_verdict(order)
             assert verdict.verdict == "likely_duplicates"
             assert verdict.similar == [other]
-            assert "1 other order of the same goods for 35.00 USD" in verdict.sentence
+            assert "with the same items for 35.00 USD" in verdict.sentence
 
         assert acme.ask(second.id, "refund").status == 200
         verdict = buyer_verdict(first)
         assert (verdict.verdict, verdict.similar) == ("alone", [second])
-        assert "that money is back" in verdict.sentence
+        assert "Yes; the second charge was refunded." in verdict.sentence
 
     def test_whose_second_purchase_was_shipped_and_refunded_has_its_money_back(
         self, acme: Shop, stripe: SandboxControl

@@ -38,7 +38,7 @@ class TestWhatHappened:
         verdict = what_happened(checkout, merchant_id=acme.id)
 
         assert verdict.is_known
-        assert verdict.headline == "Nothing was asked of a payment provider."
+        assert verdict.headline == "No payment was attempted."
         assert verdict.sentences == ["The checkout of 35.00 USD is open."]
 
     def test_finds_an_unknown_charge_by_whatever_the_customer_says(

@@ -46,17 +46,17 @@ class TestATimeline:
         assert [one.at for one in entries] == sorted(one.at for one in entries)
         titles = [one.title for one in entries]
         expected = [
-            "Checkout of 35.00 USD opened",
+            "Checkout created for 35.00 USD",
             "Request: Completing the checkout",
             "Payment of 35.00 USD sent to Stripe",
             "35.00 USD paid",
             "Order confirmed",
-            "One more request",
+            "Request repeated",
         ]
         assert [one for one in titles if one in expected] == expected
         assert "Stripe reported payment_intent.succeeded" in titles
-        assert "Notification sync.order.created" in titles
-        again = next(one for one in entries if one.title == "One more request")
+        assert "Event sync.order.created" in titles
+        again = next(one for one in entries if one.title == "Request repeated")
         assert (again.detail[:15], again.reference) == ("Same as before:", key)
         reply = next(one for one in entries if one.title == "35.00 USD paid")
         assert reply.data["handler_response"]["reference"] == order.payment_reference
@@ -69,9 +69,9 @@ class TestATimeline:
         for _ in range(4):
             acme.complete(checkout, key)
 
-        repeats = [one for one in story(order_of(acme, checkout)) if "more" in one.title]
+        repeats = [one for one in story(order_of(acme, checkout)) if "repeated" in one.title]
 
-        assert [one.title for one in repeats] == ["3 more equal requests"]
+        assert [one.title for one in repeats] == ["Request repeated 3 times"]
         assert repeats[0].detail.startswith("Each of them: same as before")
         assert len(set(repeats[0].data["requests"])) == 3
 
@@ -91,13 +91,13 @@ class TestATimeline:
         told = [one.title for one in story(order)]
 
         for title in (
-            "Payment of 35.00 USD refused",
+            "Payment of 35.00 USD declined",
             "35.00 USD paid",
             "Refund of 5.00 USD sent to Stripe",
             "5.00 USD refunded",
             "Refund not possible",
             "Order shipped",
-            "Disputed: the buyer's bank took back 35.00 USD",
+            "Dispute opened: 35.00 USD withdrawn",
         ):
             assert told.count(title) == 1, (title, told)
         kinds = {one.kind for one in story(order)}
@@ -122,7 +122,7 @@ class TestATimeline:
 
         people = [(one.title, one.detail) for one in entries if not one.is_technical]
         assert people == [
-            ("Checkout of 35.00 USD opened", ""),
+            ("Checkout created for 35.00 USD", ""),
             ("35.00 USD paid", ""),
             ("Order confirmed", ""),
             ("35.00 USD refunded", "Reason: Too small"),

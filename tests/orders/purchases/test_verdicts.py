@@ -39,7 +39,7 @@ class TestAKey:
         assert verdict.verdict == "once"
         assert verdict.sentence == (
             f"Charged once: 35.00 USD as {order.payment_reference}, for order {order.id}."
-            " 10 more requests arrived: 10 got the same answer. None of them moved money."
+            " 10 more requests arrived: 10 got the same response. None of them moved money."
         )
         requests = verdict.requests.shown
         assert [request.outcome for request in requests].count("fresh") == 1
@@ -67,7 +67,7 @@ class TestAKey:
             ["subject"],
             ["actor"],
         ]
-        assert "3 said something else under a taken key and was refused" in verdict.sentence
+        assert "3 reused the key for a different request" in verdict.sentence
         assert verdict.verdict == "once"
 
     def test_that_was_declined_moved_nothing(self, acme: Shop, stripe: SandboxControl) -> None:
@@ -77,7 +77,7 @@ class TestAKey:
         verdict = key_verdict(acme.id, key)
 
         assert verdict.verdict == "not_at_all"
-        assert verdict.sentence.startswith("No money moved: the provider refused the charge.")
+        assert verdict.sentence.startswith("No money moved: the provider declined the charge.")
         assert verdict.requests.records[0].answer_status == 402
 
     def test_that_was_not_sent_moved_nothing(self, acme: Shop, stripe: SandboxControl) -> None:
@@ -102,7 +102,7 @@ class TestAKey:
 
         assert verdict.verdict == "once"
         assert verdict.sentence.endswith(
-            "2 more requests arrived: 1 was sent after one of which nothing had come, 1 got the"
+            "2 more requests arrived: 1 retried an attempt that was never sent, 1 got the"
             " same answer. None of the others moved money."
         )
 
@@ -146,7 +146,7 @@ class TestAKey:
     ) -> None:
         key = new_key()
         order = order_of(acme.complete(acme.checkout(capture="manual"), key))
-        assert key_verdict(acme.id, key).sentence.startswith("Reserved once: 35.00 USD")
+        assert key_verdict(acme.id, key).sentence.startswith("Authorised once: 35.00 USD")
 
         assert acme.ask(order.id, "void").status == 200
 
@@ -195,7 +195,7 @@ class TestAKey:
 
         assert verdict.verdict == "not_known"
         assert order.payment_reference in verdict.sentence
-        assert "not known yet whether it moved money" in verdict.sentence
+        assert "outcome of another attempt is not known yet" in verdict.sentence
 
     def test_that_was_tried_very_often_is_judged_by_all_that_moved_money(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
@@ -212,7 +212,7 @@ class TestAKey:
 
         verdict = key_verdict(acme.id, key)
 
-        assert "7 more requests arrived: 4 got the same answer, 3 said something else" in (
+        assert "7 more requests arrived: 4 got the same response, 3 reused the key" in (
             verdict.sentence
         )
         assert len(verdict.requests.shown) == 3

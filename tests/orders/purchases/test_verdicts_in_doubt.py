@@ -162,7 +162,7 @@ class TestAKeyThatChargedNothing:
 
         assert verdict.verdict == "not_known"
         assert "may have moved money" in verdict.headline
-        assert "the provider refused the charge" in verdict.sentences[0]
+        assert "the provider declined the charge" in verdict.sentences[0]
 
 
 class TestAKeyThatChargedOnce:

@@ -223,7 +223,7 @@ class TestReconcilingWithTheProvider:
         assert in_part == [anomaly]
         assert acme.get("{m}/anomalies").json()["data"] == []
         assert verdict_of(order_id).verdict == "once"
-        assert f"{second} was charged besides, and is back" in verdict_of(order_id).sentence
+        assert f"{second} was also charged, and returned" in verdict_of(order_id).sentence
         assert not reconciled(acme)[1]
         assert acme.order(order_id)["amount_refunded"] == 0
 

@@ -47,7 +47,7 @@ def test_lists_each_change_with_or_without_an_idempotency_key(acme, manager):
 
     assert history.count("Checkout changed") == 2
     assert history.index("The total is 15.00 USD.") < history.index("The total is 45.00 USD.")
-    assert "Checkout opened" in history
+    assert "Checkout created" in history
 
 
 def test_explains_an_order_that_was_paid_after_the_catalogue_ran_out(acme, manager):

@@ -139,7 +139,7 @@ class TestAPurchase:
         assert advice.startswith("Do not send the goods. Answer the dispute at")
         assert "Answer it at Stripe until" in page
         assert answer(page)[0] == "good"
-        assert answer(page)[1].endswith("bank has taken 35.00 USD back in a dispute.")
+        assert answer(page)[1].endswith("35.00 USD of it was withdrawn in a dispute.")
 
     def test_whose_records_were_lost_is_charged_and_not_ordered(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
@@ -183,13 +183,13 @@ class TestTheHistory:
 
         page = reader.see(order_id)
 
-        people, systems = page[page.index('id="history"') :].split("Messages between systems")
+        people, systems = page[page.index('id="history"') :].split("Logs and events")
         titles = re.findall(r'<p class="strong">([^<]*)</p>', people)
         assert titles == [
             "5.00 USD refunded",
             "Order confirmed",
             "35.00 USD paid",
-            "Checkout of 35.00 USD opened",
+            "Checkout created for 35.00 USD",
         ]
         assert "Stripe reported payment_intent.succeeded" in systems
         is_staff = reader.person.actor.startswith("staff:")
@@ -205,10 +205,10 @@ class TestWhetherTheCustomerWasChargedTwice:
         page = reader.see(order_id)
 
         tone, sentence, besides = answer(page)
-        assert (tone, sentence[:30]) == ("warn", "Perhaps: zoe@example.com has 1")
-        assert besides == "Of this purchase: 35.00 USD was charged once."
+        assert (tone, sentence[:30]) == ("warn", "Possibly: zoe@example.com also")
+        assert besides == "This order: 35.00 USD was charged once."
         assert f'{other}{reader.end}" data-open>' in page
-        assert "same goods and price" in page
+        assert "same items and price" in page
 
     def test_is_answered_with_yes_where_the_provider_has_two_payments(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
@@ -236,5 +236,5 @@ class TestWhetherTheCustomerWasChargedTwice:
         assert answer(page) == (
             "good",
             "No. 35.00 USD was charged once.",
-            "zoe@example.com has no other order of these goods for 35.00 USD within 24 hours.",
+            "No other order by zoe@example.com has the same items for 35.00 USD within 24 hours.",
         )

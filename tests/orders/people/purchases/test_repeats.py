@@ -48,7 +48,7 @@ class TestALikelyDuplicate:
 
         page = person.do(question(person, second, first), reason=REASON)
 
-        assert "Both purchases were meant" in page
+        assert "Marked as not a duplicate" in page
         for _ in range(2):
             assert duplicates(acme) == []
             assert not Finding.still_open().filter(merchant=acme.id).exists()

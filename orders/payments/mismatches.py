@@ -1,0 +1,92 @@
+"""Record a payment made in error on its charge, and follow its refunds. Never sends money."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from datetime import datetime
+
+from django.db import connection, transaction
+
+from audit.record import line_at_once
+from idempotency.rows import Rows, write
+from orders.core import locks
+from orders.core.error_charges import AUTHORISED, CAPTURED, VOIDED, ErrorCharge, error_charge_of
+from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
+from orders.handlers.registry import handler_for
+from orders.models import Operation
+
+CHARGED_IN_ERROR = "charged_in_error"  # the audit entry
+
+
+def note_outcome(operation: Operation, outcome: Outcome, *, now: datetime) -> Rows:
+    """Update a locked charge from an outcome that it cannot accept; return the audit entries.
+
+    An outcome does not report refunds, so the known ones stay.
+    """
+    if operation.type != Operation.Type.CHARGE or outcome.response.get(BY_HAND):
+        return []
+    amount, currency = operation.mismatch_amount, operation.mismatch_currency
+    if outcome.result is Result.SUCCEEDED:
+        amount, currency = outcome.captured_amount or outcome.amount, outcome.currency
+        status = CAPTURED if outcome.captured_amount else AUTHORISED
+    elif outcome.result is Result.DECLINED:
+        status = VOIDED
+    else:
+        return []
+    if not amount:
+        return []
+    refunded = operation.mismatch_refunded or 0
+    currency = currency or operation.currency
+    charge = ErrorCharge(amount=amount, currency=currency, status=status, refunded=refunded)
+    return _note(operation, charge, now=now)
+
+
+def note_payment(operation: Operation, payment: ProviderPayment, *, now: datetime) -> Rows:
+    """Update a locked charge from the payment made in error; return the audit entries."""
+    if payment.status not in (AUTHORISED, CAPTURED, VOIDED):
+        return []
+    charge = ErrorCharge(
+        amount=payment.captured_amount or payment.amount,
+        currency=payment.currency,
+        status=payment.status,
+        refunded=payment.refunded_amount,
+    )
+    return _note(operation, charge, now=now)
+
+
+def refresh(operation_id: str, *, now: datetime) -> None:
+    """Read an open charge's mismatched payment, if it has one, and record its refunds."""
+    operations = Operation.objects.filter(id=operation_id, mismatch_amount__isnull=False)
+    operation = operations.select_related("merchant").first()
+    if operation is None or operation.is_final or not operation.reference:
+        return
+    handler = handler_for(operation.handler, operation.merchant)
+    connection.close()
+    payment = handler.read_payment(operation.reference)
+    if payment is None:
+        return
+    with transaction.atomic(durable=True):
+        operation = locks.operation(operation_id)
+        if not operation.is_final and (entries := note_payment(operation, payment, now=now)):
+            write([operation, *entries])
+
+
+def _note(operation: Operation, charge: ErrorCharge, *, now: datetime) -> Rows:
+    if charge == error_charge_of(operation):
+        return []
+    operation.mismatch_amount, operation.mismatch_currency = charge.amount, charge.currency
+    operation.mismatch_status, operation.mismatch_refunded = charge.status, charge.refunded
+    entry = line_at_once(
+        CHARGED_IN_ERROR,
+        now=now,
+        merchant_id=operation.merchant_id,
+        checkout_session_id=operation.checkout_id,
+        order_id=operation.planned_order_id,
+        operation_id=operation.id,
+        idempotency_key=operation.idempotency_key,
+        generation=operation.generation,
+        actor=f"system:{operation.handler}-event",
+        request_id=operation.request_id,
+        handler_response=asdict(charge),
+    )
+    return [entry]

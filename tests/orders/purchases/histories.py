@@ -1,0 +1,26 @@
+"""Watch a purchase's history, which may only grow."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from orders.models import CheckoutSession
+from orders.purchases.timeline import purchase_timeline
+
+
+@dataclass
+class History:
+    """The entries of a checkout as last read."""
+
+    checkout_id: str
+    entries: list[tuple[object, ...]] = field(default_factory=list)
+
+    def check(self) -> list[str]:
+        """Assert that every earlier entry is unchanged and in order; return the visible titles."""
+        timeline = purchase_timeline(CheckoutSession.objects.get(id=self.checkout_id))
+        entries: list[tuple[object, ...]] = [
+            (each.at, each.title, each.detail, each.actor, each.is_technical) for each in timeline
+        ]
+        assert [entry for entry in entries if entry in self.entries] == self.entries
+        self.entries = entries
+        return [each.title for each in timeline if not each.is_technical]

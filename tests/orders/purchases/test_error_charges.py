@@ -1,0 +1,162 @@
+"""A payment of the wrong amount or currency, from the charge to its manual resolution."""
+
+from __future__ import annotations
+
+import importlib
+from dataclasses import replace
+from typing import Any
+
+import pytest
+from django.apps import apps
+from django.db.migrations.loader import MigrationLoader
+
+from orders.clock import database_now
+from orders.core.error_charges import ErrorCharge
+from orders.models import Operation
+from orders.payments import reconcile
+from orders.payments.settle import settle
+from orders.sandbox.client import SandboxControl
+from tests.orders.admin.test_settling_by_hand import FINDING, settle_page
+from tests.orders.api.late_money import strayed
+from tests.orders.people.purchases.test_purchase_page import answer, headline
+from tests.orders.purchases.histories import History
+from tests.people import member_of, staff_of
+from tests.shop import Shop, new_key
+
+LAMP = [{"sku": "LAMP", "name": "Lamp", "quantity": 1, "unit_amount": 8300}]
+REFUNDED = "Charged 89.00 USD in error, refunded"
+
+
+def overcharged(shop: Shop, **changes: Any) -> tuple[str, dict[str, Any]]:
+    """Return a checkout of 88.00 and its charge, for which the provider took 89.00."""
+    checkout = shop.checkout(line_items=LAMP, **changes)
+    return checkout, shop.complete(checkout, new_key(), "pm_sandbox_wrong_amount").json()
+
+
+def look_up(operation: dict[str, Any]) -> None:
+    reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+
+
+def mark_failed(operation: dict[str, Any]) -> None:
+    staff_of("finance").do(settle_page(operation), verdict="failed", reference="", reason=FINDING)
+
+
+def status(shop: Shop, checkout: str) -> str:
+    return str(shop.get(f"{{m}}/purchases/{checkout}").json()["status_message"])
+
+
+@pytest.mark.parametrize(
+    ("currency", "state", "refunded", "summary"),
+    [
+        ("eur", "captured", 0, "Charged 89.00 EUR in error, not refunded yet"),
+        ("jpy", "captured", 900, "Charged 8,900 JPY in error, 900 JPY refunded so far"),
+        ("usd", "authorized", 0, "Authorised 89.00 USD in error, not voided yet"),
+        ("usd", "returned", 0, "Charged 89.00 USD in error, refunded or voided"),
+    ],
+)
+def test_summary(currency: str, state: str, refunded: int, summary: str) -> None:
+    charge = ErrorCharge(amount=8900, currency=currency, status=state, refunded=refunded)
+
+    assert charge.summary == summary
+
+
+class TestAWrongAmount:
+    def test_is_followed_to_its_refund(self, acme: Shop, stripe: SandboxControl) -> None:
+        checkout, operation = overcharged(acme)
+        history, manager = History(checkout), member_of(acme, "manager")
+        history.check()
+        first, advice = headline(manager.see(f"/orders/{checkout}"))
+        assert first.startswith("Charged 89.00 USD in error, not refunded yet. The checkout was")
+        assert advice.startswith("Refund it in full in the Stripe Dashboard.")
+
+        stripe.dashboard_refund(operation["reference"], 100, account=acme.account)
+        look_up(operation)
+        history.check()
+        assert "in error, 1.00 USD refunded so far." in status(acme, checkout)
+
+        stripe.dashboard_refund(operation["reference"], account=acme.account)
+        mark_failed(operation)
+        history.check()
+        acme.hear_all(stripe)
+
+        page = manager.see(f"/orders/{checkout}")
+        assert headline(page)[0].startswith(f"{REFUNDED}.")
+        assert answer(page)[1] == f"No. {REFUNDED}."
+        assert status(acme, checkout).startswith(f"{REFUNDED}.")
+        assert REFUNDED in history.check()
+
+        order = acme.complete(checkout, new_key()).json()["order_id"]
+
+        history.check()
+        assert answer(manager.see(f"/orders/{order}"))[1] == (
+            "Yes; the incorrect charge of 89.00 USD was refunded. For the order, 88.00 USD was"
+            " charged once."
+        )
+
+    def test_that_was_only_authorised_is_voided(self, acme: Shop, stripe: SandboxControl) -> None:
+        checkout, operation = overcharged(acme, capture="manual")
+        history = History(checkout)
+        history.check()
+        assert status(acme, checkout).startswith("Authorised 89.00 USD in error, not voided yet.")
+
+        stripe.expire(operation["reference"])
+        look_up(operation)
+
+        assert status(acme, checkout).startswith("Authorised 89.00 USD in error, voided.")
+        assert "Authorised 89.00 USD in error, voided" in history.check()
+
+    def test_whose_refund_fails_is_owed_again(self, acme: Shop, stripe: SandboxControl) -> None:
+        checkout, operation = overcharged(acme)
+        refund = stripe.dashboard_refund(operation["reference"], account=acme.account)
+        mark_failed(operation)
+        history = History(checkout)
+        history.check()
+
+        stripe.end_refund(refund["id"], "failed")
+        acme.hear_all(stripe)
+
+        history.check()
+        assert status(acme, checkout).startswith("Charged 89.00 USD in error, not refunded yet.")
+
+    def test_of_an_earlier_release_is_backfilled(self, acme: Shop, stripe: SandboxControl) -> None:
+        checkout, operation = overcharged(acme)
+        stripe.dashboard_refund(operation["reference"], account=acme.account)
+        mark_failed(operation)
+        Operation.objects.filter(id=operation["id"]).update(
+            mismatch_amount=None, mismatch_currency="", mismatch_status="", mismatch_refunded=0
+        )
+        [name] = (
+            name
+            for _, name in MigrationLoader(None).disk_migrations
+            if name.endswith("_buyer_and_mismatch_indexes")
+        )
+
+        importlib.import_module(f"orders.migrations.{name}").backfill(apps, None)
+
+        assert status(acme, checkout).startswith(f"{REFUNDED}.")
+
+
+def test_a_wrong_currency_is_named(acme: Shop, stripe: SandboxControl) -> None:
+    checkout = acme.checkout()
+    charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
+    outcome = replace(reconcile.ask(Operation.objects.get(id=charge["id"])), currency="eur")
+
+    settle(charge["id"], outcome, actor="system:test", now=database_now())
+
+    assert status(acme, checkout) == (
+        "Charged 35.00 EUR in error, not refunded yet. The checkout was for 35.00 USD, and no"
+        " order was created."
+    )
+
+
+def test_a_late_charge_that_was_refunded_is_named(acme: Shop, stripe: SandboxControl) -> None:
+    checkout, _, _ = strayed(acme, stripe)
+    history = History(checkout)
+    history.check()
+    payment = Operation.objects.get(checkout=checkout).contradicted_by
+
+    stripe.dashboard_refund(payment, account=acme.account)
+    acme.hear_all(stripe, "charge.refunded")
+
+    history.check()
+    assert status(acme, checkout).startswith("Charged 35.00 USD in error, refunded.")

@@ -1,0 +1,59 @@
+"""A step adds entries to a purchase's history and never changes an earlier one."""
+
+from __future__ import annotations
+
+from orders.clock import database_now
+from orders.models import Order
+from orders.payments import reconcile
+from orders.sandbox.client import SandboxControl
+from tests.orders.admin.test_settling_by_hand import FINDING, mute, settle_page
+from tests.orders.purchases.histories import History
+from tests.people import staff_of
+from tests.shop import Shop, new_key
+
+
+def test_through_an_orders_life(acme: Shop, stripe: SandboxControl) -> None:
+    checkout = acme.checkout(capture="manual", buyer={"email": "zoe@example.com"})
+    history = History(checkout)
+    history.check()
+    acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
+    history.check()
+    charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
+    history.check()
+    reconcile.look_up(charge["id"], actor="system:test", now=database_now())
+    history.check()
+    order = Order.objects.get(checkout=checkout)
+    for verb, body in (("capture", {}), ("ship", {"carrier": "DHL"}), ("refund", {"amount": 500})):
+        response = acme.ask(order.id, verb, body)
+        assert response.status == 200
+        history.check()
+    stripe.end_refund(response.json()["reference"], "failed")
+    acme.refund_at_the_desk(stripe, order.id, 700)
+    acme.hear_all(stripe)
+    history.check()
+    assert acme.ask(order.id, "shipping", {"carrier": "UPS"}).status == 200
+
+    titles = history.check()
+
+    assert "Refund of 5.00 USD failed" in titles
+    assert "7.00 USD refunded in the Stripe Dashboard" in titles
+    assert titles[-1] == "Shipping details updated"
+
+
+def test_when_a_failed_payment_turns_out_to_be_made(acme: Shop, stripe: SandboxControl) -> None:
+    checkout = acme.checkout()
+    history = History(checkout)
+    charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
+    history.check()
+    acme.let_time_pass(120)
+    history = History(checkout)  # ageing the operation moves the time at which it was sent
+    history.check()
+    mute(acme, stripe)
+    staff_of("finance").do(settle_page(charge), verdict="failed", reference="", reason=FINDING)
+    history.check()
+
+    acme.hear_all(stripe, "payment_intent.succeeded")
+
+    titles = history.check()
+    assert "Payment of 35.00 USD marked as failed" in titles
+    assert "Stripe reported an unexpected transaction" in titles
