@@ -7,7 +7,7 @@ from typing import Any
 from django.utils import timezone
 
 from idempotency.answers import Answer, Claim
-from orders.admin.showing import link_to, moment, money, status_of
+from orders.admin.showing import buyer_of, moment, money, order_number, status_of
 from orders.admin.steps import RowStep
 from orders.currencies import format_amount
 from orders.models import Order, RefundRequest
@@ -35,7 +35,8 @@ class RequestStep(RowStep[RefundRequest]):
             ("Asked at", moment(self.row.asked_at)),
             ("Amount", money(self.row.amount, self.row.currency)),
             ("Reason", self.row.reason),
-            ("Order", link_to(order)),
+            ("Order", order_number(order)),
+            ("Buyer", buyer_of(order)),
             ("Merchant", self.row.merchant_id),
             ("Order's status", status_of(order)),
             ("Captured", money(order.amount_captured, order.currency)),

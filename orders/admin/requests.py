@@ -11,7 +11,7 @@ from django.utils.safestring import SafeString
 
 from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
 from orders.admin.request_steps import REQUEST_STEPS
-from orders.admin.showing import by_id, moment, money, narrowed, state
+from orders.admin.showing import buyer_of, moment, money, narrowed, order_number, state
 from orders.admin.staff import viewer_of
 from orders.admin.steps import offers, step_paths
 from orders.models import RefundRequest
@@ -46,7 +46,16 @@ def _refund_link(request: RefundRequest) -> SafeString | str:
 class RefundRequests(Looking):
     """Refunds that wait, or waited, for a second person."""
 
-    columns = ("id", "asked_on", "merchant", "amount_text", "who", "status_word", "order_link")
+    columns = (
+        "id",
+        "asked_on",
+        "merchant",
+        "order_link",
+        "buyer",
+        "amount_text",
+        "who",
+        "status_word",
+    )
     filters = RequestFilters
     joined = ("merchant", "order")
     row_template = "admin/request.html"
@@ -56,6 +65,7 @@ class RefundRequests(Looking):
         "amount_text",
         "merchant",
         "order_link",
+        "buyer",
         "reason",
         "who",
         "asked_on",
@@ -70,7 +80,8 @@ class RefundRequests(Looking):
     amount_text = column("Amount", lambda row: money(row.amount, row.currency))
     who = column("Asked by", lambda row: row.asked_by.removeprefix("staff:"))
     status_word = column("Status", lambda row: state(row.status))
-    order_link = column("Order", lambda row: by_id("orders_order", row.order_id))
+    order_link = column("Order", lambda row: order_number(row.order))
+    buyer = column("Buyer", lambda row: buyer_of(row.order))
     decider = column("Decided by", lambda row: row.decided_by.removeprefix("staff:"))
     decided = column("Decided at", lambda row: moment(row.decided_at))
     refunds = column("Refund", _refund_link)

@@ -157,6 +157,17 @@ def link_to(row: Model | None) -> SafeString | str:
     return format_html('<a href="{}">{}</a>', address, row) if address else str(row)
 
 
+def order_number(order: Order) -> SafeString:
+    """Return a link to an order, labelled with the merchant's own number if it has one."""
+    return format_html('<a href="{}">{}</a>', page_of(order), order.merchant_order_id or order.id)
+
+
+def buyer_of(order: Order) -> SafeString | str:
+    """Return the buyer's name and email."""
+    known = [text for text in (order.buyer.get("name"), order.buyer.get("email")) if text]
+    return lines(known) if known else NOTHING
+
+
 def by_id(kind: str, pk: str | None) -> SafeString | str:
     """Return a link to a row that is known by its id alone, such as `orders_order`."""
     if not pk:

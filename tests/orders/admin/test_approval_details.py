@@ -1,0 +1,18 @@
+"""An approver can see whose refund they are deciding."""
+
+from __future__ import annotations
+
+from tests.orders.admin.conftest import asked_by, limit, step
+
+
+def test_refund_requests_show_the_buyer_and_order_number(acme, support, finance):
+    limit(acme, 1000)
+    buyer = {"name": "Ada <b>Byron", "email": "ada@example.com"}
+    request = asked_by(support, acme.bought(buyer=buyer, metadata={"merchant_order_id": "A-1001"}))
+
+    listed = f"/admin/orders/refundrequest/?merchant={acme.id}"
+    for path in (listed, step(request, "change"), step(request, "approve")):
+        shown = finance.get(path).text
+        assert "Ada &lt;b&gt;Byron" in shown
+        assert "ada@example.com" in shown
+        assert ">A-1001</a>" in shown
