@@ -29,6 +29,7 @@ from orders.merchants.users import hold_account, password_changed
 from orders.people.email import own_email
 from orders.people.menu import Menu, MenuItem
 from orders.people.sign_in.password import SIGNED_OUT
+from orders.people.snapshots import from_one_snapshot
 from orders.people.urls import shared_paths
 from orders.people.viewer import SharedView
 
@@ -113,7 +114,7 @@ class BackOffice(AdminSite):
 
     def admin_view(self, view: Any, cacheable: bool = False) -> Any:
         """Serve the view to staff; who owes a second factor is led to set it up."""
-        guarded: Page = super().admin_view(view, cacheable)
+        guarded: Page = super().admin_view(from_one_snapshot(view), cacheable)
 
         @wraps(view)
         def inside(request: HttpRequest, *args: Any, **named: Any) -> HttpResponseBase:

@@ -116,7 +116,9 @@ def queue_of(rows: QuerySet[Any], column: str) -> Queue:
     """
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute("SET LOCAL enable_seqscan = off")
-        return Queue(**rows.aggregate(count=Count("pk"), oldest_at=Min(column)))
+        queue = Queue(**rows.aggregate(count=Count("pk"), oldest_at=Min(column)))
+        transaction.set_rollback(True)  # or the setting would last for an enclosing transaction
+    return queue
 
 
 def count_anomalies(merchant_id: str | None, *, now: datetime) -> dict[str, int]:

@@ -23,6 +23,7 @@ def planned_for_a_page() -> Iterator[None]:
 
     By their values, however often they come, and by indexes: with many conditions it guesses too
     low how many rows meet them, and would rather read all of a table and sort it.
+    The block must not write.
     """
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(
@@ -32,6 +33,7 @@ def planned_for_a_page() -> Iterator[None]:
             " set_config('enable_mergejoin', 'off', true)"
         )
         yield
+        transaction.set_rollback(True)  # or the settings would last for an enclosing transaction
 
 
 class Inline(Value):

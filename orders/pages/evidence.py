@@ -9,11 +9,13 @@ from django.views.decorators.http import require_safe
 from orders.core import access
 from orders.models import Member
 from orders.pages.members import for_members, principal_of
+from orders.people.snapshots import writes_on_get
 from orders.reports.give_evidence import give_evidence
 
 
 @require_safe
 @for_members
+@writes_on_get  # seals the order's latest audit entries
 def evidence(request: HttpRequest, member: Member, order_id: str) -> HttpResponse:
     """Send all that is known of an order, as one file for a dispute."""
     file = give_evidence(access.order(principal_of(member), order_id), now=timezone.now())

@@ -17,6 +17,7 @@ from orders.models import ApiKey, Member
 from orders.pages import errors
 from orders.pages.rendering import frame_context, page
 from orders.people.sign_in import second_factor
+from orders.people.snapshots import from_one_snapshot
 from orders.people.spending.steps import WIDEN
 from orders.people.viewer import NO_COPY, SharedView, Viewer
 
@@ -52,10 +53,9 @@ def for_members(view: View) -> View:
     What the view cannot find, because it is not there or is another merchant's, is a 404.
     """
 
+    @from_one_snapshot
     @wraps(view)
-    def guarded(request: HttpRequest, **named: Any) -> HttpResponseBase:
-        if not request.user.is_authenticated or not second_factor.is_shown(request.user):
-            return redirect_to_login(request.get_full_path(), reverse("pages:sign-in"))
+    def signed_in(request: HttpRequest, **named: Any) -> HttpResponseBase:
         members = Member.objects.select_related("merchant", "user")
         member = members.filter(user_id=request.user.pk).first()
         if member is None:
@@ -64,6 +64,13 @@ def for_members(view: View) -> View:
             return view(request, member, **named)
         except NotFound:
             return errors.not_found(request)
+
+    @wraps(view)
+    def guarded(request: HttpRequest, **named: Any) -> HttpResponseBase:
+        # Outside the snapshot, because loading the user can delete an outdated session.
+        if not request.user.is_authenticated or not second_factor.is_shown(request.user):
+            return redirect_to_login(request.get_full_path(), reverse("pages:sign-in"))
+        return signed_in(request, **named)
 
     return guarded
 

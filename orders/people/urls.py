@@ -18,6 +18,7 @@ from orders.people.purchases.customer_page import customer
 from orders.people.purchases.purchase_page import purchase
 from orders.people.purchases.repeats import confirm
 from orders.people.purchases.search_page import search_page
+from orders.people.snapshots import writes_on_get
 from orders.people.spending.urls import SPENDING
 from orders.people.stores.retry_step import RetryStoreOrder, find_store_order
 from orders.people.totals import totals
@@ -61,7 +62,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (f"{PURCHASE}/comments/<comment-id:comment_id>/done", "follow-up", followed_up),
     ("search", "search", search_page),
     ("totals", "totals", totals),
-    ("exports", "exports", exports),
+    ("exports", "exports", writes_on_get(exports)),
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
     *(
         (f"<order-id:order_id>/{step.verb}", step.verb, StepView(step, _order))
@@ -69,7 +70,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     ),
     ("<order-id:order_id>/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
     ("", "purchases", purchase_list.purchases),
-    ("export", "export", purchase_export.export),
+    ("export", "export", writes_on_get(purchase_export.export)),
     ("views", "purchase-views", saved_views.views),
     ("views/<int:view_id>", "purchase-view", saved_views.change_view),
     ("ship", "ship-many", ship_many.ship_many),
