@@ -58,10 +58,12 @@ def mail_server() -> Iterator[MailServer]:
     def protocol() -> SMTP:
         return SMTP(mails, hostname="mail.test", loop=loop)
 
-    server = loop.run_until_complete(loop.create_server(protocol, "127.0.0.1", 0))
-    mails.port = server.sockets[0].getsockname()[1]
+    # In a browser test, this thread already runs Playwright's event loop.
     thread = Thread(target=loop.run_forever, daemon=True)
     thread.start()
+    starting = loop.create_server(protocol, "127.0.0.1", 0)
+    server = asyncio.run_coroutine_threadsafe(starting, loop).result(PATIENCE)
+    mails.port = server.sockets[0].getsockname()[1]
     try:
         yield mails
     finally:
