@@ -390,6 +390,7 @@ AUTH_PASSWORD_VALIDATORS = [
     {"NAME": "django.contrib.auth.password_validation.CommonPasswordValidator"},
     {"NAME": "django.contrib.auth.password_validation.NumericPasswordValidator"},
 ]
+PASSWORD_RESET_TIMEOUT = 3600  # seconds; the email and the pages say "one hour"
 AUTHENTICATION_BACKENDS = [
     # Counts wrong passwords, and lets nobody try who has tried too often; knows no users itself.
     "axes.backends.AxesStandaloneBackend",

@@ -14,6 +14,7 @@ from orders.currencies import decimal_text, format_amount, is_currency
 from orders.merchants.end_access import end_access
 from orders.models import Member, Merchant
 from orders.people.forms.fields import AmountField
+from orders.people.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
 from orders.people.forms.step_forms import StepForm
 from orders.refunds.set_refund_limit import set_refund_limit
 
@@ -21,14 +22,16 @@ from orders.refunds.set_refund_limit import set_refund_limit
 class LimitForm(StepForm):
     """A limit in one currency."""
 
-    currency = forms.CharField(max_length=3, help_text="Its three letters, such as usd.")
-    amount = AmountField(label="Limit", help_text="0 lets every refund in it wait for finance.")
+    currency = forms.CharField(max_length=3, help_text="A three-letter code, such as usd.")
+    amount = AmountField(
+        label="Limit", help_text="With 0, every refund in this currency needs approval."
+    )
 
     def clean_currency(self) -> str:
         """Return a currency, in which the amount is read then."""
         currency: str = self.cleaned_data["currency"].lower()
         if not is_currency(currency):
-            raise ValidationError("There is no such currency.")
+            raise ValidationError("Enter a valid currency code.")
         amount = self.fields["amount"]
         assert isinstance(amount, AmountField)
         amount.currency = currency
@@ -39,18 +42,18 @@ class SetRefundLimit(RowStep[Merchant]):
     """Set what support may refund of one order without a second person."""
 
     route, permission = "set_refund_limit", "orders.set_refund_limit"
-    title, button_words = "Set the refund limit", "Set the limit"
+    title, button_words = "Set refund limit", "Save"
     form_class = LimitForm
 
     def facts(self) -> list[tuple[str, Any]]:
         """Return how it stands."""
-        return [("Merchant", self.row.name), ("Support refunds alone", limits_of(self.row))]
+        return [("Merchant", self.row.name), ("Support refund limit", limits_of(self.row))]
 
     def sentences(self) -> list[str]:
         """Say what it means."""
         return [
-            "Of each order, support may refund this much in all by itself.",
-            "What is above it waits for finance, and so does all in a currency without a limit.",
+            "Support can refund up to this amount per order without approval.",
+            "Larger refunds, and refunds in a currency with no limit, need approval from finance.",
         ]
 
     def initial(self) -> dict[str, Any]:
@@ -75,43 +78,28 @@ class SetRefundLimit(RowStep[Merchant]):
     def done(self, form_data: dict[str, Any]) -> str:
         """Say what support may now."""
         limit = format_amount(form_data["amount"], form_data["currency"])
-        return f"Support may refund {limit} of each order alone."
+        return f"Support can now refund up to {limit} per order without approval."
 
 
 def limits_of(merchant: Merchant) -> str:
     """Return what support may refund alone, in each currency."""
     limits = sorted(merchant.support_refund_limits.items())
-    return ", ".join(format_amount(amount, currency) for currency, amount in limits) or "nothing"
-
-
-class EndAccessForm(StepForm):
-    """Whether the API keys that the person knows are still needed for a while."""
-
-    keep_keys = forms.BooleanField(
-        label="Keep the API keys that this person created",
-        required=False,
-        help_text="Only while a server still works with one. Whoever created a key knows it.",
-    )
+    return ", ".join(format_amount(amount, currency) for currency, amount in limits) or "None"
 
 
 class EndAccess(RowStep[Member]):
     """End what somebody of a merchant may do, at once."""
 
     route, permission = "end_access", "orders.end_access"
-    title, button_words, is_grave = "End access", "End it now", True
+    title, button_words, is_grave = "Remove member", "Remove member", True
     form_class = EndAccessForm
 
     def facts(self) -> list[tuple[str, Any]]:
-        return [("Name", self.row.user.get_username()), ("Merchant", self.row.merchant_id)]
+        return [("Username", self.row.user.get_username()), ("Merchant", self.row.merchant_id)]
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        return [
-            (
-                "Every sign-in of this person ends with the next page, and there is no other. The"
-                " API keys that the person created are revoked. The name is not given out again."
-            )
-        ]
+        return [REMOVAL_EFFECTS]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         ended = end_access(
@@ -120,14 +108,7 @@ class EndAccess(RowStep[Member]):
             actor=claim.actor,
             now=timezone.now(),
         )
-        told = "The person is signed out, and cannot sign in any more."
-        if ended.revoked:
-            told += f" Revoked: {', '.join(ended.revoked)}."
-        if ended.kept:
-            told += f" Still valid, and known to the person: {', '.join(ended.kept)}."
-        if ended.of_unknown_origin:
-            told += f" Who created {', '.join(ended.of_unknown_origin)} is not known."
-        return told
+        return removal_message(self.row, ended)
 
 
 MERCHANT_STEPS = {"refund-limit": SetRefundLimit}

@@ -6,20 +6,22 @@ from typing import Any
 
 from django import forms
 from django.db.models import QuerySet
-from django.http import HttpRequest
+from django.http import HttpRequest, HttpResponse
+from django.template.response import TemplateResponse
 from django.urls import URLPattern, path, reverse
 
 from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
 from orders.admin.merchant_steps import MEMBER_STEPS, MERCHANT_STEPS, limits_of
+from orders.admin.onboarding import invitations_context, onboarding_paths
 from orders.admin.provider_step import PERMISSION, SetProviderView
 from orders.admin.showing import moment, narrowed
 from orders.admin.steps import offers, step_paths
-from orders.merchants.providers import providers_of
+from orders.merchants.providers import modes_of, providers_of
 from orders.models import ApiKey, Member, Merchant
 
 
 class MerchantFilters(Filters):
-    text = forms.CharField(label="Id or name", required=False, max_length=200)
+    text = forms.CharField(label="ID or name", required=False, max_length=200)
 
     def narrow(self, rows: QuerySet[Merchant]) -> QuerySet[Merchant]:
         """Return the merchants that meet what was filled in."""
@@ -51,22 +53,33 @@ class Merchants(Looking):
     )
 
     column = Column[Merchant]
-    payments = column("Payments for one order of its own", lambda row: row.order_payments)
-    limit = column("Support refunds alone", limits_of)
+    payments = column("Payments per order", lambda row: row.order_payments)
+    limit = column("Support refund limit", limits_of)
     created = column("Created", lambda row: moment(row.created_at))
 
     def steps(self, name: str) -> list[URLPattern]:
-        """Return the URLs of the forms for its limit and its providers."""
+        """Return the URLs of the forms for a new merchant, a limit, providers and invitations."""
         view = self.admin_site.admin_view(SetProviderView(self))
         route = "<str:object_id>/providers/<slug:handler>/"
         provider = path(route, view, name="orders_merchant_provider")
-        return [provider, *step_paths(self, MERCHANT_STEPS)]
+        return [provider, *onboarding_paths(self), *step_paths(self, MERCHANT_STEPS)]
+
+    def changelist_view(
+        self, request: HttpRequest, extra_context: dict[str, Any] | None = None
+    ) -> HttpResponse:
+        """Show the list, with a button to create a merchant."""
+        response = super().changelist_view(request, extra_context)
+        if isinstance(response, TemplateResponse):
+            response.template_name = "admin/merchants.html"
+        return response
 
     def context_of(self, request: HttpRequest, row: Merchant) -> dict[str, Any]:
         """Return its keys and people, and what may be done."""
         orders = reverse("admin:purchases")
         return {
+            **invitations_context(request, row),
             "offers": offers(request, row, MERCHANT_STEPS),
+            "modes": modes_of(row),
             "providers": [
                 (provider, moment(provider.changed_at)) for provider in providers_of(row.id)
             ],
@@ -74,9 +87,9 @@ class Merchants(Looking):
             "merchant_id": row.id,
             "keys": row.api_keys.order_by("-id")[:100],
             "people": row.members.select_related("user").order_by("id")[:100],
-            "orders": narrowed(orders, "merchant", row.id, text="its orders"),
+            "orders": narrowed(orders, "merchant", row.id, text="View orders"),
             "mandates": narrowed(
-                reverse("admin:mandates"), "merchant", row.id, text="its mandates"
+                reverse("admin:mandates"), "merchant", row.id, text="View mandates"
             ),
         }
 
@@ -86,7 +99,7 @@ class KeyFilters(Filters):
 
     merchant = merchant_field()
     role = one_of("Role", list(ApiKey.Role.values))
-    begins = forms.CharField(label="Begins with", required=False, max_length=40)
+    begins = forms.CharField(label="Key prefix", required=False, max_length=40)
 
     def narrow(self, rows: QuerySet[ApiKey]) -> QuerySet[ApiKey]:
         """Return the keys that meet what was filled in."""
@@ -119,15 +132,16 @@ class MemberFilters(Filters):
 class Members(Looking):
     """Everybody who may use a merchant's order pages."""
 
-    columns = ("person", "merchant", "role", "active", "seen")
+    columns = ("person", "email", "merchant", "role", "active", "seen")
     filters = MemberFilters
     joined = ("merchant", "user")
-    facts = ("person", "merchant", "role", "active", "seen")
+    facts = ("person", "email", "merchant", "role", "active", "seen")
 
     column = Column[Member]
-    person = column("Name", lambda row: row.user.get_username())
-    active = column("May sign in", lambda row: "yes" if row.user.is_active else "no")
-    seen = column("Signed in last", lambda row: moment(row.user.last_login))
+    person = column("Username", lambda row: row.user.get_username())
+    active = column("Status", lambda row: "Active" if row.user.is_active else "Removed")
+    email = column("Email", lambda row: row.user.email)
+    seen = column("Last sign-in", lambda row: moment(row.user.last_login))
 
     def steps(self, name: str) -> list[URLPattern]:
         """Return the address at which a person's access ends."""

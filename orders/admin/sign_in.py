@@ -38,6 +38,8 @@ def owes_second_factor(user: Any) -> bool:
 class StaffForm(SignInForm):
     """Name and password of somebody of the back office; others hear that they do not fit."""
 
+    is_for_staff = True
+
     def confirm_login_allowed(self, user: Any) -> None:
         super().confirm_login_allowed(user)
         if not user.is_staff:

@@ -44,3 +44,12 @@ def ascii_email(address: str) -> str:
     `strasse.de`, a different domain.
     """
     return _parse(address).ascii_email or address
+
+
+def spellings(address: str) -> list[str]:
+    """Return the address with its domain in Punycode, in Unicode and as given, valid or not."""
+    try:
+        parsed = _parse(address)
+    except ValidationError:
+        return [address]
+    return list(dict.fromkeys([parsed.ascii_email or address, parsed.normalized, address]))

@@ -11,9 +11,12 @@ from django_otp.plugins.otp_static.models import StaticDevice
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from audit.record import record
+from orders.core import locks
 from orders.core.audit_lines import noted
+from orders.merchants.accounts import actor_for
+from orders.merchants.invitations import revoke_pending
 from orders.merchants.merchants import revoke_locked
-from orders.models import ApiKey, Member
+from orders.models import ApiKey, Invitation, Member
 
 
 class NoSuchPerson(Exception):
@@ -32,7 +35,7 @@ class EndedAccess:
 
 @transaction.atomic(durable=True)
 def end_access(*, username: str, keep_keys: bool, actor: str, now: datetime) -> EndedAccess:
-    """Close the account of a member or of staff, and revoke the API keys that the person created.
+    """Close an account, and revoke the API keys and pending invitations that the person created.
 
     Every sign-in ends with the next request: an account that is closed is nobody's, and the
     session's proof of the password is gone. The name stays taken, so that the trail stays true.
@@ -41,7 +44,17 @@ def end_access(*, username: str, keep_keys: bool, actor: str, now: datetime) -> 
     Raises:
         NoSuchPerson
     """
-    username = User.normalize_username(username)
+    return close_account(
+        User.normalize_username(username), keep_keys=keep_keys, actor=actor, now=now
+    )
+
+
+def close_account(username: str, *, keep_keys: bool, actor: str, now: datetime) -> EndedAccess:
+    """Do the work of `end_access` in the caller's transaction."""
+    member = Member.objects.filter(user__username=username).first()
+    merchant_id = member.merchant_id if member else ""
+    if member:  # waits for an invitation or an API key that the person is creating
+        locks.merchant(merchant_id)
     user = User.objects.select_for_update().filter(username=username).first()
     if user is None:
         raise NoSuchPerson(f"user {username} does not exist")
@@ -50,8 +63,7 @@ def end_access(*, username: str, keep_keys: bool, actor: str, now: datetime) -> 
     user.save(update_fields=["is_active", "password"])
     TOTPDevice.objects.filter(user=user).delete()
     StaticDevice.objects.filter(user=user).delete()
-    member = Member.objects.filter(user=user).first()
-    merchant_id = member.merchant_id if member else ""
+    revoke_pending(Invitation.objects.filter(invited_by=actor_for(user)), actor=actor, now=now)
     keys = ApiKey.objects.select_for_update().filter(merchant_id=merchant_id, revoked_at=None)
     created_keys = list(keys.filter(created_by=f"merchant:{username}@pages").order_by("id"))
     if not keep_keys:

@@ -63,19 +63,24 @@ def create_merchant(
         order_payments=order_payments,
     )
     sealed = seal({"secret_key": stripe_secret_key, "webhook_secret": stripe_webhook_secret})
-    check_settings(merchant)
-    if Merchant.objects.filter(id=merchant_id).exists():
-        raise AlreadyThere(f"merchant {merchant_id} already exists")
-    try:
-        merchant.save(force_insert=True)
-    except IntegrityError as error:
-        raise AlreadyThere(f"merchant {merchant_id} already exists") from error
+    insert_merchant(merchant)
     if sealed:
         write_row(merchant_id, "stripe", sealed)
     return {
         role: _new_key(merchant, role, name="default", created_by="system:command")[0]
         for role in ("merchant", "agent", "operator")
     }
+
+
+def insert_merchant(merchant: Merchant) -> None:
+    """Validate and save a new merchant. Raises `ValidationError`, `AlreadyThere`."""
+    check_settings(merchant)
+    if Merchant.objects.filter(id=merchant.id).exists():
+        raise AlreadyThere(f"merchant {merchant.id} already exists")
+    try:
+        merchant.save(force_insert=True)
+    except IntegrityError as error:
+        raise AlreadyThere(f"merchant {merchant.id} already exists") from error
 
 
 def check_settings(merchant: Merchant) -> None:

@@ -71,6 +71,14 @@ def create_staff(
     return password
 
 
+def is_valid_username(username: str) -> bool:
+    try:
+        User._meta.get_field("username").clean(username, None)
+    except ValidationError:
+        return False
+    return not has_unseen(username)
+
+
 def hold_account(user: User) -> None:
     """Lock an account and read whether it is still open, before a password of it is saved.
 
@@ -121,11 +129,7 @@ def _new_user(username: str, password: str, email: str, *, is_staff: bool) -> tu
     # As the sign-in spells it: a name in another width would let nobody in.
     username = User.normalize_username(username)
     user = User(username=username, email=email, is_staff=is_staff)
-    try:
-        User._meta.get_field("username").clean(username, user)
-    except ValidationError as error:
-        raise UsernameUnusable(WHAT_USERNAMES_HAVE) from error
-    if has_unseen(username):
+    if not is_valid_username(username):
         raise UsernameUnusable(WHAT_USERNAMES_HAVE)
     if User.objects.filter(username=username).exists():
         raise UsernameTaken(f"user {username} already exists")

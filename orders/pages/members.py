@@ -33,6 +33,7 @@ MANAGERS = EVERY_MEMBER | {
     "orders.ship_order",
     "orders.send_receipt",
     "orders.change_apikey",
+    "orders.change_member",
     "orders.delete_webhookendpoint",
     "orders.redeliver_events",
     "orders.add_comment",

@@ -26,6 +26,7 @@ MENU = {
     "what-happened": "What happened?",
     "keys": "API keys",
     "webhooks": "Webhooks",
+    "team": "Team",
     "settings": "Settings",
 }
 SECTIONS = {"purchases": "orders", "mandates": "spending"}

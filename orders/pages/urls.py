@@ -10,13 +10,16 @@ from orders.models import ApiKey, WebhookEndpoint
 from orders.pages import (
     api_keys,
     onboarding,
+    password_reset,
     redirects,
     settings,
+    team,
     webhook_deliveries,
     webhook_steps,
     webhooks,
 )
 from orders.pages.evidence import evidence
+from orders.pages.invitation import invitation_page
 from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
 from orders.pages.members import for_viewers
 from orders.pages.setup import checklist
@@ -90,6 +93,22 @@ urlpatterns = [
     path("sign-in/code", ShowCode.as_view(), name="second-step"),
     path("second-factor", SetUpSecondFactor.as_view(), name="second-factor"),
     path("sign-out", SignOut.as_view(), name="sign-out"),
+    path("invitation", invitation_page, name="invitation"),
+    path("password/forgot", password_reset.forgot_password, name="forgot-password"),
+    path("password/reset", password_reset.new_password, name="new-password"),
+    path("team", team.team, name="team"),
+    path("team/invite", team.invite_member, name="invite-member"),
+    path("team/invitations", team.invitations, name="invitations"),
+    path(
+        "team/<int:member_id>/role",
+        for_viewers(StepView(team.ChangeRole, team.find_member)),
+        name="change-role",
+    ),
+    path(
+        "team/<int:member_id>/remove",
+        for_viewers(StepView(team.RemoveMember, team.find_member)),
+        name="remove-member",
+    ),
     path("what-happened", asked, name="what-happened"),
     path("setup", checklist.checklist, name="setup"),
     path("setup/providers/<slug:handler>", for_viewers(connect_provider), name="connect-provider"),

@@ -130,7 +130,7 @@ class Visitor:
     def sign_in(self, path: str, username: str, password: str) -> None:
         """Sign in at one of the two web faces; the fields are labelled alike at both."""
         self.go(path)
-        self.fill("Username", username)
+        self.fill("Email or username", username)
         self.fill("Password", password)
         self.press("Sign in")
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 from playwright.sync_api import ViewportSize
 
@@ -18,10 +20,12 @@ def test_an_address_is_set(acme: Shop, visit: Visit, face: Face, size: ViewportS
     person.enter(someone)
     someone.go("/admin/account/" if face.is_staff else "/orders/settings")
 
-    someone.page.get_by_role("link", name="E-mail address").click()
-    someone.page.get_by_label("E-mail address").fill("ann@example.com")
+    someone.page.get_by_role("link", name=re.compile("^(Change e|E)-?mail")).click()
+    email = f"{person.username}@example.com"
+    someone.fill("Email", email)
+    someone.fill("Current password", person.password)
     someone.examine()
     someone.show(f"own-address-{face.name.replace(' ', '-')}")
     someone.press("Save")
 
-    someone.see("Mails go to ann@example.com from now on.")
+    someone.see(f"Your email is now {email}.")

@@ -15,7 +15,7 @@ class TestSigningIn:
         viewer = member_of(acme, "viewer")
         visitor.go("/orders/?status=shipped")
         visitor.examine()
-        visitor.fill("Username", viewer.username)
+        visitor.fill("Email or username", viewer.username)
         visitor.fill("Password", viewer.password)
         visitor.press("Sign in")
         visitor.page.wait_for_url("**/orders/?status=shipped")
@@ -25,7 +25,7 @@ class TestSigningIn:
         told = []
         for name in (manager.username, "nobody-of-this-name"):
             visitor.sign_in("/orders/sign-in", name, "wrong")
-            visitor.see("Not signed in.")
+            visitor.see("Sign-in failed.")
             told.append(visitor.page.get_by_role("alert").inner_text())
         assert told[0] == told[1]
         visitor.examine()
@@ -43,11 +43,11 @@ class TestSigningIn:
     def test_tells_staff_where_they_belong(self, visitor: Visitor) -> None:
         support = staff_of("support")
         visitor.sign_in("/orders/sign-in", support.username, support.password)
-        visitor.see("You belong to no shop")
+        visitor.see("No merchant account")
         visitor.examine()
         assert visitor.go("/orders/") == 403
         visitor.press("Sign out")
-        visitor.see("Sign in to your orders")
+        visitor.see("Sign in to Sarvex")
 
 
 class TestSigningOut:
@@ -57,9 +57,9 @@ class TestSigningOut:
         viewer = member_of(acme, "viewer")
         viewer.enter(visitor)
         visitor.press("Sign out")
-        visitor.see("Sign in to your orders")
+        visitor.see("Sign in to Sarvex")
         visitor.page.go_back()
-        visitor.see("Sign in to your orders")
+        visitor.see("Sign in to Sarvex")
         assert viewer.username not in visitor.text
 
 
@@ -95,7 +95,7 @@ class TestWithoutAMouse:
     def test_one_signs_in_by_the_enter_key(self, acme: Shop, visitor: Visitor) -> None:
         viewer = member_of(acme, "viewer")
         visitor.go("/orders/sign-in")
-        visitor.fill("Username", viewer.username)
+        visitor.fill("Email or username", viewer.username)
         visitor.fill("Password", viewer.password)
         visitor.page.keyboard.press("Enter")
         visitor.page.wait_for_url("**/orders/")

@@ -36,7 +36,7 @@ class PasswordForm(forms.Form):
     """The password once more, so that an open desk is not enough."""
 
     password = forms.CharField(
-        label="Your password",
+        label="Current password",
         strip=False,
         max_length=4096,
         widget=forms.PasswordInput(attrs={"autocomplete": "current-password"}),
@@ -52,8 +52,8 @@ class PasswordForm(forms.Form):
         name = self.request.user.get_username()
         if authenticate(self.request, username=name, password=password) is None:
             if is_locked_out(self.request):
-                raise ValidationError("Too many wrong passwords. Wait, then try again.")
-            raise ValidationError("That is not your password.")
+                raise ValidationError("Too many failed attempts. Try again later.")
+            raise ValidationError("Incorrect password.")
         return password
 
 
@@ -68,7 +68,7 @@ class Secret:
 def secret_of(device: TOTPDevice) -> Secret:
     """Return the device's secret as it is shown, once, while it is being set up."""
     drawn = segno.make(device.config_url, error="m").svg_inline(
-        scale=5, border=4, dark="#000", light="#fff", title="Code to scan with an authenticator"
+        scale=5, border=4, dark="#000", light="#fff", title="QR code for your authenticator app"
     )
     spelt = b32encode(device.bin_key).decode().rstrip("=")
     groups = " ".join(spelt[at : at + 4] for at in range(0, len(spelt), 4))

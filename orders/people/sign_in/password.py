@@ -1,4 +1,4 @@
-"""The first step of signing in: name and password."""
+"""The first step of signing in: email or username, and password."""
 
 from __future__ import annotations
 
@@ -14,15 +14,17 @@ from django.http import HttpResponse
 from django.shortcuts import resolve_url
 from django.utils import timezone
 
+from orders.merchants.accounts import username_for
 from orders.people.sign_in import second_factor
 from orders.people.sign_in.lockout import is_locked_out
 
 LONGEST_NAME = User._meta.get_field("username").max_length or 0
+MAX_EMAIL_LENGTH = 254
 NO_COPY = "no-store, private"
 TOO_MANY_REQUESTS = 429
 SIGNED_OUT = "You are signed out."
-WRONG = "That name and password do not fit together. Capital letters count."
-BUSY = "Too many people are signing in at this moment. Try again in a minute."
+WRONG = "Incorrect email, username or password."
+BUSY = "Too many people are signing in right now. Try again in a minute."
 
 # Passwords are checked one after another; whoever waits for that holds a thread of the web server.
 _waiting = BoundedSemaphore(16)
@@ -36,6 +38,16 @@ class SignInForm(AuthenticationForm):
     """
 
     error_messages = {"invalid_login": WRONG, "inactive": WRONG}
+    is_for_staff = False
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        field = self.fields["username"]
+        field.label, field.widget.attrs["maxlength"] = "Email or username", MAX_EMAIL_LENGTH
+
+    def clean_username(self) -> str:
+        """Resolve an email address, so that it shares its account's count of failures."""
+        return username_for(self.cleaned_data["username"], is_staff=self.is_for_staff)
 
     def clean(self) -> dict[str, Any]:
         """Check name and password, unless too many others are waiting for that.
@@ -56,7 +68,7 @@ class SignInForm(AuthenticationForm):
         if self.request is not None and is_locked_out(self.request):
             minutes = max(1, round(settings.AXES_COOLOFF_TIME.total_seconds() / 60))
             return ValidationError(
-                f"Too many wrong passwords for this name from where you are. Wait {minutes}"
+                f"Too many failed sign-in attempts. Wait {minutes}"
                 f" minute{'s' if minutes > 1 else ''}, then try again.",
                 code="locked_out",
             )

@@ -25,7 +25,7 @@ HELD = "held_for_second_factor"
 # Who has not shown the code by then begins again with the password.
 PATIENCE = timedelta(minutes=5)
 SIX_DIGITS = re.compile(r"\d{6}")
-WRONG = "This code does not fit. A code is good for half a minute, and once."
+WRONG = "Incorrect code. Each code works once and expires after 30 seconds."
 
 
 def is_set_up(user: User) -> bool:
@@ -41,7 +41,12 @@ def is_shown(user: Any) -> bool:
 def hold(request: HttpRequest, user: User, *, then: str, now: datetime) -> None:
     """Remember who has shown a password, and where they want to go; they are not signed in."""
     request.session.cycle_key()
-    request.session[HELD] = {"user": user.pk, "then": then, "at": now.isoformat()}
+    request.session[HELD] = {
+        "user": user.pk,
+        "then": then,
+        "at": now.isoformat(),
+        "auth_hash": user.get_session_auth_hash(),
+    }
 
 
 def pending_sign_in(request: HttpRequest, *, now: datetime) -> tuple[User, str] | None:
@@ -50,7 +55,10 @@ def pending_sign_in(request: HttpRequest, *, now: datetime) -> tuple[User, str] 
     if pending is None or now - datetime.fromisoformat(pending["at"]) > PATIENCE:
         return None
     user = User.objects.filter(pk=pending["user"], is_active=True).first()
-    return None if user is None else (user, pending["then"])
+    # A password that was changed or reset since then no longer counts.
+    if user is None or pending.get("auth_hash") != user.get_session_auth_hash():
+        return None
+    return user, pending["then"]
 
 
 def fitting_device(user: User, code: str) -> Device | None:
@@ -81,7 +89,7 @@ class CodeForm(forms.Form):
     code = forms.CharField(
         label="Code",
         max_length=40,
-        help_text="Six digits from your authenticator, or one of your recovery codes.",
+        help_text="Enter the 6-digit code from your authenticator app, or a recovery code.",
         widget=forms.TextInput(
             attrs={"autocomplete": "one-time-code", "autofocus": True, "spellcheck": "false"}
         ),
@@ -112,12 +120,13 @@ class SecondStep(FormView):  # type: ignore[type-arg]
         if device is None:
             log.warning("second_factor_refused", waits=bool(wait))
             form.add_error(
-                "code", f"Too many wrong codes. Wait {wait} s, then try again." if wait else WRONG
+                "code",
+                f"Too many incorrect codes. Wait {wait} s, then try again." if wait else WRONG,
             )
             return self.form_invalid(form)
         then = self.then
         del self.request.session[HELD]
-        login(self.request, self.user, backend=_backend())
+        sign_in(self.request, self.user)
         show_factor(self.request, device)
         return HttpResponseRedirect(resolve_url(then))
 
@@ -128,7 +137,7 @@ class SecondStep(FormView):  # type: ignore[type-arg]
         return response
 
 
-def _backend() -> str:
-    """Return the dotted name of what knows users; the guard in front of it knows none."""
-    last = get_backends()[-1]
-    return f"{type(last).__module__}.{type(last).__qualname__}"
+def sign_in(request: HttpRequest, user: User) -> None:
+    """Start a session with the last backend; the lockout backend before it loads no users."""
+    backend = type(get_backends()[-1])
+    login(request, user, backend=f"{backend.__module__}.{backend.__qualname__}")

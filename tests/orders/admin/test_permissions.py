@@ -164,7 +164,7 @@ class TestAGroup:
 
     def test_is_told_on_its_own_page_what_it_may_do(self, support: Person, auditor: Person) -> None:
         assert "Refund orders, up to each merchant" in support.see("/admin/account/")
-        assert "and change nothing" not in auditor.see("/admin/account/")
+        assert "cannot make changes" not in auditor.see("/admin/account/")
         assert "Capture orders" not in support.see("/admin/account/")
 
 

@@ -20,7 +20,7 @@ from django.test import Client
 from django.urls import URLPattern
 
 from audit.models import MutationAttempt
-from orders.models import ApiKey, Merchant, Order, WebhookDelivery, WebhookEndpoint
+from orders.models import ApiKey, Member, Merchant, Order, WebhookDelivery, WebhookEndpoint
 from orders.pages import urls
 from orders.pages.store.urls import STORE
 from orders.people.sign_in.hashing import PRIORITY
@@ -33,10 +33,13 @@ from tests.threads import at_once
 
 # The ways in, out, and to a second factor, which is everybody's own.
 OPEN = {"sign-in", "second-step", "second-factor", "sign-out"}
+OPEN |= {"invitation", "forgot-password", "new-password"}
 ONLY_POSTED = {
     "export",
     "follow-up",
     "create-key",
+    "invite-member",
+    "invitations",
     "test-purchase",
     "time-zone",
     "confirmations",
@@ -61,6 +64,8 @@ MANAGERS = (ONLY_POSTED - {"export"}) | {
     "receipt",
     "connect-provider",
     "connect-store",
+    "change-role",
+    "remove-member",
     "revoke-key",
     "require-mandate",
     "waive-mandate",
@@ -86,6 +91,9 @@ def addresses(shop: Shop, order_id: str) -> dict[str, str]:
         "<comment-id:comment_id>": f"com_{'0' * 32}",
         "<verb:verb>/<intent:intent>": f"refund/{'a' * 32}",
         "<int:view_id>": "0",
+        "<int:member_id>": str(
+            Member.objects.get(user__username=member_of(shop, "viewer").username).id
+        ),
         "<slug:handler>": "stripe",
         "<slug:kind>": "woocommerce",
         "<uuid:import_id>": str(UUID(int=0)),
@@ -153,7 +161,7 @@ class TestEveryPage:
             response = client.post(address) if name in ONLY_POSTED else client.get(address)
             if name not in OPEN:
                 assert response.status_code == 403, name
-                assert b"You belong to no shop" in response.content
+                assert b"No merchant account" in response.content
 
     def test_of_managers_is_closed_to_viewers(
         self, acme: Shop, stripe: SandboxControl, viewer: Client
@@ -184,7 +192,9 @@ class TestEveryPage:
         stranger = member_of(rival, "manager").client
         for name, address in addresses(acme, order_id).items():
             response = stranger.post(address) if name in ONLY_POSTED else stranger.get(address)
-            if re.search("<(order|purchase|checkout|endpoint|delivery)-id|<key", pattern_of(name)):
+            if re.search(
+                "<(order|purchase|checkout|endpoint|delivery)-id|<key|:member_id", pattern_of(name)
+            ):
                 assert response.status_code == 404, name
         asked: dict[str, Callable[[str], Any]] = {
             "": stranger.get,
@@ -264,7 +274,7 @@ class TestTheRoot:
     def test_leads_a_browser_to_both_doors(self) -> None:
         response = Client().get("/", headers={"Accept": self.BROWSER}, follow=True)
 
-        assert b"Sign in to your orders" in response.content
+        assert b"Sign in to Sarvex" in response.content
         assert b'<a href="/admin/">back office</a>' in response.content
 
     @pytest.mark.parametrize("accept", ["*/*", "application/json", ""])

@@ -44,7 +44,7 @@ class TestWrongPasswords:
         response = Client().post(path, {"username": "x" * 300, "password": "wrong"})
 
         assert response.status_code == 200
-        assert b"do not fit together" in response.content
+        assert b"Incorrect email, username or password" in response.content
 
 
 class TestRevokePerson:
@@ -66,7 +66,7 @@ class TestRevokePerson:
         assert person.client.get(person.home).status_code == 302
         form = {"username": person.username, "password": person.password}
         for path in SIGN_INS:
-            assert b"do not fit together" in Client().post(path, form).content
+            assert b"Incorrect email, username or password" in Client().post(path, form).content
         assert not TOTPDevice.objects.filter(user=user).exists()
         User.objects.filter(pk=user.pk).update(is_active=True)
         assert person.client.get(person.home).status_code == 302, "the old session came back"
@@ -95,5 +95,5 @@ class TestRevokePerson:
         assert staff_of("support").client.get(address).status_code == 403
         page = staff_of("finance").do(address)
 
-        assert "signed out, and cannot sign in" in page
+        assert "was removed and signed out" in page
         assert viewer.client.get("/orders/").status_code == 302

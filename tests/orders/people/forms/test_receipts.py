@@ -59,7 +59,8 @@ def test_people_set_their_own_address(acme: Shop, face: Face) -> None:
     path = "/admin/account/email/" if face.is_staff else "/orders/settings/email"
 
     assert "Enter a valid email address." in person.send(path, {"email": "ann"}).text
-    page = person.do(path, email="ann@example.com")
+    email = f"{person.username}@example.com"
+    page = person.do(path, email=email, password=person.password)
 
-    assert "Mails go to ann@example.com from now on." in page
-    assert User.objects.get(username=person.username).email == "ann@example.com"
+    assert f"Your email is now {email}." in page
+    assert User.objects.get(username=person.username).email == email

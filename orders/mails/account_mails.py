@@ -1,0 +1,67 @@
+"""Invitation and password reset emails. Their links grant access, so they are stored encrypted."""
+
+from __future__ import annotations
+
+from django.conf import settings
+from django.contrib.auth.models import User
+
+from idempotency.rows import write
+from orders.mails.write import Letter, write_mail
+from orders.models import Invitation, Mail, Merchant
+from orders.models.secrets import encrypt
+
+
+def can_mail_links() -> bool:
+    """Whether there is a mail server, and a public URL to build links from."""
+    return bool(settings.SENDS_MAIL and settings.SARVEX_URL)
+
+
+def queue_invitation(invitation: Invitation, *, url: str, inviter: str) -> str:
+    """Queue the email in the caller's transaction and return its ID."""
+    merchant = invitation.merchant
+    days = (invitation.expires_at - invitation.created_at).days
+    letter = Letter(
+        kind=Mail.Kind.INVITATION,
+        subject=f"You are invited to join {merchant.name} on Sarvex",
+        context={
+            "paragraphs": [
+                f"{inviter} invited you to join {merchant.name} on Sarvex as a {invitation.role}.",
+                (
+                    f"The link works once and expires in {days} days. If you were not expecting"
+                    " this invitation, you can ignore it."
+                ),
+            ],
+            "link": url,
+            "link_words": "Accept invitation",
+        },
+    )
+    return _queue(letter, invitation.email, merchant, actor=invitation.invited_by)
+
+
+def queue_password_reset(user: User, merchant: Merchant | None, *, url: str, actor: str) -> None:
+    """Queue the email in the caller's transaction."""
+    account = f"at {merchant.name}" if merchant else "in the back office"
+    letter = Letter(
+        kind=Mail.Kind.PASSWORD_RESET,
+        subject="Reset your Sarvex password",
+        context={
+            "paragraphs": [
+                f"We received a request to reset the password for {user.username} {account}.",
+                (
+                    "The link works once and expires in one hour. If you did not request it, you"
+                    " can ignore this email. Your password has not changed."
+                ),
+            ],
+            "link": url,
+            "link_words": "Reset password",
+        },
+    )
+    _queue(letter, user.email, merchant, actor=actor)
+
+
+def _queue(letter: Letter, recipient: str, merchant: Merchant | None, *, actor: str) -> str:
+    rows = write_mail(letter, recipients=[recipient], merchant=merchant, requested_by=actor)
+    [mail] = (row for row in rows if isinstance(row, Mail))
+    mail.text, mail.html, mail.is_encrypted = encrypt(mail.text), encrypt(mail.html), True
+    write(rows)
+    return mail.id

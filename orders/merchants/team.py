@@ -1,0 +1,64 @@
+"""Change a member's role or remove them, always leaving the merchant a manager."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from django.db import transaction
+
+from audit.record import record
+from orders.core.audit_lines import noted
+from orders.errors import Invalid
+from orders.merchants.accounts import actor_for
+from orders.merchants.end_access import EndedAccess, close_account
+from orders.merchants.invitations import revoke_pending
+from orders.merchants.team_lock import active_managers, lock_team
+from orders.models import Member
+
+LAST_MANAGER = "A team needs at least one manager. Make someone else a manager first."
+REMOVED = "This person has been removed from the team."
+
+
+def is_last_manager(member: Member) -> bool:
+    return [*active_managers(member.merchant_id).values_list("id", flat=True)[:2]] == [member.id]
+
+
+@transaction.atomic(durable=True)
+def change_role(member: Member, *, role: str, actor: str, now: datetime) -> None:
+    """Set a member's role. Demoting a manager revokes the invitations that they sent.
+
+    Raises:
+        Invalid: the member is the last manager or was removed, or the actor is not a manager.
+    """
+    merchant = lock_team(member.merchant_id, actor=actor)
+    member = Member.objects.select_related("user").get(id=member.id)
+    if not member.user.is_active:
+        raise Invalid(REMOVED)
+    if member.role == role:
+        return
+    if is_last_manager(member):
+        raise Invalid(LAST_MANAGER)
+    facts = {"username": member.user.username, "before": member.role, "after": role}
+    member.role = role
+    member.save(update_fields=["role"])
+    record([noted("change_role", actor=actor, now=now, facts=facts, merchant_id=merchant.id)])
+    sent = merchant.invitations.filter(invited_by=actor_for(member.user))
+    revoke_pending(sent, actor=actor, now=now)
+
+
+@transaction.atomic(durable=True)
+def remove_member(
+    member: Member, *, keep_keys: bool, actor: str, now: datetime
+) -> EndedAccess | None:
+    """Close a member's account as `end_access` does. Return None if it was already closed.
+
+    Raises:
+        Invalid: the member is the last manager, or the actor is not a manager.
+    """
+    lock_team(member.merchant_id, actor=actor)
+    member = Member.objects.select_related("user").get(id=member.id)
+    if not member.user.is_active:
+        return None
+    if is_last_manager(member):
+        raise Invalid(LAST_MANAGER)
+    return close_account(member.user.username, keep_keys=keep_keys, actor=actor, now=now)

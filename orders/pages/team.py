@@ -1,0 +1,182 @@
+"""The Team page: members, pending invitations, and the forms that change them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.http import HttpRequest, HttpResponse
+from django.urls import reverse
+from django.utils import timezone
+from django.views.decorators.http import require_POST, require_safe
+
+from idempotency.answers import Claim
+from orders.errors import Invalid, NotFound
+from orders.merchants.accounts import actor_for
+from orders.merchants.invitations import invite
+from orders.merchants.team import (
+    LAST_MANAGER,
+    REMOVED,
+    change_role,
+    is_last_manager,
+    remove_member,
+)
+from orders.models import ApiKey, Member
+from orders.pages.members import for_managers, for_members, viewer_of
+from orders.people.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
+from orders.people.forms.step_forms import StepForm
+from orders.people.forms.steps import Step
+from orders.people.invitations import (
+    InviteForm,
+    issued_response,
+    pending_invitations,
+    update_invitation,
+)
+from orders.people.viewer import Viewer
+
+
+def _role_field() -> forms.ChoiceField:
+    return forms.ChoiceField(
+        choices=Member.Role.choices,
+        help_text="Viewers can view and export data. Managers can also refund and ship orders,"
+        " and manage settings, API keys and the team.",
+    )
+
+
+class InviteMemberForm(InviteForm):
+    role = _role_field()
+
+
+@require_safe
+@for_members
+def team(request: HttpRequest, member: Member) -> HttpResponse:
+    """List the team. Managers also see invitations and the form to send one."""
+    return _team_page(request, member, InviteMemberForm())
+
+
+@require_POST
+@for_managers
+def invite_member(request: HttpRequest, member: Member) -> HttpResponse:
+    form = InviteMemberForm(request.POST)
+    if form.is_valid():
+        try:
+            issued = invite(
+                merchant_id=member.merchant_id,
+                invitee=form.invitee(),
+                actor=actor_for(member.user),
+                now=timezone.now(),
+            )
+        except Invalid as error:
+            form.add_error("email", error.detail)
+        else:
+            return issued_response(request, viewer_of(member), issued, back=reverse("pages:team"))
+    form.fields["email"].widget.attrs["autofocus"] = True
+    return _team_page(request, member, form, status=422)
+
+
+@require_POST
+@for_managers
+def invitations(request: HttpRequest, member: Member) -> HttpResponse:
+    """Resend or revoke an invitation."""
+    back = reverse("pages:team")
+    return update_invitation(request, viewer_of(member), member.merchant, back=back)
+
+
+def _team_page(
+    request: HttpRequest, member: Member, form: InviteForm, *, status: int = 200
+) -> HttpResponse:
+    viewer, is_manager = viewer_of(member), member.role == Member.Role.MANAGER
+    members = member.merchant.members.filter(user__is_active=True).select_related("user")
+    context = {
+        "members": [
+            (row, viewer.clock.brief(row.user.last_login) if row.user.last_login else "Never")
+            for row in members.order_by("id")
+        ],
+        "own_id": member.id,
+        "invitations": pending_invitations(member.merchant, viewer.clock) if is_manager else [],
+        "invitations_url": reverse("pages:invitations"),
+        "may_invite": is_manager,
+        "may_revoke": is_manager,
+        "form": form,
+    }
+    return viewer.page(request, "pages/team.html", context, section="team", status=status)
+
+
+def find_member(viewer: Viewer, member_id: int) -> Member:
+    members = Member.objects.select_related("user").filter(merchant=viewer.merchant)
+    member = members.filter(id=member_id).first()
+    if member is None:
+        raise NotFound("No such team member.")
+    return member
+
+
+class MemberStep(Step[Member]):
+    """An action on a current member who is not the last manager."""
+
+    permission, section = "orders.change_member", "team"
+
+    @property
+    def back(self) -> str:
+        return reverse("pages:team")
+
+    @property
+    def about(self) -> str:
+        return "Team"
+
+    def obstacles(self) -> list[str]:
+        if not self.row.user.is_active:
+            return [REMOVED]
+        return [LAST_MANAGER] if is_last_manager(self.row) else []
+
+    def facts(self) -> list[tuple[str, Any]]:
+        user = self.row.user
+        facts = [("Member", user.email or user.username), ("Role", self.row.get_role_display())]
+        keys = ApiKey.objects.filter(
+            merchant=self.row.merchant_id, created_by=actor_for(user), revoked_at=None
+        )
+        names = ", ".join(f"{key.prefix} ({key.name})" for key in keys.order_by("id"))
+        return [*facts, ("API keys they created", names)] if names else facts
+
+
+class RoleForm(StepForm):
+    role = _role_field()
+
+
+class ChangeRole(MemberStep):
+    route, form_class = "change_role", RoleForm
+    title, button_words = "Change role", "Save"
+
+    def initial(self) -> dict[str, Any]:
+        return {"role": self.row.role}
+
+    def sentences(self) -> list[str]:
+        if self.row.role != Member.Role.MANAGER:
+            return []
+        return [
+            (
+                "Changing a manager to a viewer revokes their pending invitations. API keys that"
+                " they created keep working until you revoke them."
+            )
+        ]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        change_role(self.row, role=form_data["role"], actor=claim.actor, now=timezone.now())
+        return f"{self.row.user.username} is now a {form_data['role']}."
+
+
+class RemoveMember(MemberStep):
+    route, form_class = "end_access", EndAccessForm
+    title, button_words, is_grave = "Remove member", "Remove member", True
+
+    def notice(self) -> str:
+        is_self = self.row.user.username == self.viewer.name
+        return "This is your own account. You will lose access." if is_self else ""
+
+    def sentences(self) -> list[str]:
+        return [REMOVAL_EFFECTS]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        ended = remove_member(
+            self.row, keep_keys=form_data["keep_keys"], actor=claim.actor, now=timezone.now()
+        )
+        return removal_message(self.row, ended) if ended else REMOVED
