@@ -1,4 +1,4 @@
-"""Take a list of the back office away as CSV, narrowed as its address says."""
+"""Export a back office list as CSV, with the filters in its URL."""
 
 from __future__ import annotations
 
@@ -13,9 +13,10 @@ from django.views.decorators.http import require_POST
 
 from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
-from orders.models import Merchant
+from orders.models import Merchant, Operation
 from orders.people.exports import send_file
 from orders.reports.exports import PLAIN
+from orders.reports.provider_operations import provider_operations
 
 Rows = Callable[..., Iterator[list[str]]]
 
@@ -36,9 +37,10 @@ def export_of(admin: Looking, rows: Rows, *, name: str) -> Callable[[HttpRequest
         form, found = admin.narrowed(request)
         if not form.is_valid():
             return HttpResponseRedirect(reverse(f"admin:{admin.list_name}"))
+        extra = {"external": _made_at_provider(form.given)} if found.model is Operation else {}
         return send_file(
             request,
-            rows(found),
+            rows(found, **extra),
             actor=viewer_of(request).actor,
             name=name,
             label=f"{name}-{timezone.now():%Y%m%d-%H%M%S}",
@@ -48,6 +50,17 @@ def export_of(admin: Looking, rows: Rows, *, name: str) -> Callable[[HttpRequest
         )
 
     return export
+
+
+def _made_at_provider(filters: dict[str, str]) -> Iterator[Operation]:
+    """Yield the provider's own operations that match. Other filters select only Sarvex's."""
+    if filters.keys() - {"merchant", "type", "status"}:
+        return
+    conditions = {"merchant": filters["merchant"]} if "merchant" in filters else {}
+    for operation in provider_operations(**conditions):
+        kind, status = operation.type, operation.status
+        if (filters.get("type", kind), filters.get("status", status)) == (kind, status):
+            yield operation
 
 
 def _known(merchant_id: str) -> str:

@@ -7,6 +7,9 @@ from datetime import datetime
 
 from orders.base.storable import Storable
 
+# The `category` of a `payout` entry that returns a failed or cancelled payout to the balance.
+PAYOUT_REVERSAL = "payout_reversal"
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BalanceTransactionData(Storable):

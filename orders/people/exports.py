@@ -41,6 +41,7 @@ from orders.reports.money_movements import (
     reading_errors,
     unreported_providers,
 )
+from orders.reports.provider_operations import provider_operations
 from orders.reports.totals import start_of_day
 
 MONTHS = 24  # that are offered by name
@@ -103,7 +104,8 @@ def _orders(wanted: Wanted) -> Iterator[list[str]]:
 
 def _operations(wanted: Wanted) -> Iterator[list[str]]:
     rows = Operation.objects.filter(**wanted.within("created_at"))
-    return operation_rows(rows, spelling=wanted.spelling)
+    external = provider_operations(**wanted.within("at"))
+    return operation_rows(rows, spelling=wanted.spelling, external=external)
 
 
 def _audit_log(wanted: Wanted) -> Iterator[list[str]]:
@@ -121,7 +123,7 @@ FILES = {
 }
 
 
-def _day(label: str) -> forms.DateField:
+def date_field(label: str) -> forms.DateField:
     bounds = [MinValueValidator(EARLIEST), MaxValueValidator(LATEST)]
     widget = forms.DateInput({"type": "date"})
     return forms.DateField(label=label, required=False, widget=widget, validators=bounds)
@@ -131,14 +133,14 @@ class ExportForm(forms.Form):
     """Which file, of which days, and how its numbers are written."""
 
     file = forms.ChoiceField(label="File")
-    period = forms.ChoiceField(label="Period")
+    period = forms.ChoiceField(label="Period", required=False)
     numbers = forms.ChoiceField(
-        label="Numbers",
+        label="Number format",
         choices=[("point", "1234.56"), (COMMA, "1234,56")],
-        help_text="As your spreadsheet writes them.",
+        help_text="Choose the format that your spreadsheet uses.",
     )
-    since = _day("From day")
-    until = _day("To day")
+    since = date_field("Start date")
+    until = date_field("End date")
 
     def __init__(self, given: Any, *, viewer: Viewer, today: date) -> None:
         super().__init__(given, initial={"period": _months(today)[1][0]})
@@ -146,7 +148,7 @@ class ExportForm(forms.Form):
         fields["file"].choices = [(name, FILES[name].words) for name in files_for(viewer)]
         fields["period"].choices = _months(today)
         if viewer.merchant is None:
-            help_text = "All merchants where it is empty; days are those of UTC then."
+            help_text = "Leave empty to export all merchants, with dates in UTC."
             fields["merchant"] = MerchantField(required=False, help_text=help_text)
 
     def clean(self) -> dict[str, Any]:
@@ -154,10 +156,12 @@ class ExportForm(forms.Form):
         data = self.cleaned_data
         since, until = data.get("since"), data.get("until")
         if since and until and until < since:
-            self.add_error("until", "This day is before the first one.")
+            self.add_error("until", "The end date is before the start date.")
         missing = "until" if since else "since"
         if (since or until) and not (since and until) and missing not in self.errors:
-            self.add_error(missing, "Choose a day.")
+            self.add_error(missing, "Enter both dates.")
+        if not (since or until or data.get("period") or self.errors):
+            self.add_error("period", "Choose a period.")
         return data
 
     def days(self) -> tuple[date, date]:

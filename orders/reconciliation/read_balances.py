@@ -13,13 +13,14 @@ from itertools import islice
 
 import structlog
 from django.db import connection, transaction
+from django.db.models import F, Q
 
 from orders.clock import database_now
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import Handler, ProviderUnreadable
 from orders.handlers.defaults import implements
 from orders.handlers.registry import handler_for
-from orders.models import BalanceReading, BalanceTransaction, Merchant, Order
+from orders.models import BalanceReading, BalanceTransaction, DailyRollup, Merchant, Order
 from orders.reconciliation import schedule
 
 log = structlog.get_logger(__name__)
@@ -32,12 +33,15 @@ PAYOUTS_ARE_TOLD_WITHIN = timedelta(days=30)
 AT_ONCE = 500  # rows that are written at a time
 
 
-def read_what_is_due(*, at_most: timedelta) -> None:
-    """Read part after part of the balances that are due, until none is or the time is up."""
+def read_what_is_due(*, at_most: timedelta) -> list[Merchant]:
+    """Read the balances that are due, until none is or the time is up; return their merchants."""
     _begin_with_new_merchants()
     due = schedule.lease_due(BalanceReading, lease=LEASE, now=database_now(), at_most=at_most)
+    merchants = {}
     for reading, leased_at in due:
         _read_part(reading, now=leased_at)
+        merchants[reading.merchant_id] = reading.merchant
+    return list(merchants.values())
 
 
 def read_balance(merchant: Merchant, *, at_most: timedelta) -> None:
@@ -105,6 +109,7 @@ def _keep(reading: BalanceReading, handler: Handler, begin: datetime, end: datet
             if data.merchant_id in ("", reading.merchant_id) and data.payment not in others
         ]
         BalanceTransaction.objects.bulk_create(rows, ignore_conflicts=True)
+        DailyRollup.invalidate(reading.merchant_id, DailyRollup.Source.BALANCE, since=begin)
 
 
 def _next_portion(transactions: Iterator[BalanceTransactionData]) -> list[BalanceTransactionData]:
@@ -141,12 +146,19 @@ def _row(reading: BalanceReading, data: BalanceTransactionData) -> BalanceTransa
 
 
 def _read_payouts(reading: BalanceReading, handler: Handler, *, now: datetime) -> None:
-    """Add to each transaction which payout it was part of, where the provider knows that by now."""
+    """Add to each transaction which payout it was part of, where the provider knows that by now.
+
+    A payout's own transactions name that payout once it is read. A later payout can still claim
+    one: the reversal of a failed payout, or the debit of a manual one.
+    """
+    is_payout = Q(kind=BalanceTransaction.Kind.PAYOUT)
     transactions = BalanceTransaction.objects.filter(
-        merchant=reading.merchant, handler=reading.handler, payout=""
+        Q(payout="") | (is_payout & Q(payout=F("source"))),
+        merchant=reading.merchant,
+        handler=reading.handler,
     )
     payouts = transactions.filter(
-        kind=BalanceTransaction.Kind.PAYOUT, made_at__gte=now - PAYOUTS_ARE_TOLD_WITHIN
+        is_payout, payout="", made_at__gte=now - PAYOUTS_ARE_TOLD_WITHIN
     ).exclude(source="")
     for payout in payouts.order_by("made_at", "id"):
         try:

@@ -5,7 +5,8 @@ Add a new column at the end, and never move or remove one: scripts read these fi
 
 from __future__ import annotations
 
-# Each column's name, and the attribute of the row that it shows.
+# Each column's name, and the attribute of the row that it shows. A time is written for
+# spreadsheets in a column whose name ends in `_local`, and as ISO 8601 elsewhere.
 ORDER_COLUMNS = {
     "order_id": "id",
     "merchant_id": "merchant_id",
@@ -33,6 +34,18 @@ ORDER_COLUMNS = {
     "carrier": "carrier",
     "tracking_number": "tracking_number",
     "fraud_warning": "fraud_warning",
+    "shipping_name": "shipping_address.name",
+    "shipping_line1": "shipping_address.line1",
+    "shipping_line2": "shipping_address.line2",
+    "shipping_city": "shipping_address.city",
+    "shipping_state": "shipping_address.state",
+    "shipping_postal_code": "shipping_address.postal_code",
+    "shipping_country": "shipping_address.country",
+    "shipping_phone": "shipping_address.phone",
+    "items": "items",
+    "item_skus": "item_skus",
+    "item_quantity": "item_quantity",
+    "created_at_local": "created_at",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",
@@ -61,6 +74,10 @@ OPERATION_COLUMNS = {
     "card_id": "card_id",
     "beneficiary_id": "beneficiary_id",
     "payout_id": "payout_id",
+    "source": "source",
+    "reversed_at": "reversed_at",
+    "trace_reference": "trace_reference",
+    "created_at_local": "created_at",
 }
 MUTATION_COLUMNS = {
     "mutation_id": "mutation_id",
@@ -78,12 +95,13 @@ MUTATION_COLUMNS = {
     "idempotency_key": "idempotency_key",
     "request_id": "request_id",
     "error_message": "error_message",
+    "attempted_at_local": "attempted_at",
 }
 # The cells are built in `money_movements.py`, in this order.
 MOVEMENT_COLUMNS = (
     "date", "type", "gross", "fee", "net", "currency", "sales_tax", "fee_tax", "payout",
     "merchant_order_id", "order_id", "merchant_id", "payment", "provider_type", "provider_id",
-    "provider",
+    "provider", "date_local",
 )  # fmt: skip
 # `GET /orders/export` and `POST /admin/export/orders/` keep the columns of version 0.1.0.
 SHORT_ORDER_COLUMNS = {

@@ -9,13 +9,15 @@ numbers of which it would lose digits.
 from __future__ import annotations
 
 import csv
+import heapq
 import io
 import re
 import unicodedata
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from operator import attrgetter
+from types import SimpleNamespace
 from typing import Any, TypeVar
 from zoneinfo import ZoneInfo
 
@@ -26,8 +28,9 @@ from audit.models import MutationAttempt
 from orders.core.paging import place_of, rows_after
 from orders.core.purchase_states import UTC
 from orders.currencies import decimal_text
-from orders.models import BalanceTransaction, Operation, Order
-from orders.purchases.purchase_facts import states_of_orders
+from orders.models import BalanceTransaction, CheckoutSession, Operation, Order
+from orders.purchases.purchase_facts import states_of_checkouts, states_of_orders
+from orders.purchases.purchase_lists import ListedPurchase
 from orders.reports.csv_columns import (
     MUTATION_COLUMNS,
     OPERATION_COLUMNS,
@@ -65,13 +68,22 @@ class Spelling:
     def time(self, moment: datetime) -> Figure:
         return Figure(moment.astimezone(self.zone).isoformat(timespec="seconds"))
 
+    def local_time(self, moment: datetime) -> Figure:
+        """Spreadsheets read this as a date in every locale; with a `T` or an offset they do not."""
+        return Figure(f"{moment.astimezone(self.zone):%Y-%m-%d %H:%M:%S}")
+
 
 PLAIN = Spelling()
 
 
-Row = TypeVar("Row", Order, Operation, MutationAttempt, BalanceTransaction)
+Row = TypeVar("Row", Order, Operation, MutationAttempt, BalanceTransaction, CheckoutSession)
 OLDEST_FIRST = ("mutation_id",)
 BYTE_ORDER_MARK = b"\xef\xbb\xbf"
+REVERSED = {
+    "status": Operation.Status.FAILED.value,
+    "error_code": "refund_reversed",
+    "error_message": "The refund bounced: the money returned to the merchant's balance.",
+}
 AT_ONCE = 2_000  # rows that are fetched at a time
 # What spreadsheets take for the beginning of a formula, in ASCII and in its full-width twins.
 _FORMULA = "=+-@|%\uff1d\uff0b\uff0d\uff20"
@@ -99,10 +111,67 @@ def order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> Iterator
     """Yield the header and a line for each order, with the state that people see."""
     yield list(ORDER_COLUMNS)
     for portion in portions(rows.select_related("checkout"), NEWEST_FIRST):
-        states = states_of_orders(portion, zone=spelling.zone)
-        for order in portion:
-            values = {"state.word": states[order.id].word}
-            yield _cells(order, ORDER_COLUMNS, spelling, values)
+        purchases = [
+            ListedPurchase(checkout=order.checkout, order=order, at=order.created_at)
+            for order in portion
+        ]
+        yield from purchase_cells(purchases, spelling=spelling)
+
+
+def purchase_cells(
+    purchases: Sequence[ListedPurchase],
+    *,
+    columns: dict[str, str] = ORDER_COLUMNS,
+    spelling: Spelling = PLAIN,
+) -> Iterator[list[str]]:
+    """Yield a line for each purchase, without a header. One with no order has no order id."""
+    orders = [purchase.order for purchase in purchases if purchase.order]
+    checkouts = [purchase.checkout for purchase in purchases if not purchase.order]
+    states = states_of_orders(orders, zone=spelling.zone) if orders else {}
+    states |= states_of_checkouts(checkouts, zone=spelling.zone) if checkouts else {}
+    for purchase in purchases:
+        row = purchase.order or _without_order(purchase)
+        values = {"state.word": states[row.id or row.checkout_id].word, **_items(row.line_items)}
+        yield _cells(row, columns, spelling, values)
+
+
+def _without_order(purchase: ListedPurchase) -> SimpleNamespace:
+    """Return the attributes of an order for a purchase that has none."""
+    checkout, charge = purchase.checkout, getattr(purchase, "charge", None)
+    blank = {
+        attribute: 0 if attribute.startswith("amount") else ""
+        for attribute in ORDER_COLUMNS.values()
+    }
+    known = {
+        "checkout": checkout,
+        "checkout_id": checkout.id,
+        "merchant_id": checkout.merchant_id,
+        "merchant_order_id": checkout.merchant_order_id,
+        "created_at": purchase.at,
+        "currency": checkout.currency,
+        "amount_total": checkout.amount_total,
+        "line_items": checkout.line_items,
+        "shipping_address": checkout.shipping_address,
+        "buyer": checkout.buyer,
+    }
+    if charge is not None:
+        charge.checkout = checkout
+        known |= {
+            "buyer": charge.buyer,
+            "idempotency_key": charge.idempotency_key,
+            "payment_handler": charge.handler,
+            "payment_reference": charge.reference,
+        }
+    return SimpleNamespace(**(blank | known))
+
+
+def _items(line_items: list[dict[str, Any]]) -> dict[str, str]:
+    names = (f"{item['quantity']} x {item.get('name') or item.get('sku')}" for item in line_items)
+    return {
+        "items": "; ".join(names),
+        "item_skus": "; ".join(item.get("sku") or "" for item in line_items),
+        "item_quantity": Figure(sum(item["quantity"] for item in line_items)),
+    }
 
 
 def short_order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> Iterator[list[str]]:
@@ -110,9 +179,18 @@ def short_order_rows(rows: QuerySet[Order], *, spelling: Spelling = PLAIN) -> It
     return _lines(rows, SHORT_ORDER_COLUMNS, NEWEST_FIRST, spelling)
 
 
-def operation_rows(rows: QuerySet[Operation], *, spelling: Spelling = PLAIN) -> Iterator[list[str]]:
-    """Yield the header and a line for each operation."""
-    return _lines(rows, OPERATION_COLUMNS, NEWEST_FIRST, spelling)
+def operation_rows(
+    rows: QuerySet[Operation], *, spelling: Spelling = PLAIN, external: Iterable[Operation] = ()
+) -> Iterator[list[str]]:
+    """Yield the header and a line for each operation, newest first.
+
+    `external` are those made at the provider, newest first. A bounced refund shows as failed.
+    """
+    yield list(OPERATION_COLUMNS)
+    ours = (row for portion in portions(rows, NEWEST_FIRST) for row in portion)
+    for row in heapq.merge(ours, external, key=attrgetter("created_at"), reverse=True):
+        values = {"source": "sarvex" if row.id else "provider"}
+        yield _cells(row, OPERATION_COLUMNS, spelling, values | (REVERSED if row.reversed_at else {}))
 
 
 def mutation_rows(
@@ -142,15 +220,16 @@ def _cells(
 
 
 def _cell(row: Any, name: str, attribute: str, spelling: Spelling) -> str:
-    if attribute.startswith("buyer."):
-        return row.buyer.get(attribute.removeprefix("buyer.")) or ""
+    if attribute.startswith(("buyer.", "shipping_address.")):
+        document, field = attribute.split(".")
+        return (getattr(row, document) or {}).get(field) or ""
     value = attrgetter(attribute)(row)
     if name.startswith("amount"):
         return spelling.money(value, row.currency)
     if attribute == "currency":
         return str(value).upper()
     if isinstance(value, datetime):
-        return spelling.time(value)
+        return spelling.local_time(value) if name.endswith("_local") else spelling.time(value)
     return Figure(value) if isinstance(value, int) else value or ""
 
 

@@ -7,19 +7,23 @@ report. What it has not told yet is missing, and `known_until` says from when on
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
+from copy import copy
 from datetime import datetime
 
 from django.conf import settings
-from django.db.models import Min, Q, QuerySet
+from django.db.models import F, Min, Q, QuerySet
 from django.utils.module_loading import import_string
 
+from orders.handlers.balance import PAYOUT_REVERSAL
 from orders.handlers.defaults import implements
 from orders.handlers.registry import for_configured_handler, label_of, merchants_using
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, Order
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
 from orders.reports.exports import Spelling, portions
+from orders.reports.sales_tax import tax_by_transaction
 
 OLDEST_FIRST = ("made_at", "id")
+PAYOUT = BalanceTransaction.Kind.PAYOUT
 
 
 def movements(
@@ -27,11 +31,14 @@ def movements(
 ) -> QuerySet[BalanceTransaction]:
     """Return what changed the merchants' balances from `begin` to before `end`, but payouts.
 
-    A payout takes what is left to the merchant's own bank; nothing is earned or spent by it.
+    A payout takes what is left to the merchant's own bank; nothing is earned or spent by it. The
+    exception is money that moves between payouts: a failed payout, or a manual one that the next
+    automatic payout deducts.
     """
     rows = BalanceTransaction.objects.filter(merchant__in=merchant_ids)
     rows = rows.filter(made_at__gte=begin, made_at__lt=end)
-    return rows.exclude(kind=BalanceTransaction.Kind.PAYOUT)
+    is_in_another_payout = ~Q(payout="") & ~Q(payout=F("source"))
+    return rows.filter(~Q(kind=PAYOUT) | Q(category=PAYOUT_REVERSAL) | is_in_another_payout)
 
 
 def known_until(merchant_ids: Collection[str]) -> datetime | None:
@@ -48,6 +55,17 @@ def known_until(merchant_ids: Collection[str]) -> datetime | None:
     readings = readings.exclude(handler__in=_handlers(reporting=False))
     until: datetime | None = readings.aggregate(until=Min("read_until"))["until"]
     return until
+
+
+def read_until_by_handler(merchant_id: str) -> dict[str, datetime]:
+    """Return how far the balance was read at each provider that reports it."""
+    readings = BalanceReading.objects.filter(merchant=merchant_id)
+    readings = readings.exclude(handler__in=_handlers(reporting=False))
+    return dict(readings.values_list("handler", "read_until"))
+
+
+def reports_movements(handler: str) -> bool:
+    return handler in _handlers(reporting=True)
 
 
 def is_reported(merchant_ids: Collection[str]) -> bool:
@@ -110,9 +128,11 @@ def movement_rows(
     yield list(COLUMNS)
     for portion in portions(rows, OLDEST_FIRST):
         orders = _orders_of(portion)
+        taxes = tax_by_transaction(orders)
         for row in portion:
             order = orders.get((row.merchant_id, row.payment))
-            yield _line(row, order, spelling)
+            for side in _both_payouts(row) if row.kind == PAYOUT else [row]:
+                yield _line(side, order, taxes.get(row.id), spelling)
     for provider in unreported:
         yield [
             (
@@ -135,7 +155,19 @@ def _orders_of(portion: list[BalanceTransaction]) -> dict[tuple[str, str], Order
     }
 
 
-def _line(row: BalanceTransaction, order: Order | None, spelling: Spelling) -> list[str]:
+def _both_payouts(row: BalanceTransaction) -> list[BalanceTransaction]:
+    """Return a transfer between two payouts as two lines that cancel out.
+
+    Each payout's lines then sum to what reached the bank, and the file's sum does not change.
+    """
+    origin, destination = copy(row), copy(row)
+    origin.payout = row.source
+    origin.gross, origin.fee, origin.fee_tax, origin.net = -row.gross, -row.fee, -row.fee_tax, -row.net
+    destination.payout = "" if row.payout == row.source else row.payout
+    return [origin, destination]
+
+
+def _line(row: BalanceTransaction, order: Order | None, tax: int | None, spelling: Spelling) -> list[str]:
     return [
         spelling.time(row.made_at),
         row.kind,
@@ -143,7 +175,7 @@ def _line(row: BalanceTransaction, order: Order | None, spelling: Spelling) -> l
         spelling.money(row.fee, row.currency),
         spelling.money(row.net, row.currency),
         row.currency.upper(),
-        _sales_tax(row, order, spelling),
+        "" if tax is None else spelling.money(tax, row.currency),
         spelling.money(row.fee_tax, row.currency),
         row.payout,
         (order.merchant_order_id or "") if order else "",
@@ -153,12 +185,5 @@ def _line(row: BalanceTransaction, order: Order | None, spelling: Spelling) -> l
         row.category,
         row.source or row.reference,
         label_of(row.handler),
+        spelling.local_time(row.made_at),
     ]
-
-
-def _sales_tax(row: BalanceTransaction, order: Order | None, spelling: Spelling) -> str:
-    """Return the tax in a movement of the whole sale; of a part nobody has said how much it is."""
-    if order is None or (abs(row.gross), row.currency) != (order.amount_total, order.currency):
-        return ""
-    tax = order.checkout.tax_amount
-    return spelling.money(tax if row.gross > 0 else -tax, row.currency)

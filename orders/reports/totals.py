@@ -1,4 +1,4 @@
-"""What was sold on each day, as the merchant's calendar has days, and where that money is."""
+"""Each day's orders, with their present amounts. `period_totals` dates each movement itself."""
 
 from __future__ import annotations
 

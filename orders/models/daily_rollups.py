@@ -1,0 +1,57 @@
+"""Sums of past days, so that a report over a year does not read a year of rows."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from django.db import models
+
+from orders.models.merchants import Merchant
+
+
+class DailyRollup(models.Model):
+    """The sum of one source's rows for a day in `time_zone`, by currency, handler and kind.
+
+    A cache: reports read the source itself from the last `ends_at` on. So a source's rollups
+    must have no gap, and are deleted only from the end. Amounts are in minor units of `currency`.
+    """
+
+    class Source(models.TextChoices):
+        """The rows that are summed."""
+
+        PAYMENTS = "payments"  # captured when they were made
+        CAPTURES = "captures"  # captured later
+        REFUNDS = "refunds"
+        BALANCE = "balance"
+
+    id = models.BigAutoField(primary_key=True)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.PROTECT, related_name="+", db_index=False
+    )
+    time_zone = models.CharField(max_length=64)
+    source = models.CharField(max_length=10, choices=Source)
+    day = models.DateField()
+    ends_at = models.DateTimeField()
+    currency = models.CharField(max_length=3)
+    handler = models.CharField(max_length=40)
+    kind = models.CharField(max_length=10)
+    count = models.BigIntegerField()
+    amount = models.BigIntegerField()
+    fee = models.BigIntegerField()
+    last_at = models.DateTimeField()
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(
+                fields=["merchant", "time_zone", "source", "day", "currency", "handler", "kind"],
+                name="one_rollup_per_day_and_kind",
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.merchant_id} {self.source} {self.day}"
+
+    @classmethod
+    def invalidate(cls, merchant_id: str, *sources: str, since: datetime) -> None:
+        """Delete the sums that a row added or changed at `since` makes stale."""
+        cls.objects.filter(merchant=merchant_id, source__in=sources, ends_at__gt=since).delete()

@@ -1,0 +1,143 @@
+"""Gross, refunds, disputes, fees, net and payouts for any range of days, per currency."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from audit.snapshot import one_moment
+from orders.models import BalanceTransaction, Merchant
+from orders.reports.ledger import BALANCE, PENDING, RECORDS, Entry, entries
+from orders.reports.money_movements import read_until_by_handler
+from orders.reports.totals import start_of_day
+
+Kind = BalanceTransaction.Kind
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Amounts:
+    """Minor units of one currency.
+
+    `refunds` and `disputes` are positive where money left, and less what came back. `fees` is None
+    where money moved and the provider has reported nothing; unless `fees_complete`, more may
+    follow. `payouts` went to the merchant's bank. The last three have not moved yet.
+    """
+
+    payments: int = 0
+    gross: int = 0
+    refunds: int = 0
+    disputes: int = 0
+    fees: int | None = 0
+    fees_complete: bool = True
+    payouts: int = 0
+    authorised: int = 0
+    pending_payments: int = 0
+    pending_refunds: int = 0
+
+    @property
+    def net(self) -> int:
+        """Gross less refunds, disputes and the fees reported so far."""
+        return self.gross - self.refunds - self.disputes - (self.fees or 0)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CurrencyTotals:
+    """`days` has only the days with activity, oldest first."""
+
+    currency: str
+    total: Amounts
+    days: dict[date, Amounts]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Period:
+    """A merchant's ledger from `begin` to before `end`.
+
+    `read_until` says, by handler, up to when `reported` has the provider's balance transactions.
+    """
+
+    merchant: Merchant
+    begin: datetime
+    end: datetime
+    recorded: list[Entry]
+    reported: list[Entry]
+    pending: list[Entry]
+    read_until: dict[str, datetime]
+
+    def is_read(self, entry: Entry) -> bool:
+        """Whether the provider's balance was read past a recorded entry."""
+        return entry.handler in self.read_until and entry.last_at <= self.read_until[entry.handler]
+
+
+def period_totals(merchant: Merchant, *, first: date, last: date) -> list[CurrencyTotals]:
+    """Return the totals from `first` to `last` inclusive, the merchant's own currency first."""
+    return totals_of(read_period(merchant, first=first, last=last))
+
+
+def read_period(merchant: Merchant, *, first: date, last: date) -> Period:
+    """Read the days from `first` to `last` inclusive, in the merchant's time zone."""
+    zone = ZoneInfo(merchant.time_zone)
+    begin, end = start_of_day(first, zone), start_of_day(last + timedelta(days=1), zone)
+    with one_moment():
+        return Period(
+            merchant=merchant,
+            begin=begin,
+            end=end,
+            recorded=list(entries(merchant, *RECORDS, begin=begin, end=end)),
+            reported=list(entries(merchant, BALANCE, begin=begin, end=end)),
+            pending=list(entries(merchant, *PENDING, begin=begin, end=end)),
+            read_until=read_until_by_handler(merchant.id),
+        )
+
+
+def totals_of(period: Period) -> list[CurrencyTotals]:
+    """Sum a period by currency and day."""
+    sums: dict[str, dict[date, Counter[str]]] = defaultdict(lambda: defaultdict(Counter))
+    for entry in period.recorded:
+        day = sums[entry.currency][entry.day]
+        day["recorded"] += 1
+        day["unread"] += not period.is_read(entry)
+        day[entry.kind] += entry.amount
+        if entry.kind == Kind.CHARGE:
+            day["payments"] += entry.count if entry.amount > 0 else -entry.count
+    for entry in period.reported:
+        day = sums[entry.currency][entry.day]
+        day["reported"] += entry.kind != Kind.PAYOUT
+        day["fees"] += entry.fee - (entry.amount if entry.kind == Kind.FEE else 0)
+        day["payouts"] -= entry.amount if entry.kind == Kind.PAYOUT else 0
+    for entry in period.pending:
+        sums[entry.currency][entry.day][entry.kind] += entry.amount
+    own = period.merchant.currency.lower()
+    return [
+        _currency_totals(currency, sums[currency])
+        for currency in sorted(sums, key=lambda currency: (currency != own, currency))
+    ]
+
+
+def _currency_totals(currency: str, days: dict[date, Counter[str]]) -> CurrencyTotals:
+    total: Counter[str] = Counter()
+    for sums in days.values():
+        total.update(sums)
+    return CurrencyTotals(
+        currency=currency,
+        total=_amounts(total),
+        days={day: _amounts(days[day]) for day in sorted(days)},
+    )
+
+
+def _amounts(sums: Counter[str]) -> Amounts:
+    is_unknown = bool(sums["recorded"]) and not sums["reported"] and not sums["fees"]
+    return Amounts(
+        payments=sums["payments"],
+        gross=sums[Kind.CHARGE],
+        refunds=-sums[Kind.REFUND],
+        disputes=-sums[Kind.DISPUTE],
+        fees=None if is_unknown else sums["fees"],
+        fees_complete=not is_unknown and not sums["unread"],
+        payouts=sums["payouts"],
+        authorised=sums["authorised"],
+        pending_payments=sums["pending_payments"],
+        pending_refunds=sums["pending_refunds"],
+    )

@@ -1,0 +1,154 @@
+"""Explain the difference between the net of Totals and the net of Money movements."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import date, timedelta
+from zoneinfo import ZoneInfo
+
+from django.db.models import OuterRef, Q, QuerySet, Subquery, Sum
+
+from orders.base.inline import Inline
+from orders.handlers.registry import label_of
+from orders.models import BalanceTransaction, ExternalMovement, Operation, Order
+from orders.reports.ledger import RECORDS, entries, external_refunds, open_operations
+from orders.reports.money_movements import reports_movements
+from orders.reports.period_totals import CurrencyTotals, Period
+from orders.reports.totals import start_of_day
+
+Kind = BalanceTransaction.Kind
+OF_ORDERS = (Kind.CHARGE, Kind.REFUND, Kind.DISPUTE)
+# Matching costs an index lookup for each balance transaction.
+MAX_MATCHED = 5_000
+MAX_MATCHED_DAYS = 100
+
+PENDING_REFUNDS = "Pending refunds, already deducted by the provider"
+ADJUSTMENTS = "Transfers and other balance adjustments"
+WITHOUT_ORDER = "Payments, refunds and disputes without an order"
+OTHER = "Other differences, such as movements that the provider dates outside this period"
+
+# A currency, a reason, and what the reason adds to the net of Totals.
+Difference = tuple[str, str, int]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Reconciliation:
+    """The net of Totals plus all `differences` is `movements_net`; minor units."""
+
+    differences: dict[str, int]
+    movements_net: int
+
+
+def reconcile(period: Period, totals: list[CurrencyTotals]) -> dict[str, Reconciliation]:
+    """Return each currency's reconciliation."""
+    movements_net: Counter[str] = Counter()
+    for entry in period.reported:
+        if entry.kind != Kind.PAYOUT:
+            movements_net[entry.currency] += entry.amount - entry.fee
+    reasons: dict[str, Counter[str]] = defaultdict(Counter)
+
+    def unexplained(each: CurrencyTotals) -> int:
+        return movements_net[each.currency] - each.total.net - reasons[each.currency].total()
+
+    for explain in (_not_reported, _adjustments, _pending_refunds, _unmatched):
+        for currency, reason, amount in explain(period):
+            reasons[currency][reason] += amount
+        if not any(map(unexplained, totals)):
+            break
+    for each in totals:
+        reasons[each.currency][OTHER] = unexplained(each)
+    return {
+        each.currency: Reconciliation(
+            differences={name: amount for name, amount in reasons[each.currency].items() if amount},
+            movements_net=movements_net[each.currency],
+        )
+        for each in totals
+    }
+
+
+def _not_reported(period: Period) -> Iterator[Difference]:
+    for handler in sorted({each.handler for each in period.recorded if not period.is_read(each)}):
+        provider, read_until = label_of(handler), period.read_until.get(handler)
+        reason = f"Not yet reported by {provider}"
+        if not reports_movements(handler):
+            reason = f"Processed by {provider}, which does not report money movements"
+        unread = period.recorded
+        if read_until and read_until > period.begin:
+            unread = list(entries(period.merchant, *RECORDS, begin=read_until, end=period.end))
+        yield from (
+            (each.currency, reason, -each.amount) for each in unread if each.handler == handler
+        )
+
+
+def _adjustments(period: Period) -> Iterator[Difference]:
+    for entry in period.reported:
+        if entry.kind == Kind.OTHER:
+            yield entry.currency, ADJUSTMENTS, entry.amount
+        elif entry.kind == Kind.PAYOUT:
+            yield entry.currency, "Payout fees", entry.fee
+
+
+def _transactions(period: Period) -> QuerySet[BalanceTransaction]:
+    return BalanceTransaction.objects.filter(
+        merchant=period.merchant, made_at__gte=period.begin, made_at__lt=period.end
+    )
+
+
+def _pending_refunds(period: Period) -> Iterator[Difference]:
+    merchant_id = period.merchant.id
+    ours = open_operations(merchant_id).filter(type=Operation.Type.REFUND).exclude(reference="")
+    theirs = external_refunds(merchant_id).filter(status=Inline(ExternalMovement.Status.PENDING))
+    pending = [*ours.values_list("reference", "created_at"), *theirs.values_list("reference", "at")]
+    if not pending:
+        return
+    deducted = _transactions(period).filter(
+        kind=Kind.REFUND,
+        source__in=[reference for reference, _ in pending],
+        made_at__gte=min(at for _, at in pending) - timedelta(days=1),
+    )
+    for currency, amount in deducted.values_list("currency").annotate(Sum("gross")).order_by():
+        yield currency, PENDING_REFUNDS, amount
+
+
+def _unmatched(period: Period) -> Iterator[Difference]:
+    """Find movements without an order, and sales that were settled in another currency."""
+    zone, on_days = ZoneInfo(period.merchant.time_zone), Q()
+    for day in _days_to_match(period):
+        end = start_of_day(day + timedelta(days=1), zone)
+        on_days |= Q(made_at__gte=start_of_day(day, zone), made_at__lt=end)
+    if not on_days:
+        return
+    orders = Order.objects.filter(merchant=period.merchant, payment_reference=OuterRef("payment"))
+    rows = _transactions(period).filter(on_days, kind__in=OF_ORDERS)
+    matched = rows.annotate(sold_in=Subquery(orders.order_by().values("currency")[:1]))
+    sums = matched.values_list("handler", "currency", "sold_in").annotate(Sum("gross"))
+    converted = set()
+    for handler, currency, sold_in, amount in sums.order_by():
+        if sold_in is None:
+            yield currency, WITHOUT_ORDER, amount
+        elif sold_in != currency:
+            converted.add((handler, sold_in))
+            yield currency, f"Converted from {sold_in.upper()}", amount
+    # Where the provider has no balance in a currency, all of its sales were converted.
+    converted -= {(entry.handler, entry.currency) for entry in period.reported}
+    for entry in period.recorded:
+        if (entry.handler, entry.currency) in converted and period.is_read(entry):
+            yield entry.currency, "Settled in another currency", -entry.amount
+
+
+def _days_to_match(period: Period) -> list[date]:
+    """Return the days on which the provider's sums differ from ours, or none if too many do."""
+    differences: Counter[tuple[date, str]] = Counter()
+    counts: Counter[date] = Counter()
+    for entry in period.reported:
+        if entry.kind in OF_ORDERS:
+            differences[entry.day, entry.currency] += entry.amount
+            counts[entry.day] += entry.count
+    for entry in period.recorded:
+        if entry.handler in period.read_until:
+            differences[entry.day, entry.currency] -= entry.amount
+    days = {day for (day, _), amount in differences.items() if amount and counts[day]}
+    is_small = len(days) <= MAX_MATCHED_DAYS and sum(counts[day] for day in days) <= MAX_MATCHED
+    return sorted(days) if is_small else []

@@ -1,0 +1,73 @@
+"""Keep the daily rollups of the ledger's large sources up to date."""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+from zoneinfo import ZoneInfo
+
+from django.db import transaction
+from django.db.models import Max, Min
+
+from orders.models import DailyRollup, Merchant, Operation
+from orders.reports.ledger import BALANCE, RECORDS, Source, open_operations
+from orders.reports.money_movements import known_until
+from orders.reports.totals import start_of_day
+
+# A day is summed once no transaction or late list can add to it.
+CLOSED_AFTER = timedelta(days=1)
+# Recent days are summed again on every run, which repairs a write that raced the last run.
+REDONE = timedelta(days=7)
+BATCH = timedelta(days=31)
+
+
+def roll_up(merchant: Merchant, *, now: datetime) -> None:
+    """Sum the merchant's closed days that have no rollup yet."""
+    DailyRollup.objects.filter(merchant=merchant).exclude(time_zone=merchant.time_zone).delete()
+    refunds = open_operations(merchant.id).filter(type=Operation.Type.REFUND)
+    # An open refund counts on the day it was sent once it succeeds.
+    open_since = {
+        DailyRollup.Source.REFUNDS.value: refunds.aggregate(at=Min("created_at"))["at"] or now,
+        DailyRollup.Source.BALANCE.value: known_until([merchant.id]),
+    }
+    for source in (*RECORDS, BALANCE):
+        if source.rollup and (since := open_since.get(source.rollup, now)):
+            _extend(merchant, source, closed_before=min(since, now) - CLOSED_AFTER)
+
+
+def rebuild(merchant_id: str, *, now: datetime) -> None:
+    """Sum all of a merchant's days again, after rows were written with dates in the past."""
+    DailyRollup.objects.filter(merchant=merchant_id).delete()
+    roll_up(Merchant.objects.get(id=merchant_id), now=now)
+
+
+def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> None:
+    zone = ZoneInfo(merchant.time_zone)
+
+    def midnight(moment: datetime) -> datetime:
+        return start_of_day(moment.astimezone(zone).date(), zone)
+
+    rollups = DailyRollup.objects.filter(merchant=merchant, source=source.rollup)
+    until = midnight(closed_before)
+    if done_until := rollups.aggregate(at=Max("ends_at"))["at"]:
+        begin = min(done_until, until - REDONE)
+    else:
+        begin = source.rows(merchant.id).aggregate(at=Min(source.at))["at"] or until
+    begin = midnight(begin)
+    while begin < until:
+        end = min(midnight(begin + BATCH), until)
+        with transaction.atomic():
+            rollups.filter(ends_at__gt=begin, ends_at__lte=end).delete()
+            DailyRollup.objects.bulk_create(
+                (
+                    DailyRollup(
+                        merchant=merchant,
+                        time_zone=merchant.time_zone,
+                        source=source.rollup,
+                        ends_at=start_of_day(entry.day + timedelta(days=1), zone),
+                        **entry._asdict(),
+                    )
+                    for entry in source.read(merchant, begin, end)
+                ),
+                ignore_conflicts=True,
+            )
+        begin = end
