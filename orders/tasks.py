@@ -17,6 +17,7 @@ from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.read_balances import read_what_is_due
 from orders.reconciliation.receive_event import take_up_due_events
 from orders.reconciliation.store_schedule import reconcile_due_stores
+from orders.reports.rollups import roll_up
 from orders.search.index_orders import index_orders
 
 log = structlog.get_logger(__name__)
@@ -57,8 +58,12 @@ def reconcile_stores() -> None:
 
 @shared_task(name="orders.read_balances", ignore_result=True)
 def read_balances() -> None:
-    """Read the next parts of what changed the merchants' balances at their providers."""
-    read_what_is_due(at_most=A_WHILE)
+    """Read the next parts of what changed the merchants' balances at their providers.
+
+    Then bring those merchants' daily rollups up to date.
+    """
+    for merchant in read_what_is_due(at_most=A_WHILE):
+        roll_up(merchant, now=timezone.now())
 
 
 @shared_task(name="orders.watch_anomalies", ignore_result=True)

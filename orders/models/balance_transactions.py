@@ -17,6 +17,7 @@ class BalanceTransaction(models.Model):
     Amounts are in minor units of `currency`, which may be another than the sale's: `gross` is
     positive where the merchant gets money, and `net` is `gross` less `fee`. Rows stay as they are;
     only `payout`, the provider's id of the payout that it was part of, is added once it is known.
+    A payout's own rows name that payout until a later one includes them.
     """
 
     class Kind(models.TextChoices):
@@ -57,6 +58,7 @@ class BalanceTransaction(models.Model):
         ]
         indexes = [
             models.Index(fields=["merchant", "made_at", "id"], name="balance_by_time"),
+            models.Index(fields=["payment"], condition=~Q(payment=""), name="balance_by_payment"),
             models.Index(
                 fields=["merchant", "made_at"],
                 condition=Q(kind="payout", payout=""),

@@ -52,6 +52,6 @@ class DailyRollup(models.Model):
         return f"{self.merchant_id} {self.source} {self.day}"
 
     @classmethod
-    def invalidate(cls, merchant_id: str, *sources: str, since: datetime) -> None:
+    def invalidate(cls, merchant_id: str, source: str, since: datetime) -> None:
         """Delete the sums that a row added or changed at `since` makes stale."""
-        cls.objects.filter(merchant=merchant_id, source__in=sources, ends_at__gt=since).delete()
+        cls.objects.filter(merchant=merchant_id, source=source, ends_at__gt=since).delete()

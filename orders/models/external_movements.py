@@ -66,6 +66,8 @@ class ExternalMovement(models.Model):
     trace_reference = models.CharField(max_length=100, blank=True, default="", db_default="")
     pending_reason = models.CharField(max_length=64, blank=True, default="", db_default="")
     answer_due_at = models.DateTimeField(null=True)
+    # When a refund was made, by the provider's clock; `created_at` is when Sarvex learnt of it.
+    made_at = models.DateTimeField(null=True)
     created_at = models.DateTimeField(db_default=Now())
     updated_at = models.DateTimeField(db_default=Now())
 

@@ -17,7 +17,7 @@ from orders.core import audit_lines
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
 from orders.core.transitions import ends_refunded, preconditions, step
-from orders.models import CheckoutSession, ExternalMovement, Operation, Order, OrphanCharge
+from orders.models import CheckoutSession, DailyRollup, ExternalMovement, Operation, Order, OrphanCharge
 from orders.models.orders import all_money_is_back, is_in_stock
 from orders.payments import stock
 from orders.payments.reservations import follow_order
@@ -32,7 +32,7 @@ def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Row
     """
     if order.amount_captured:
         return []
-    order.amount_captured = amount
+    order.amount_captured, order.captured_at = amount, origin.now
     order.tell_payment_status()
     steps: Rows = []
     if confirm and is_in_stock(order) and not all_money_is_back(order):
@@ -51,6 +51,8 @@ def may_take_over(order: Order, amount: int) -> bool:
 def captured_amount_corrected(order: Order, amount: int, *, origin: Origin) -> Rows:
     """Another amount is captured than was known: more was taken since, or a person had erred."""
     order.amount_captured = amount
+    source = DailyRollup.Source.CAPTURES if order.captured_at else DailyRollup.Source.PAYMENTS
+    DailyRollup.invalidate(order.merchant_id, source, since=order.captured_at or order.created_at)
     return _balanced(order, origin=origin)
 
 

@@ -50,6 +50,7 @@ def apply_external(
             trace_reference=reversal.trace_reference,
             answer_due_at=reversal.answer_due_at,
             pending_reason=reversal.pending_reason,
+            made_at=reversal.created_at,
             created_at=origin.now,
         )
     counted_before = bool(from_status) and movement.counts

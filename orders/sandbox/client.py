@@ -247,10 +247,16 @@ class SandboxControl:
         body = {"payment_intent": payment_intent, "amount": amount, "account": account}
         return dict(self._call("POST", "dashboard/refund", body))
 
-    def pay_out(self, account: str) -> list[dict[str, Any]]:
-        """Pay out what is on an account's balance; return the payouts, one for each currency."""
-        payouts: list[dict[str, Any]] = self._call("POST", "payouts", {"account": account})["data"]
-        return payouts
+    def pay_out(
+        self, account: str, *, amount: int | None = None, currency: str = "usd"
+    ) -> list[dict[str, Any]]:
+        """Pay out an account's balance, one payout for each currency, or manually an `amount`."""
+        body = {"account": account, "amount": amount, "currency": currency}
+        return list(self._call("POST", "payouts", body)["data"])
+
+    def return_payout(self, payout: str, status: str = "failed") -> dict[str, Any]:
+        """Let a payout become failed or canceled, which returns its money to the balance."""
+        return dict(self._call("POST", f"payouts/{payout}", {"status": status}))
 
     def expire(self, payment_intent: str, *, canceled: bool = True) -> dict[str, Any]:
         """End an authorisation; without `canceled` Stripe has not yet cancelled its intent."""

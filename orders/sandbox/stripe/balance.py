@@ -108,6 +108,25 @@ def pay_out(account: Account) -> list[Payout]:
     return payouts
 
 
+def pay_out_manually(account: Account, amount: int, currency: str) -> Payout:
+    """Pay out an amount that stands for no transactions; the next automatic payout deducts it."""
+    payout = Payout(new_id("po"), account.clock.now(), amount, currency, automatic=False)
+    payout.reconciliation_status = "not_applicable"
+    payout.balance_transaction = _add(account, payout, -amount, "payout", "payout").id
+    account.save(payout)
+    return payout
+
+
+def payout_returned(account: Account, payout: Payout, status: str) -> None:
+    """Put a `failed` or `canceled` payout back on the balance, for the next payout to include."""
+    kind = "payout_failure" if status == "failed" else "payout_cancel"
+    payout.status = status
+    payout.failure_code = "account_closed" if status == "failed" else None
+    reversal = _add(account, payout, payout.amount, kind, "payout_reversal")
+    payout.failure_balance_transaction = reversal.id
+    account.save(payout)
+
+
 def retrieve_balance(call: Call) -> Document:
     """Return what is on the balance, all of it as available."""
     only(call.form, ())

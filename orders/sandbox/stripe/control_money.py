@@ -157,11 +157,25 @@ async def refund_outside(command: Command) -> Any:
 
 
 async def pay_out(command: Command) -> Any:
-    """Pay out what is on an `account`'s balance."""
+    """Pay out what is on an `account`'s balance, or manually an `amount` in a `currency`."""
     account = command.accounts.of(str(command.body["account"]))
-    payouts = balance.pay_out(account)
+    if amount := command.body.get("amount"):
+        payouts = [balance.pay_out_manually(account, int(amount), command.text("currency") or "usd")]
+    else:
+        payouts = balance.pay_out(account)
     command.world.commit(account)
     return {"data": [render(payout) for payout in payouts]}
+
+
+async def return_payout(command: Command) -> Any:
+    """Give a payout the `status` failed (the default) or canceled."""
+    account, payout = command.find("payouts", command.id)
+    if payout.failure_balance_transaction:
+        raise cannot(f"{payout.id} is {payout.status} already")
+    status = one_of(command.body, "status", ("failed", "canceled")) or "failed"
+    balance.payout_returned(account, payout, status)
+    command.world.commit(account)
+    return render(payout)
 
 
 async def expire(command: Command) -> Any:
@@ -200,4 +214,5 @@ TABLE = {
     ("POST", "dashboard/request"): dashboard_request,
     ("POST", "expire/*"): expire,
     ("POST", "payouts"): pay_out,
+    ("POST", "payouts/*"): return_payout,
 }

@@ -178,6 +178,8 @@ class Payout:
     automatic: bool = True
     reconciliation_status: str = "completed"
     balance_transaction: str | None = None
+    failure_balance_transaction: str | None = None
+    failure_code: str | None = None
 
 
 @dataclass(slots=True)

@@ -72,7 +72,7 @@ _CONSTANT: dict[type[Record], Document] = {
     ),
     Payout: nulls(
         "application_fee application_fee_amount description destination "
-        "failure_balance_transaction failure_code failure_message original_payout payout_method "
+        "failure_message original_payout payout_method "
         "reversed_by statement_descriptor trace_id",
         livemode=False,
         metadata={},

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils import timezone
 
-from orders.models import BalanceReading, BalanceTransaction, Merchant
+from orders.models import BalanceReading, BalanceTransaction, DailyRollup, Merchant
 from tests.audit.rules import Violation
 from tests.orders.models.rows import a_merchant
 
@@ -50,8 +50,15 @@ def read_in_two_places() -> None:
         ).save(force_insert=True)
 
 
+def rolled_up_twice() -> None:
+    day = {"merchant": a_merchant(), "day": NOW.date(), "ends_at": NOW, "last_at": NOW}
+    for _ in range(2):
+        DailyRollup.objects.create(count=1, amount=1, fee=0, **day)
+
+
 STAND = "balance_transactions_stand"
 VIOLATIONS = [
+    Violation("one_rollup_per_day_and_kind", "a day summed twice", rolled_up_twice),
     Violation("one_row_per_balance_transaction", "one written twice", the_same_twice),
     Violation(STAND, "another amount", lambda: changed_later(gross=1)),
     Violation(STAND, "another payout", lambda: changed_later(payout="po_2")),

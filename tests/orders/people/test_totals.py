@@ -34,12 +34,14 @@ class TestTotals:
         page = page_of(face, acme)
 
         assert dict(FIGURE.findall(page)) == {
-            "Captured": "70.00 USD",
-            "Authorised": "35.00 USD",
-            "Refunded": "5.00 USD",
-            "Disputed": "35.00 USD",
-            "Left of what was captured": "30.00 USD",
-            "Orders": "3",
+            "Gross": "70.00 USD",
+            "Refunds": "5.00 USD",
+            "Disputes": "35.00 USD",
+            "Fees": "Not reported",
+            "Net": "30.00 USD",
+            "Payouts": "Not reported",
+            "Payments": "2",
+            "Authorised, not captured": "35.00 USD",
         }
         assert page.count("<svg") == page.count('class="chart"') + 1  # and the mark
 
@@ -52,8 +54,16 @@ class TestTotals:
         page = page_of(face, acme)
 
         assert "35.00 EUR" in page
-        assert re.findall(r'aria-label="Captured, in (\w+)', page) == ["USD"]
-        assert "in EUR" not in page
+        assert re.findall(r'aria-label="Gross, in (\w+)', page) == ["USD"]
+        assert ", in EUR" not in page
+
+
+def test_a_wrong_date_range_is_explained(acme: Shop) -> None:
+    viewer = member_of(acme, "viewer")
+
+    assert "before the start date" in viewer.see("/orders/totals?since=2026-02-02&until=2026-02-01")
+    assert "Enter a valid date" in viewer.see("/orders/totals?since=yesterday")
+    assert "No payments" in viewer.see("/orders/totals?until=2000-01-01")
 
 
 class TestStaff:

@@ -1,0 +1,93 @@
+"""The columns and rows that an accountant needs: tax, provider-side operations, addresses."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from decimal import Decimal
+
+import pytest
+
+from orders.reports.sales_tax import tax_shares
+from tests.orders.api.payments import payment_of
+from tests.orders.people.test_exports import lines, taken
+from tests.orders.reconciliation.test_provider_facts import capture_more
+from tests.people import staff_of
+from tests.shop import open_shop
+
+ALL_TIME = {"since": "2000-01-01", "until": "2999-01-01"}
+
+
+@pytest.mark.parametrize(
+    ("total", "tax", "amounts", "shares"),
+    [
+        (2400, 400, [2400, -1200, -1200], [400, -200, -200]),
+        (2400, 400, [2400, -800, -800, -800], [400, -133, -134, -133]),
+        (1000, 91, [1000, -1, -998, -1], [91, 0, -91, 0]),
+        (2400, 400, [2000, -1000, -1000], [333, -166, -167]),  # a partial capture
+        (2400, 400, [2400, -700, 700, -2400], [400, -117, 117, -400]),  # a bounced refund
+        (2400, 400, [2400, -1200, -2400], [400, -200, -200]),  # refunded and disputed
+        (2400, 400, [2500, -2500], [400, -400]),  # captured beyond the total
+        (2400, 0, [2400, -1200], [0, 0]),
+    ],
+)
+def test_tax_follows_the_money_that_is_kept(total, tax, amounts, shares):
+    assert tax_shares(amounts, total=total, tax=tax) == shares
+
+
+@pytest.mark.parametrize(("currency", "half"), [("usd", "2.00"), ("jpy", "200")])
+def test_tax_of_a_sale_refunded_in_halves_sums_to_zero(acme, stripe, currency, half):
+    item = {"sku": "A", "name": "A", "quantity": 1, "unit_amount": 2000}
+    order_id = acme.bought(line_items=[item], tax_amount=400, currency=currency)
+    acme.ask(order_id, "refund", {"amount": 1200})
+    acme.refund_at_the_desk(stripe, order_id, 1200)
+
+    rows = lines(taken("viewer", acme, file="money-movements", **ALL_TIME))
+
+    assert [row["sales_tax"] for row in rows[1:]] == [f"-{half}"] * 2
+    assert sum(Decimal(row["sales_tax"]) for row in rows) == 0
+
+
+def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme, stripe):
+    paid, captured, expired, ours = acme.bought(), *(acme.bought(capture="manual") for _ in "123")
+    acme.ask(ours, "capture")
+    stripe.end_refund(acme.ask(paid, "refund", {"amount": 700}).json()["reference"], "failed")
+    stripe.dashboard_refund(payment_of(acme, paid), 500, account=acme.account)
+    capture_more(acme, stripe, captured)
+    stripe.expire(payment_of(acme, expired))
+    acme.hear_all(stripe)
+
+    rows = lines(taken("viewer", acme, file="operations", **ALL_TIME))
+    address = f"/admin/export/operations/?merchant={acme.id}&type=refund"
+    listed = lines(staff_of("finance").client.post(address))
+
+    assert sorted(
+        (row["type"], row["source"], row["status"], row["order_id"], bool(row["reversed_at"]))
+        for row in rows
+        if row["type"] != "charge"
+    ) == [
+        ("capture", "provider", "succeeded", captured, False),
+        ("capture", "sarvex", "succeeded", ours, False),
+        ("refund", "provider", "succeeded", paid, False),
+        ("refund", "sarvex", "failed", paid, True),
+        ("void", "provider", "succeeded", expired, False),
+    ]
+    assert listed == [row for row in rows if row["type"] == "refund"]
+
+
+def test_orders_end_with_address_items_and_a_spreadsheet_date():
+    shop = open_shop("tokyo", time_zone="Asia/Tokyo")
+    address = {"line1": "=1+1", "postal_code": "02134", "country": "US", "phone": "+1 617 555 0100"}
+    items = [
+        {"sku": "007", "name": "Tee", "quantity": 2, "unit_amount": 1500},
+        {"sku": "MUG", "name": "Mug", "quantity": 1, "unit_amount": 500},
+    ]
+    shop.bought(line_items=items, shipping_address=address)
+
+    [row] = lines(taken("viewer", shop, **ALL_TIME))
+
+    created_at = datetime.fromisoformat(row["created_at"])
+    assert list(row.values())[26:] == [
+        *("", "'=1+1", "", "", "", "'02134", "US", "'+1 617 555 0100"),
+        *("2 x Tee; 1 x Mug", "007; MUG", "3", f"{created_at:%Y-%m-%d %H:%M:%S}"),
+    ]
+    assert created_at.utcoffset().total_seconds() == 9 * 3600

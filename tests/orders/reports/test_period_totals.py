@@ -1,0 +1,201 @@
+"""Totals count each movement on its own date, and reconcile with Money movements."""
+
+from __future__ import annotations
+
+from collections import Counter
+from datetime import UTC, date, datetime, timedelta
+from decimal import Decimal
+
+from django.db.models import F
+from django.utils import timezone
+
+from orders.models import BalanceReading, DailyRollup, Merchant, Operation, Order
+from orders.reconciliation.read_balances import read_balance
+from orders.reports import reconcile_totals
+from orders.reports.period_totals import period_totals, read_period, totals_of
+from orders.reports.rollups import roll_up
+from tests.orders.api.payments import payment_of
+from tests.orders.models.balances import a_balance_transaction
+from tests.orders.models.rows import a_checkout, a_merchant, an_operation, an_order, brought_to
+from tests.orders.reconciliation.test_balances import exported
+from tests.patience import PATIENCE
+
+JUNE = {"first": date(2025, 6, 1), "last": date(2025, 6, 30)}
+JULY = datetime(2025, 7, 20, tzinfo=UTC)
+
+
+def june(day, hour=12, minute=0):
+    return datetime(2025, 6, day, hour, minute, tzinfo=UTC)
+
+
+def sold(merchant, at, **facts):
+    checkout = a_checkout(merchant=merchant, currency=facts.get("currency", "usd"))
+    return an_order(checkout=checkout, created_at=at, **{"payment_handler": "stripe", **facts})
+
+
+def refund(order, amount, at, status="succeeded"):
+    operation = an_operation(
+        type="refund", checkout=order.checkout, order=order, amount=amount, created_at=at
+    )
+    brought_to(operation, status)
+    Operation.objects.filter(id=operation.id).update(submitted_at=at)
+    return Operation.objects.filter(id=operation.id)
+
+
+def read_until(merchant, at):
+    BalanceReading.objects.create(
+        merchant=merchant, handler="stripe", begins_at=at, read_until=at, due_at=at
+    )
+
+
+def reconciled(merchant, **days):
+    period = read_period(merchant, **days)
+    totals = totals_of(period)
+    return {each.currency: each.total for each in totals}, reconcile_totals.reconcile(period, totals)
+
+
+def around_now():
+    today = timezone.now().date()
+    return {"first": today - timedelta(days=2), "last": today + timedelta(days=2)}
+
+
+def sync(shop):
+    merchant = Merchant.objects.get(id=shop.id)
+    read_balance(merchant, at_most=timedelta(seconds=PATIENCE))
+    return merchant
+
+
+class TestAMovement:
+    def test_counts_on_its_own_day_in_the_merchants_time_zone(self):
+        merchant = a_merchant(time_zone="Asia/Kolkata")
+        order = sold(merchant, datetime(2025, 5, 20, tzinfo=UTC))
+        sold(merchant, datetime(2025, 5, 30, tzinfo=UTC), captured_at=june(2))
+        refund(order, 500, june(3, 18, 29))
+        refund(order, 700, june(3, 18, 30)).update(reversed_at=june(9))
+
+        [usd] = period_totals(merchant, **JUNE)
+
+        days = {day.day: (sums.gross, sums.refunds) for day, sums in usd.days.items()}
+        assert days == {2: (3500, 0), 3: (0, 500), 4: (0, 700), 9: (0, -700)}
+        assert (usd.total.net, usd.total.fees) == (3000, None)
+
+
+class TestRollups:
+    def test_change_no_total_as_days_are_added_and_the_time_zone_changes(self):
+        merchant = a_merchant(time_zone="America/New_York")
+        for day in (1, 2, 2, 20, 30):
+            order = sold(merchant, june(day, 2), currency="jpy" if day == 20 else "usd")
+            a_balance_transaction(merchant=merchant, reference=order.id, made_at=june(day, 2))
+        sold(merchant, june(1), captured_at=june(5))
+        refund(order, 500, june(30))
+        read_until(merchant, june(20, 1))
+
+        for zone, now in [("America/New_York", june(10)), ("America/New_York", JULY), ("UTC", JULY)]:
+            merchant.time_zone = zone
+            before = period_totals(merchant, **JUNE), reconciled(merchant, **JUNE)
+            roll_up(merchant, now=now)
+            assert (period_totals(merchant, **JUNE), reconciled(merchant, **JUNE)) == before
+
+        DailyRollup.objects.filter(merchant=merchant, source="refunds").update(amount=-1)
+        assert period_totals(merchant, **JUNE)[0].total.refunds == 1, "the rollup is not used"
+
+    def test_wait_for_an_open_refund(self):
+        merchant = a_merchant()
+        order = sold(merchant, june(1))
+        pending = refund(order, 500, june(2), "submitting")
+        refund(order, 700, june(5))
+        roll_up(merchant, now=JULY)
+
+        pending.update(status="succeeded", settled_at=JULY)
+
+        assert period_totals(merchant, **JUNE)[0].total.refunds == 1200
+
+
+class TestTheReconciliation:
+    def test_agrees_with_the_export_and_names_pending_sums(self, acme, stripe):
+        bounced, outside, disputed, won, asked = (acme.bought() for _ in range(5))
+        acme.ask(acme.bought(capture="manual"), "capture", {"amount": 2000})
+        acme.ask(acme.bought("pm_card_pendingRefund"), "refund", {"amount": 300})
+        acme.bought(capture="manual")
+        stripe.end_refund(acme.ask(bounced, "refund").json()["reference"], "failed")
+        stripe.dashboard_refund(payment_of(acme, outside), 500, account=acme.account)
+        disputes = [
+            stripe.dispute(payment_of(acme, order_id), reason=reason, account=acme.account)["id"]
+            for order_id, reason in [(disputed, "fraudulent"), (won, "fraudulent"), (asked, "inquiry")]
+        ]
+        acme.hear_all(stripe)
+        stripe.move_dispute(disputes[1], "won")
+        stripe.move_dispute(disputes[2], "warning_closed")
+        acme.hear_all(stripe)
+        [payout] = stripe.pay_out(acme.account)
+        totals, before = reconciled(Merchant.objects.get(id=acme.id), **around_now())
+        assert totals["usd"].fees is None
+        assert before["usd"].differences == {"Not yet reported by Stripe": -19_000}
+
+        totals, after = reconciled(sync(acme), **around_now())
+
+        usd, rows = totals["usd"], exported(acme)
+        assert (usd.gross, usd.refunds, usd.disputes) == (23_000, 500, 3500)
+        assert (usd.authorised, usd.pending_refunds, usd.payouts) == (3500, 300, payout["amount"])
+        assert (usd.fees, usd.fees_complete) == (sum(Decimal(r["fee"]) for r in rows) * 100, True)
+        assert after["usd"].differences == {reconcile_totals.PENDING_REFUNDS: -300}
+        assert after["usd"].movements_net == sum(Decimal(row["net"]) for row in rows) * 100
+        assert Order.objects.filter(merchant=acme.id, captured_at__gte=F("created_at")).count() == 1
+
+    def test_names_every_other_difference(self):
+        merchant = a_merchant()
+        sold(merchant, june(2), payment_handler="paypal")
+        sold(merchant, june(3), currency="eur", payment_reference=f"pi_{merchant.id}")
+        sold(merchant, june(25))
+        read_until(merchant, june(20))
+        for number, facts in enumerate(
+            [
+                {"payment": f"pi_{merchant.id}", "gross": 3800},
+                {"payment": "pi_of_another_system", "gross": 900},
+                {"kind": "other", "gross": -100, "fee": 0},
+                {"kind": "fee", "gross": -200, "fee": 0},
+            ]
+        ):
+            a_balance_transaction(merchant=merchant, reference=number, made_at=june(3), **facts)
+
+        totals, found = reconciled(merchant, **JUNE)
+
+        assert (totals["usd"].fees, totals["usd"].fees_complete) == (462, False)
+        assert found["usd"].differences == {
+            "Processed by PayPal, which does not report money movements": -3500,
+            "Not yet reported by Stripe": -3500,
+            "Converted from EUR": 3800,
+            reconcile_totals.WITHOUT_ORDER: 900,
+            reconcile_totals.ADJUSTMENTS: -100,
+        }
+        assert found["eur"].differences == {"Settled in another currency": -3500}
+
+
+class TestAPayoutsRows:
+    def sums(self, shop):
+        sync(shop)
+        sums = Counter()
+        for row in exported(shop):
+            sums[row["payout"]] += Decimal(row["net"]) * 100
+        return {payout: amount for payout, amount in sums.items() if amount}
+
+    def test_sum_to_what_reached_the_bank(self, acme, stripe):
+        def sell(amount):
+            acme.bought(line_items=[{"sku": "A", "name": "A", "quantity": 1, "unit_amount": amount}])
+
+        sell(10_020)
+        [failed] = stripe.pay_out(acme.account)
+        assert self.sums(acme) == {failed["id"]: 9700}
+        stripe.return_payout(failed["id"])
+        assert self.sums(acme) == {"": 9700}
+        sell(4974)
+        [second] = stripe.pay_out(acme.account)
+        assert self.sums(acme) == {second["id"]: 14_500}
+
+        stripe.return_payout(second["id"], "canceled")
+        [manual] = stripe.pay_out(acme.account, amount=2000)
+        [third] = stripe.pay_out(acme.account)
+
+        assert self.sums(acme) == {manual["id"]: 2000, third["id"]: 12_500}
+        totals, found = reconciled(Merchant.objects.get(id=acme.id), **around_now())
+        assert (totals["usd"].payouts, found["usd"].differences) == (14_500, {})
