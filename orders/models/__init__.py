@@ -9,6 +9,7 @@ from orders.models.checkouts import CheckoutSession
 from orders.models.comments import Comment
 from orders.models.comparison_runs import ComparisonRun
 from orders.models.confirmations import ConfirmationIntent
+from orders.models.daily_rollups import DailyRollup
 from orders.models.external_movements import ExternalMovement
 from orders.models.findings import AnomalyRun, Finding
 from orders.models.intended_repeats import IntendedRepeat
@@ -48,6 +49,7 @@ __all__ = [
     "Comment",
     "ComparisonRun",
     "ConfirmationIntent",
+    "DailyRollup",
     "DiscountCode",
     "ExternalMovement",
     "Finding",

@@ -373,6 +373,16 @@ class Operation(ConcurrentTransitionMixin, models.Model):
                 condition=Q(type="refund") & (Q(reversed_at__isnull=False) | Q(status="failed")),
                 name="refunds_that_failed",
             ),
+            models.Index(
+                fields=["merchant", "submitted_at"],
+                condition=Q(type="refund", status="succeeded"),
+                name="refunds_by_time",
+            ),
+            models.Index(
+                fields=["merchant", "reversed_at"],
+                condition=Q(reversed_at__isnull=False),
+                name="refunds_by_reversal_time",
+            ),
         ]
 
     def __str__(self) -> str:

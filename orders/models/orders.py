@@ -153,6 +153,8 @@ class Order(ConcurrentTransitionMixin, models.Model):
         db_index=False,
         db_constraint=False,
     )
+    # When an authorised payment was captured; null if it was captured at once, or not at all.
+    captured_at = models.DateTimeField(null=True)
     created_at = models.DateTimeField(db_default=Now())
     updated_at = models.DateTimeField(db_default=Now())
 
@@ -312,6 +314,18 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 fields=["merchant"],
                 condition=~Q(fraud_warning="") & Q(status__in=["created", "confirmed"]),
                 name="orders_with_fraud_warnings",
+            ),
+            # For `orders.reports.ledger`. A payment that is captured at once is in neither.
+            models.Index(
+                fields=["merchant", "captured_at"],
+                condition=Q(captured_at__isnull=False),
+                name="orders_by_capture_time",
+            ),
+            models.Index(
+                fields=["merchant", "created_at"],
+                include=["currency", "payment_handler", "amount_total"],
+                condition=Q(payment_status="authorized"),
+                name="authorised_amounts",
             ),
             # Oldest first, at all merchants.
             models.Index(

@@ -17,7 +17,14 @@ from orders.core import audit_lines
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
 from orders.core.transitions import ends_refunded, preconditions, step
-from orders.models import CheckoutSession, DailyRollup, ExternalMovement, Operation, Order, OrphanCharge
+from orders.models import (
+    CheckoutSession,
+    DailyRollup,
+    ExternalMovement,
+    Operation,
+    Order,
+    OrphanCharge,
+)
 from orders.models.orders import all_money_is_back, is_in_stock
 from orders.payments import stock
 from orders.payments.reservations import follow_order

@@ -190,7 +190,9 @@ def operation_rows(
     ours = (row for portion in portions(rows, NEWEST_FIRST) for row in portion)
     for row in heapq.merge(ours, external, key=attrgetter("created_at"), reverse=True):
         values = {"source": "sarvex" if row.id else "provider"}
-        yield _cells(row, OPERATION_COLUMNS, spelling, values | (REVERSED if row.reversed_at else {}))
+        yield _cells(
+            row, OPERATION_COLUMNS, spelling, values | (REVERSED if row.reversed_at else {})
+        )
 
 
 def mutation_rows(

@@ -162,12 +162,19 @@ def _both_payouts(row: BalanceTransaction) -> list[BalanceTransaction]:
     """
     origin, destination = copy(row), copy(row)
     origin.payout = row.source
-    origin.gross, origin.fee, origin.fee_tax, origin.net = -row.gross, -row.fee, -row.fee_tax, -row.net
+    origin.gross, origin.fee, origin.fee_tax, origin.net = (
+        -row.gross,
+        -row.fee,
+        -row.fee_tax,
+        -row.net,
+    )
     destination.payout = "" if row.payout == row.source else row.payout
     return [origin, destination]
 
 
-def _line(row: BalanceTransaction, order: Order | None, tax: int | None, spelling: Spelling) -> list[str]:
+def _line(
+    row: BalanceTransaction, order: Order | None, tax: int | None, spelling: Spelling
+) -> list[str]:
     return [
         spelling.time(row.made_at),
         row.kind,

@@ -160,7 +160,9 @@ async def pay_out(command: Command) -> Any:
     """Pay out what is on an `account`'s balance, or manually an `amount` in a `currency`."""
     account = command.accounts.of(str(command.body["account"]))
     if amount := command.body.get("amount"):
-        payouts = [balance.pay_out_manually(account, int(amount), command.text("currency") or "usd")]
+        payouts = [
+            balance.pay_out_manually(account, int(amount), command.text("currency") or "usd")
+        ]
     else:
         payouts = balance.pay_out(account)
     command.world.commit(account)

@@ -8,9 +8,8 @@ from decimal import Decimal
 import pytest
 
 from orders.reports.sales_tax import tax_shares
-from tests.orders.api.payments import payment_of
+from tests.orders.api.payments import payment_of, stripe_client
 from tests.orders.people.test_exports import lines, taken
-from tests.orders.reconciliation.test_provider_facts import capture_more
 from tests.people import staff_of
 from tests.shop import open_shop
 
@@ -52,7 +51,7 @@ def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme,
     acme.ask(ours, "capture")
     stripe.end_refund(acme.ask(paid, "refund", {"amount": 700}).json()["reference"], "failed")
     stripe.dashboard_refund(payment_of(acme, paid), 500, account=acme.account)
-    capture_more(acme, stripe, captured)
+    stripe_client(acme, stripe).v1.payment_intents.capture(payment_of(acme, captured))
     stripe.expire(payment_of(acme, expired))
     acme.hear_all(stripe)
 

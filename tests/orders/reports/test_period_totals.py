@@ -51,7 +51,9 @@ def read_until(merchant, at):
 def reconciled(merchant, **days):
     period = read_period(merchant, **days)
     totals = totals_of(period)
-    return {each.currency: each.total for each in totals}, reconcile_totals.reconcile(period, totals)
+    return {each.currency: each.total for each in totals}, reconcile_totals.reconcile(
+        period, totals
+    )
 
 
 def around_now():
@@ -90,7 +92,11 @@ class TestRollups:
         refund(order, 500, june(30))
         read_until(merchant, june(20, 1))
 
-        for zone, now in [("America/New_York", june(10)), ("America/New_York", JULY), ("UTC", JULY)]:
+        for zone, now in [
+            ("America/New_York", june(10)),
+            ("America/New_York", JULY),
+            ("UTC", JULY),
+        ]:
             merchant.time_zone = zone
             before = period_totals(merchant, **JUNE), reconciled(merchant, **JUNE)
             roll_up(merchant, now=now)
@@ -121,7 +127,11 @@ class TestTheReconciliation:
         stripe.dashboard_refund(payment_of(acme, outside), 500, account=acme.account)
         disputes = [
             stripe.dispute(payment_of(acme, order_id), reason=reason, account=acme.account)["id"]
-            for order_id, reason in [(disputed, "fraudulent"), (won, "fraudulent"), (asked, "inquiry")]
+            for order_id, reason in [
+                (disputed, "fraudulent"),
+                (won, "fraudulent"),
+                (asked, "inquiry"),
+            ]
         ]
         acme.hear_all(stripe)
         stripe.move_dispute(disputes[1], "won")
@@ -181,7 +191,9 @@ class TestAPayoutsRows:
 
     def test_sum_to_what_reached_the_bank(self, acme, stripe):
         def sell(amount):
-            acme.bought(line_items=[{"sku": "A", "name": "A", "quantity": 1, "unit_amount": amount}])
+            acme.bought(
+                line_items=[{"sku": "A", "name": "A", "quantity": 1, "unit_amount": amount}]
+            )
 
         sell(10_020)
         [failed] = stripe.pay_out(acme.account)
