@@ -137,7 +137,7 @@ def purchase_cells(
 
 def _without_order(purchase: ListedPurchase) -> SimpleNamespace:
     """Return the attributes of an order for a purchase that has none."""
-    checkout, charge = purchase.checkout, getattr(purchase, "charge", None)
+    checkout, charge = purchase.checkout, purchase.charge
     blank = {
         attribute: 0 if attribute.startswith("amount") else ""
         for attribute in ORDER_COLUMNS.values()

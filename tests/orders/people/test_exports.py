@@ -110,9 +110,9 @@ class TestAFile:
     @pytest.mark.parametrize(
         ("days", "words"),
         [
-            ({"since": "2026-06-02", "until": "2026-06-01"}, "before the first one"),
-            ({"since": "2026-06-02"}, "Choose a day."),
-            ({"until": "2026-06-02"}, "Choose a day."),
+            ({"since": "2026-06-02", "until": "2026-06-01"}, "before the start date"),
+            ({"since": "2026-06-02"}, "Enter both dates."),
+            ({"until": "2026-06-02"}, "Enter both dates."),
             ({"since": "0001-01-01", "until": "9999-12-31"}, "2999"),
         ],
     )

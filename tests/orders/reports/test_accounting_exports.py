@@ -36,7 +36,7 @@ def test_tax_follows_the_money_that_is_kept(total, tax, amounts, shares):
 @pytest.mark.parametrize(("currency", "half"), [("usd", "2.00"), ("jpy", "200")])
 def test_tax_of_a_sale_refunded_in_halves_sums_to_zero(acme, stripe, currency, half):
     item = {"sku": "A", "name": "A", "quantity": 1, "unit_amount": 2000}
-    order_id = acme.bought(line_items=[item], tax_amount=400, currency=currency)
+    order_id = acme.bought(line_items=[item], shipping_amount=0, tax_amount=400, currency=currency)
     acme.ask(order_id, "refund", {"amount": 1200})
     acme.refund_at_the_desk(stripe, order_id, 1200)
 
@@ -73,7 +73,7 @@ def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme,
     assert listed == [row for row in rows if row["type"] == "refund"]
 
 
-def test_orders_end_with_address_items_and_a_spreadsheet_date():
+def test_orders_end_with_address_items_and_a_spreadsheet_date(stripe):
     shop = open_shop("tokyo", time_zone="Asia/Tokyo")
     address = {"line1": "=1+1", "postal_code": "02134", "country": "US", "phone": "+1 617 555 0100"}
     items = [

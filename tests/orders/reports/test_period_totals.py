@@ -192,7 +192,8 @@ class TestAPayoutsRows:
     def test_sum_to_what_reached_the_bank(self, acme, stripe):
         def sell(amount):
             acme.bought(
-                line_items=[{"sku": "A", "name": "A", "quantity": 1, "unit_amount": amount}]
+                shipping_amount=0,
+                line_items=[{"sku": "A", "name": "A", "quantity": 1, "unit_amount": amount}],
             )
 
         sell(10_020)
