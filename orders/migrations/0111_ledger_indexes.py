@@ -74,7 +74,7 @@ INDEXES = {
 
 class Migration(migrations.Migration):
     atomic = False
-    dependencies = [("orders", "0108_daily_rollups")]
+    dependencies = [("orders", "0110_daily_rollups")]
     operations = [
         migrations.RunPython(backfill, migrations.RunPython.noop),
         *(

@@ -23,7 +23,7 @@ SOURCES = ["payments", "captures", "refunds", "balance"]
 
 
 class Migration(migrations.Migration):
-    dependencies = [("orders", "0107_shipping_corrections")]
+    dependencies = [("orders", "0109_buyer_and_mismatch_indexes")]
     operations = [
         migrations.AddField("order", "captured_at", models.DateTimeField(null=True)),
         migrations.AddField("externalmovement", "made_at", models.DateTimeField(null=True)),
