@@ -17,6 +17,7 @@ from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.read_balances import read_what_is_due
 from orders.reconciliation.receive_event import take_up_due_events
 from orders.reconciliation.store_schedule import reconcile_due_stores
+from orders.reports.attempt_rollups import roll_up_due
 from orders.reports.rollups import roll_up
 from orders.search.index_orders import index_orders
 
@@ -64,6 +65,12 @@ def read_balances() -> None:
     """
     for merchant in read_what_is_due(at_most=A_WHILE):
         roll_up(merchant, now=timezone.now())
+
+
+@shared_task(name="orders.roll_up_attempts", ignore_result=True)
+def roll_up_attempts() -> None:
+    """Count the payment attempts and retries of past days for the dashboard."""
+    roll_up_due(now=timezone.now(), at_most=A_WHILE)
 
 
 @shared_task(name="orders.watch_anomalies", ignore_result=True)

@@ -229,6 +229,7 @@ CELERY_BEAT_SCHEDULE = {
     # These two only poll; orders/reconciliation/schedule.py decides when work is due.
     "compare with the providers": {"task": "orders.reconcile_providers", "schedule": 30.0},
     "read the balances": {"task": "orders.read_balances", "schedule": 60.0},
+    "roll up payment attempts": {"task": "orders.roll_up_attempts", "schedule": 60.0},
     "reconcile stores": {"task": "orders.reconcile_stores", "schedule": 30.0},
     "write down the anomalies": {
         "task": "orders.watch_anomalies",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from orders.models.attempt_rollups import AttemptRollup, AttemptRollupCursor
 from orders.models.balance_transactions import BalanceReading, BalanceTransaction
 from orders.models.cards import Card, CardAuthorization, CardTransaction
 from orders.models.catalogue import DiscountCode, Product, ProductImport, ShippingOption, TaxRate
@@ -39,6 +40,8 @@ from orders.models.webhooks import WebhookAttempt, WebhookDelivery, WebhookEndpo
 __all__ = [
     "AnomalyRun",
     "ApiKey",
+    "AttemptRollup",
+    "AttemptRollupCursor",
     "BalanceReading",
     "BalanceTransaction",
     "Beneficiary",

@@ -45,6 +45,7 @@ class TestQueues:
             "orders.watch_anomalies": "long",
             "orders.index_orders": "long",
             "orders.read_balances": "long",
+            "orders.roll_up_attempts": "long",
             "orders.prune": "long",
         }
 

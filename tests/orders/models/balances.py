@@ -6,7 +6,14 @@ from typing import Any
 
 from django.utils import timezone
 
-from orders.models import BalanceReading, BalanceTransaction, DailyRollup, Merchant
+from orders.models import (
+    AttemptRollup,
+    AttemptRollupCursor,
+    BalanceReading,
+    BalanceTransaction,
+    DailyRollup,
+    Merchant,
+)
 from tests.audit.rules import Violation
 from tests.orders.models.rows import a_merchant
 
@@ -56,8 +63,24 @@ def rolled_up_twice() -> None:
         DailyRollup.objects.create(count=1, amount=1, fee=0, **day)
 
 
+def attempts_counted_twice() -> None:
+    period = {"merchant": a_merchant(), "begins_at": NOW, "currency": "usd"}
+    for _ in range(2):
+        AttemptRollup.objects.create(succeeded=1, declined=0, retries=0, **period)
+
+
+def two_attempt_cursors() -> None:
+    merchant = a_merchant()
+    for _ in range(2):
+        AttemptRollupCursor.objects.create(merchant=merchant, rolled_until=NOW)
+
+
 STAND = "balance_transactions_stand"
 VIOLATIONS = [
+    Violation(
+        "one_attempt_rollup_per_period_and_currency", "counted twice", attempts_counted_twice
+    ),
+    Violation("one_attempt_cursor_per_merchant", "a second cursor", two_attempt_cursors),
     Violation("one_rollup_per_day_and_kind", "a day summed twice", rolled_up_twice),
     Violation("one_row_per_balance_transaction", "one written twice", the_same_twice),
     Violation(STAND, "another amount", lambda: changed_later(gross=1)),

@@ -1,0 +1,60 @@
+"""Precomputed counts of payment attempts and retries, for the dashboard."""
+
+from __future__ import annotations
+
+from django.db import models
+
+from orders.models.merchants import Merchant
+
+
+class AttemptRollup(models.Model):
+    """A merchant's counts in one currency for the quarter of an hour from `begins_at`.
+
+    Every time zone's days consist of whole quarter hours, so a merchant can change its zone.
+    Rows never change.
+    """
+
+    id = models.BigAutoField(primary_key=True)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.CASCADE, related_name="+", db_index=False
+    )
+    begins_at = models.DateTimeField()
+    currency = models.CharField(max_length=3)
+    succeeded = models.PositiveIntegerField()
+    declined = models.PositiveIntegerField()
+    retries = models.PositiveIntegerField()
+    # The ids of the charges that had no outcome yet. Readers look them up.
+    unfinished = models.JSONField(null=True)
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(
+                fields=["merchant", "begins_at", "currency"],
+                name="one_attempt_rollup_per_period_and_currency",
+            ),
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.merchant_id} {self.begins_at} {self.currency}"
+
+
+class AttemptRollupCursor(models.Model):
+    """Everything before `rolled_until` is in a merchant's rollups.
+
+    The request log before `retries_since` was past its retention when it was counted.
+    """
+
+    id = models.BigAutoField(primary_key=True)
+    merchant = models.ForeignKey(
+        Merchant, on_delete=models.CASCADE, related_name="+", db_index=False
+    )
+    rolled_until = models.DateTimeField()
+    retries_since = models.DateTimeField(null=True)
+
+    class Meta:
+        constraints = [
+            models.UniqueConstraint(fields=["merchant"], name="one_attempt_cursor_per_merchant"),
+        ]
+
+    def __str__(self) -> str:
+        return f"{self.merchant_id} until {self.rolled_until}"

@@ -1,0 +1,32 @@
+"""Which charges count as declined, and which logged requests as retries of a payment."""
+
+from __future__ import annotations
+
+from django.db.models import Q
+
+from orders.base.inline import Inline
+from orders.core.checkouts import COMPLETING
+from orders.handlers.base import BY_HAND, Result
+from orders.models import Operation
+
+# Conditions on `Operation`. A charge that was never sent, or was settled by hand, got no decline.
+IS_CHARGE = Q(type=Inline(Operation.Type.CHARGE))
+IS_DECLINED = Q(status=Inline(Operation.Status.FAILED)) & ~Q(
+    error_code__in=[Result.NOT_SENT.value, BY_HAND]
+)
+# A condition on `Arrival`: a repeated request to pay, for which nothing was sent to the provider.
+IS_RETRY = Q(
+    route=COMPLETING,
+    outcome__in=[
+        # Under the same idempotency key.
+        "replayed",
+        "waited",
+        "in_progress",
+        "indeterminate",
+        "taken_up",
+        # Under a new one.
+        "refused:checkout_already_completed",
+        "refused:checkout_in_progress",
+        "refused:merchant_order_already_paid",
+    ],
+)
