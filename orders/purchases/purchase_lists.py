@@ -21,8 +21,9 @@ from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.purchases.purchase_dates import DateFilter
 from orders.purchases.purchase_facts import checkout_has_state
 from orders.purchases.work_queues import FEW, WorkQueue, orders_in, restoring_merchants
+from orders.search.merchant_scope import owned_by
 from orders.search.order_lists import NEWEST_FIRST, Count
-from orders.search.text_matches import matching
+from orders.search.text_matches import Matches, Scope, Selection, purchase_matches
 
 OLDEST_FIRST = ("created_at", "id")
 # Tries to pay that led to no order, each kind by an index that holds nothing else.
@@ -52,6 +53,7 @@ KINDS_OF: dict[Sign, tuple[Q, ...]] = {
 
 
 EVERY_ORDER = Q()
+MAX_RARE_ORDERS = 1_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,7 +63,7 @@ class PurchaseFilters:
     `merchants` are whose purchases it shows, None for everybody's. `orders` is a condition that
     only orders can meet; with one, tries without an order are left out. `without_order` leaves out
     the orders instead, and names the states that the rest must be in. With `date`, the times are
-    those of that event, not of the purchase.
+    those of that event, not of the purchase. `matches` is set by `resolved`.
     """
 
     merchants: Sequence[str] | None
@@ -78,6 +80,7 @@ class PurchaseFilters:
     orders: Q = EVERY_ORDER
     without_order: tuple[Sign, ...] = ()
     date: DateFilter | None = None
+    matches: Matches | None = None
 
     @property
     def signs(self) -> tuple[Sign, ...]:
@@ -155,10 +158,25 @@ def count_purchases(filters: PurchaseFilters, *, at_most: int) -> Count:
     return Count(number, True)
 
 
+def resolved(filters: PurchaseFilters) -> PurchaseFilters:
+    """Return the filters with their look-ups done, so that a page and its count share them."""
+    if filters.text and filters.matches is None:
+        _, matches = purchase_matches(filters.text, Scope.of(filters.merchants, filters.time_zone))
+        filters = replace(filters, matches=matches)
+    if len(filters.orders) > 1:
+        # Two common statuses can be rare together. PostgreSQL would scan all orders by time.
+        rows = Order.objects.filter(owned_by(filters.merchants), filters.orders).order_by()
+        ids = frozenset(rows.values_list("pk", flat=True)[: MAX_RARE_ORDERS + 1])
+        if len(ids) <= MAX_RARE_ORDERS:
+            filters = replace(filters, orders=Selection(ids).condition)
+    return filters
+
+
 def purchase_queries(filters: PurchaseFilters) -> list[QuerySet[Any]]:
     """Return queries whose rows are the purchases: orders, charges and checkouts."""
     if filters.is_contradictory:
         return []
+    filters = resolved(filters)
     if filters.date:
         had_event = filters.date.condition(filters.since, filters.before, filters.merchants)
         queries = purchase_queries(replace(filters, date=None, since=None, before=None))
@@ -205,10 +223,8 @@ def _orders(filters: PurchaseFilters) -> QuerySet[Order]:
     rows = _narrowed(Order.objects.filter(filters.orders), filters, amount="amount_total")
     if filters.signs:
         rows = orders_in(rows, filters.signs, merchants=filters.merchants)
-    if filters.text:
-        rows = matching(
-            rows, filters.text, merchants=filters.merchants, time_zone=filters.time_zone
-        )
+    if filters.matches is not None:
+        rows = rows.filter(filters.matches.orders.condition)
     return rows.select_related("checkout", "merchant")
 
 
@@ -225,10 +241,8 @@ def _of_checkouts(ids: list[str], filters: PurchaseFilters) -> list[QuerySet[Any
     )  # free orders
     if filters.orders or filters.signs:
         return [orders, *tries]
-    if filters.text:
-        untried = matching(
-            untried, filters.text, merchants=filters.merchants, time_zone=filters.time_zone
-        )
+    if filters.matches is not None:
+        untried = untried.filter(filters.matches.checkouts.condition)
     return [orders, *tries, _narrowed(untried, filters, amount="amount_total")]
 
 
@@ -251,10 +265,8 @@ def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
         tries = tries.filter(CONTRADICTED | WITHOUT_ORDER)
     orders = Order.objects.filter(checkout=OuterRef("pk"))
     rows = CheckoutSession.objects.filter(~Exists(tries), ~Exists(orders), pk__in=ids)
-    if filters.text:
-        rows = matching(
-            rows, filters.text, merchants=filters.merchants, time_zone=filters.time_zone
-        )
+    if filters.matches is not None:
+        rows = rows.filter(filters.matches.checkouts.condition)
     return [_narrowed(rows, filters, amount="amount_total")]
 
 
@@ -264,11 +276,8 @@ def _tries(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
         return []
     charges = Operation.objects.filter(type=Inline("charge"))
     charges = _narrowed(charges, filters, amount="amount").select_related("checkout", "merchant")
-    checkouts = CheckoutSession.objects.all()
-    if filters.text:
-        found = matching(
-            checkouts, filters.text, merchants=filters.merchants, time_zone=filters.time_zone
-        )
+    if filters.matches is not None:
+        found = CheckoutSession.objects.filter(filters.matches.checkouts.condition)
         charges = charges.filter(checkout__in=found)
     if Sign.RESTORING in filters.signs:
         charges = charges.filter(merchant__in=restoring_merchants())

@@ -164,7 +164,6 @@ def orders_in(
     signs = [sign for sign in signs if sign in ORDER_SIGNS]
     if not signs:
         return rows.none()
-    condition = reduce(or_, [has_state(sign) for sign in signs])
     if all(sign in RARE for sign in signs):
         first, *others = [
             _of(candidates, merchants).order_by()[: FEW + 1]
@@ -172,9 +171,11 @@ def orders_in(
             for candidates in find()
         ]
         ids = {pk for (pk,) in (first.union(*others, all=True) if others else first)}
+        if not ids:
+            return rows.none()
         if len(ids) <= FEW:
             rows = rows.filter(pk__in=sorted(ids))
-    return rows.filter(condition)
+    return rows.filter(reduce(or_, [has_state(sign) for sign in signs]))
 
 
 def _likely_duplicates(merchants: Sequence[str] | None, is_staff: bool) -> set[str]:

@@ -118,11 +118,11 @@ def named_by(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = 
     spellings = sorted(
         {each for name in (text, *order_numbers) for each in (name, name.upper(), name.lower())}
     )
-    orders = Order.objects.filter(owned_by(merchants), merchant_order_id__in=spellings)
+    orders = Order.objects.filter(probing(merchants), merchant_order_id__in=spellings)
     matches.order_ids.update(orders.values_list("id", flat=True)[:MOST])
     checkout_ids = {checkout.id for checkout in matches.checkouts}
     checkouts = CheckoutSession.objects.filter(
-        In(MerchantOrderId("metadata"), spellings), owned_by(merchants)
+        In(MerchantOrderId("metadata"), spellings), probing(merchants)
     )
     matches.checkouts.extend(
         row for row in _unsettled_first(checkouts) if row.id not in checkout_ids

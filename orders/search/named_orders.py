@@ -11,6 +11,7 @@ from django.db.models.functions import Right
 
 from orders.base.inline import Inline
 from orders.models import Order
+from orders.search.merchant_scope import owned_by, probing
 
 ORDER_ID = re.compile(r"[0-9a-f]{24}")
 END_OF_ID = re.compile(r"[0-9a-f]{6,23}")
@@ -25,14 +26,14 @@ def orders_by_name(
     of the id is enough.
     """
     wanted = {name for name in names if name}
-    rows = Order.objects.select_related("merchant", "checkout")
-    if merchants is not None:
-        rows = rows.filter(merchant__in=merchants)
+    rows = Order.objects.select_related("merchant", "checkout").filter(owned_by(merchants))
     ids = {name.lower(): name for name in wanted if ORDER_ID.fullmatch(name.lower())}
     found: dict[str, list[Order]] = defaultdict(list)
     for order in rows.filter(pk__in=sorted(ids)):
         found[ids[order.id]].append(order)
-    for order in rows.filter(merchant_order_id__in=sorted(wanted - found.keys())):
+    for order in rows.filter(
+        probing(merchants), merchant_order_id__in=sorted(wanted - found.keys())
+    ):
         found[str(order.merchant_order_id)].append(order)
     ends = {
         name.lower(): name for name in wanted - found.keys() if END_OF_ID.fullmatch(name.lower())

@@ -15,14 +15,15 @@ from operator import or_
 from typing import TypeVar
 from zoneinfo import ZoneInfo
 
-from django.db.models import BooleanField, F, Field, Func, Q, QuerySet
+from django.contrib.postgres.fields import ArrayField
+from django.db.models import BooleanField, F, Field, Func, Q, QuerySet, TextField, Value
 from django.utils import timezone
 
 from orders.base.id_formats import ADDRESS, LONGEST, looks_like_an_id, unquoted
 from orders.base.inline import Inline
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order
 from orders.search.lookups import Named, checkouts_of_buyer, has_email
-from orders.search.merchant_scope import Merchants, owned_by, probing
+from orders.search.merchant_scope import IsAnyOf, Merchants, owned_by, probing
 from orders.search.parse import Reading, readings
 from orders.search.references import find_named
 from orders.search.searchable_fields import total_mark
@@ -52,8 +53,10 @@ class Selection:
     @property
     def condition(self) -> Q:
         """The condition that a row is one of them."""
-        by_id = [Q(pk__in=sorted(self.ids))] if self.ids or not self.conditions else []
-        return reduce(or_, [*by_id, *self.conditions])
+        # One array parameter: Django takes longer over thousands of parameters than PostgreSQL.
+        ids = Value(sorted(self.ids), output_field=ArrayField(TextField()))
+        by_id = Q(IsAnyOf(F("pk"), ids)) if self.ids else Q(pk__in=[])
+        return reduce(or_, self.conditions, by_id)
 
 
 NOTHING = Selection()
@@ -120,10 +123,7 @@ def matching(
     A checkout is found by its order, too. `merchants` says whose the rows are, None that they may
     be anybody's; it never widens what `rows` may hold.
     """
-    text, whose = unquoted(text.replace("\0", "")), Scope.of(merchants, time_zone)
-    if not text or len(text) > LONGEST:
-        return rows.none()
-    _, matches = purchase_matches(text, whose)
+    _, matches = purchase_matches(text, Scope.of(merchants, time_zone))
     orders = matches.orders.condition
     if rows.model is Order:
         return rows.filter(orders)
@@ -133,6 +133,9 @@ def matching(
 
 def purchase_matches(text: str, scope: Scope) -> tuple[Named, Matches]:
     """Return what has the text as an id, and all purchases that the text finds, those included."""
+    text = unquoted(text.replace("\0", ""))
+    if not text or len(text) > LONGEST:
+        return Named(), NO_MATCHES
     named, is_labelled = find_named(text, merchants=scope.limit)
     is_id = is_labelled or looks_like_an_id(text)
     matches = NO_MATCHES if is_id else text_matches(text, scope, now=timezone.now())
@@ -191,6 +194,8 @@ def _of_readings(
         orders |= _selected(Order, by_total & days & has_words)
         if reading.amounts:
             orders |= _selected(Order, _moved_amount(reading, scope) & has_words)
+            in_error = Q(pk__in=_charged_in_error(reading, scope).values("checkout"))
+            checkouts |= _selected(CheckoutSession, in_error & has_words & WITHOUT_ORDER)
         # No index has the totals of checkouts, but their words do.
         totals = " | ".join([f"'{total_mark(amount)}'" for amount in reading.amounts])
         has_words &= Q(HasWords(totals)) if totals else Q()
@@ -214,7 +219,7 @@ def _on_days(reading: Reading, scope: Scope, *fields: str) -> Q:
 
 
 def _moved_amount(reading: Reading, scope: Scope) -> Q:
-    """Return the condition that an order has a refund, capture or dispute of the amount.
+    """Return the condition that the amount was captured, refunded, disputed or charged in error.
 
     A day may be that movement's or the order's.
     """
@@ -223,7 +228,14 @@ def _moved_amount(reading: Reading, scope: Scope) -> Q:
     types = [Inline(Operation.Type.CAPTURE), Inline(Operation.Type.REFUND)]
     ours = Operation.objects.filter(condition, type__in=types).values("order")
     external = ExternalMovement.objects.filter(condition).values("order")
-    return Q(pk__in=ours.union(external, all=True))
+    in_error = _charged_in_error(reading, scope).values("checkout__orders")
+    return Q(pk__in=ours.union(external, in_error, all=True))
+
+
+def _charged_in_error(reading: Reading, scope: Scope) -> QuerySet[Operation]:
+    """Return the charges for which the provider took the amount instead of the checkout's total."""
+    amount = _has_amount(reading, "mismatch_amount", "mismatch_currency")
+    return Operation.objects.filter(owned_by(scope.limit), amount, _on_days(reading, scope))
 
 
 def _selected(model: type[Order | CheckoutSession], condition: Q) -> Selection:

@@ -13,7 +13,7 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
 from orders.core.money import money_position
-from orders.core.purchase_signs import IN_DOUBT, NOTHING_TAKEN
+from orders.core.purchase_signs import IN_DOUBT
 from orders.core.purchase_words import DECLINED
 from orders.currencies import format_amount
 from orders.people.purchases.purchase_named import purchase_named
@@ -43,7 +43,7 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "purchase": purchase,
         "rows": rows_of(purchases, viewer),
         "sums": _sums(purchases),
-        "is_nothing_taken": all(each.state.code in NOTHING_TAKEN for each in purchases),
+        "is_nothing_taken": all(each.state.is_nothing_taken for each in purchases),
         "doubts": [each.state for each in purchases if each.state.code in IN_DOUBT],
         "refused": sum(each.state.word == DECLINED for each in purchases),
         "purchase_address": viewer.address("purchase", purchase_id=purchase.id),

@@ -23,6 +23,7 @@ from orders.purchases.purchase_lists import (
     PurchaseFilters,
     count_purchases,
     purchases_page,
+    resolved,
 )
 from orders.search.order_lists import NEWEST_FIRST
 
@@ -43,8 +44,8 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     }
     if not form.is_valid():
         return viewer.page(request, "people/purchases.html", context, section="orders")
-    filters = form.purchase_filters()
     with one_moment(), planned_for_a_page():
+        filters = resolved(form.purchase_filters())
         shown, links = _page_beside(filters, request)
         rows = purchase_rows(shown, viewer)
         context |= {

@@ -194,6 +194,10 @@ def searches(order: Order) -> dict[str, str]:
         "event of ours": f"evt_{order.operations.get(type='charge').id[3:]}",
         "merchant": order.merchant_id,
         "API key": "svx_agent_00000000",
+        "phone number": "07700 900123",
+        "labelled order number": "order 1002",
+        "refund's amount": f"{refund.amount / 100:.2f} dollars",
+        "bank reference": "74" + "0" * 21,
         "nothing": "nobody-has-this",
     }
 
@@ -227,6 +231,10 @@ def questions(shop: Shop) -> dict[str, Callable[[], Any]]:
     for merchants in ([shop.id], None):
         of = "" if merchants else " everywhere"
         add_purchases(asked, f"purchases{of}", PurchaseFilters(merchants=merchants))
+        by_name = PurchaseFilters(merchants=merchants, text=order.buyer["name"])
+        add_purchases(asked, f"purchases by name{of}", by_name)
+        in_euros = PurchaseFilters(merchants=merchants, currency="eur")
+        add_purchases(asked, f"purchases by currency{of}", in_euros)
         for queue in QUEUES:
             waiting = PurchaseFilters(merchants=merchants, queue=queue)
             add_purchases(asked, f"{queue.name}{of}", waiting, order=OLDEST_FIRST)

@@ -132,6 +132,17 @@ def test_finds_an_order_by_what_its_buyer_says(
     assert search("order 1002", merchants=[acme.id]).is_exact
 
 
+def test_finds_the_amount_that_was_charged_in_error(
+    acme: Shop, rival: Shop, stripe: SandboxControl
+) -> None:
+    checkout = acme.checkout(buyer={"name": "Jane Smith"})
+    acme.complete(checkout, new_key(), "pm_sandbox_wrong_amount")
+
+    for text in ("35.00", "36.00", "smith 36 dollars"):
+        assert found(text, acme) == [checkout], text
+        assert found(text, rival) == [], text
+
+
 def test_a_staff_search_does_not_list_the_merchants(acme: Shop) -> None:
     with CaptureQueriesContext(connection) as queries:
         for text in ("nobody", "order 987654", "9876.54", "nobody@example.com", "pi_nothing"):
