@@ -36,11 +36,19 @@ from orders.api.problems import response_for
 from orders.errors import Refusal
 from orders.pages.errors import file_too_large
 from orders.pages.store.imports import MAX_MEGABYTES, MAX_UPLOAD_SIZE, UPLOAD_ROUTE
+from orders.people.purchases import shipment_forms
 from sarvex.metrics.requests import count_request
 
 log = structlog.get_logger("sarvex.request")
 
 PEOPLE = ("/admin/", "/orders/")
+# Pages that take more than a form's limit: their request size, and the megabytes to tell users.
+_SHIPMENT_LIMITS = (shipment_forms.MAX_REQUEST_SIZE, shipment_forms.MAX_MEGABYTES)
+UPLOADS = {
+    f"/orders/{UPLOAD_ROUTE}": (MAX_UPLOAD_SIZE, MAX_MEGABYTES),
+    "/orders/ship": _SHIPMENT_LIMITS,
+    "/admin/purchases/ship/": _SHIPMENT_LIMITS,
+}
 REQUEST_ID = re.compile(r"[\x21-\x7e]{1,128}")
 TRACEPARENT = re.compile(
     r"(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}"
@@ -182,21 +190,35 @@ class PeopleForms:
     def _read_upload(self, request: HttpRequest) -> HttpResponseBase:
         """Let Django stream the file to disk. It drops a file whose end does not arrive."""
         length = request.META.get("CONTENT_LENGTH") or ""
-        if length.isdecimal() and int(length) > MAX_UPLOAD_SIZE:
-            return file_too_large(request, megabytes=MAX_MEGABYTES)
+        size = int(length) if length.isdecimal() else 0
+        max_size, megabytes = UPLOADS[request.path_info]
+        if size > max_size:
+            return file_too_large(request, megabytes=megabytes)
         connection.close()  # no database connection waits for a slow sender
         try:
-            request.FILES  # noqa: B018 reads the body
+            if request.content_type == "multipart/form-data":
+                request.FILES  # noqa: B018 reads the body
+            else:
+                _read_pasted_file(request, size)
         except OSError as error:
             raise BadRequest("the upload is incomplete") from error
         return self.get_response(request)
 
 
+def _read_pasted_file(request: HttpRequest, size: int) -> None:
+    """Read the body for Django, whose own limit is the same for every URL."""
+    request._body = request.read(size)
+    if len(request._body) < size:
+        raise BadRequest("the form is incomplete")
+
+
 def _is_upload(request: HttpRequest) -> bool:
-    """Whether a signed-in user sends a product file, which may exceed the limit for forms."""
+    """Whether a signed-in user sends a file, which may exceed the limit for forms."""
+    is_file = request.content_type == "multipart/form-data"
+    may_be_pasted = UPLOADS.get(request.path_info) == _SHIPMENT_LIMITS
     return (
-        request.path_info == f"/orders/{UPLOAD_ROUTE}"
-        and request.content_type == "multipart/form-data"
+        request.path_info in UPLOADS
+        and (is_file or may_be_pasted)
         and SESSION_KEY in request.session
     )
 

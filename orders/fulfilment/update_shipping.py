@@ -18,11 +18,11 @@ from orders.core.documents import order_document
 from orders.core.order_rules import InvalidTransition
 from orders.errors import Invalid, Refusal
 from orders.fulfilment.tracking_numbers import refuse_damaged
-from orders.models import Order, ShippingCorrection
+from orders.models import Operation, Order, ShippingCorrection
 from orders.payments import keys
 from orders.payments.keys import Change
 from orders.payments.modify import order_of
-from orders.search.searchable_fields import MAX_SEARCH_LENGTH, order_search
+from orders.search.searchable_fields import order_search
 
 PARCEL_FIELDS = ("carrier", "tracking_number")
 FIELDS = (*PARCEL_FIELDS, "shipping_address")
@@ -95,9 +95,8 @@ def _apply(order: Order, changed: dict[str, Any], origin: Origin) -> Rows:
     previous = {name: getattr(order, name) for name in changed}
     for name, value in changed.items():
         setattr(order, name, value)
-    if order.search is not None and len(order.search) < MAX_SEARCH_LENGTH:
-        # The old terms stay: a buyer may quote the wrong number.
-        order.search = f"{order.search} {order_search(order, None)}"
+    charges = order.operations.filter(type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED)
+    order.search = order_search(order, charges.first())
     # Audit entries can never be edited, so they hold no addresses.
     facts = {
         "changed": list(changed),

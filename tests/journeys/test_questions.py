@@ -168,7 +168,7 @@ class TestADaysWork:
         reader.follow(re.compile("^To ship"))
         reader.press("Ship many…")
         reader.page.get_by_role("textbox", name=re.compile("^Order, tracking number")).fill(lines)
-        reader.press("See what will happen")
+        reader.press("Preview")
         reader.press("Ship 20 orders")
 
         reader.see("20 of 20 shipped")

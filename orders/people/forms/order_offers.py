@@ -10,10 +10,13 @@ from orders.models import Order
 from orders.people.forms.order_steps import Capture, Confirm, OrderStep, Ship, Void
 from orders.people.forms.receipt_step import SendReceipt
 from orders.people.forms.refund_step import Refund
+from orders.people.forms.shipping_step import EditShipping
 from orders.people.viewer import Viewer
 
 # The likeliest first.
-ORDER_STEPS: list[type[OrderStep]] = [Capture, Confirm, Ship, Refund, Void, SendReceipt]
+OFFERED: list[type[OrderStep]] = [Capture, Confirm, Ship, Refund, Void, SendReceipt]
+# The link to edit shipping is beside the address.
+ORDER_STEPS: list[type[OrderStep]] = [*OFFERED, EditShipping]
 
 # What brings an order to its buyer.
 LEADS_ON = {"capture", "confirm", "ship"}
@@ -35,9 +38,9 @@ class Offer:
 
 def steps_for(viewer: Viewer, order: Order) -> list[Offer]:
     """Return what can be done to the order now, the likeliest first, as the viewer may do it."""
-    possible = [step for kind in ORDER_STEPS if not (step := kind(viewer, order)).obstacles()]
+    possible = [step for kind in OFFERED if not (step := kind(viewer, order)).obstacles()]
     allowed = [step for step in possible if step.may()]
-    leading = [step for step in allowed if step.verb in LEADS_ON and not step.notice()]
+    leading = [step for step in allowed if step.verb in LEADS_ON and not order.fraud_warning]
     main = next((step for step in leading if not step.warning()), None)
     offers = [
         Offer(
@@ -56,3 +59,10 @@ def steps_for(viewer: Viewer, order: Order) -> list[Offer]:
         Offer(words=f"{who} can {get_text_list(verbs, 'or')} this.")
         for who, verbs in others.items()
     ]
+
+
+def edit_shipping_url(viewer: Viewer, order: Order | None) -> str:
+    """Return the URL of the Edit shipping form, or "" if the viewer cannot use it."""
+    if order is None or not EditShipping(viewer, order).is_offered():
+        return ""
+    return viewer.address(EditShipping.verb, order_id=order.id)

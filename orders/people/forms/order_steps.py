@@ -6,12 +6,20 @@ from typing import Any
 
 from django import forms
 from django.utils import timezone
+from django.utils.functional import cached_property
 
 from idempotency.answers import Answer, Claim
+from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.core.money import is_settling, money_position
-from orders.core.purchase_warnings import fraud_warning
+from orders.core.purchase_warnings import duplicate_warning, fraud_warning
 from orders.core.transitions import obstacles
-from orders.core.wording import BEING_REFUNDED, difference, provider_name, refund_that_waits
+from orders.core.wording import (
+    BEING_REFUNDED,
+    address_lines,
+    difference,
+    provider_name,
+    refund_that_waits,
+)
 from orders.currencies import decimal_text, format_amount
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order
@@ -19,6 +27,7 @@ from orders.fulfilment.ship_order import ship_order
 from orders.fulfilment.void_order import void_order
 from orders.models import Order
 from orders.people.forms.fields import SeenAmount, amount_on_button
+from orders.people.forms.parcel_form import ParcelForm
 from orders.people.forms.step_forms import AmountForm, StepForm
 from orders.people.forms.steps import Button, Step
 
@@ -31,7 +40,7 @@ WHO_OF_STAFF = {
     "orders.capture_order": "Finance",
     "orders.void_order": "Finance",
 }
-CHECKING = "The reserved money is being captured or released. It is being checked."
+CHECKING = "A capture or void of this payment is in progress. Wait for its result."
 
 
 class OrderStep(Step[Order]):
@@ -74,6 +83,22 @@ class OrderStep(Step[Order]):
             return [CHECKING]
         return obstacles(self.row, self.verb)
 
+    def identity(self) -> list[tuple[str, Any]]:
+        order = self.row
+        return [
+            ("Order", order.merchant_order_id or order.id),
+            *([("Merchant", order.merchant_id)] if self.viewer.is_staff else []),
+            ("Buyer", order.buyer.get("name") or order.buyer.get("email") or "–"),
+        ]
+
+    def shipping_facts(self) -> list[tuple[str, Any]]:
+        order = self.row
+        facts = [
+            ("Ship to", ", ".join(address_lines(order.shipping_address))),
+            ("Shipped with", " ".join(filter(None, [order.carrier, order.tracking_number]))),
+        ]
+        return [(label, value) for label, value in facts if value]
+
     def facts(self) -> list[tuple[str, Any]]:
         """Return which order it is, and where its money is."""
         order, money = self.row, money_position(self.row)
@@ -82,15 +107,13 @@ class OrderStep(Step[Order]):
             ("Captured", money.captured),
             ("Released", money.released),
             ("Refunded", money.refunded),
-            ("Refunds on their way", money.held_by_open_refunds - money.unfunded),
-            ("Refunds delayed", money.unfunded),
+            ("Pending refunds", money.held_by_open_refunds - money.unfunded),
+            ("Delayed refunds", money.unfunded),
             ("Refunds being checked", money.held_by_unknown_refunds),
             ("Disputed", money.disputed),
         ]
         return [
-            ("Order", order.merchant_order_id or order.id),
-            *([("Merchant", order.merchant_id)] if self.viewer.is_staff else []),
-            ("Buyer", order.buyer.get("name") or order.buyer.get("email") or "–"),
+            *self.identity(),
             ("Total", format_amount(order.amount_total, order.currency)),
             *(
                 (words, format_amount(amount, order.currency))
@@ -132,10 +155,10 @@ class Capture(OrderStep):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        then = "is confirmed" if self.row.stock_available else "waits for its goods to be in stock"
+        then = "is confirmed" if self.row.stock_available else "waits until its items are in stock"
         return [
             f"The buyer pays this amount, and the order {then}.",
-            f"If you capture less than {self.money}, the rest is released for good.",
+            f"If you capture less than {self.money}, the rest is released permanently.",
         ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
@@ -151,7 +174,7 @@ class Capture(OrderStep):
     def unknown(self, form_data: dict[str, Any]) -> str:
         """Say that it may have been taken."""
         money = format_amount(form_data.get("amount", self.row.amount_total), self.row.currency)
-        return f"{money} may have been captured; it is being checked. Do not send the goods."
+        return f"{money} may have been captured; it is being checked. Do not ship yet."
 
 
 class Void(OrderStep):
@@ -171,7 +194,7 @@ class Void(OrderStep):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        return ["The buyer pays nothing. A cancelled order cannot be reopened."]
+        return ["The buyer is not charged. A cancelled order cannot be reopened."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return void_order(claim=claim, now=timezone.now())
@@ -182,15 +205,15 @@ class Void(OrderStep):
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         """Say that it may have been released."""
-        return f"{self.money} may have been released; it is being checked. Do not send the goods."
+        return f"{self.money} may have been released; it is being checked. Do not ship."
 
 
 class ConfirmForm(StepForm):
     """Whether goods that were missing are there."""
 
     in_stock = forms.BooleanField(
-        label="The goods are in stock now",
-        error_messages={"required": "An order is confirmed once its goods are in stock."},
+        label="The items are in stock",
+        error_messages={"required": "Confirm the order only when its items are in stock."},
     )
 
     def __init__(self, *args: Any, **named: Any) -> None:
@@ -202,7 +225,7 @@ class Confirm(OrderStep):
     """Stand by the order."""
 
     verb, route, permission = "confirm", "confirm_order", "orders.confirm_order"
-    title, button_words = "Confirm", "Confirm the order"
+    title, button_words = "Confirm", "Confirm order"
     form_class = ConfirmForm
 
     def obstacles(self) -> list[str]:
@@ -216,7 +239,7 @@ class Confirm(OrderStep):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        return ["The order can be shipped then. No money moves."]
+        return ["You can ship the order once it is confirmed. The buyer is not charged again."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         """Confirm it; what the merchant's server says of the goods stands unless corrected."""
@@ -227,17 +250,15 @@ class Confirm(OrderStep):
         return "The order is confirmed."
 
 
-class ShipForm(StepForm):
-    """With whom the goods are on their way, if that is known."""
+class ShipForm(ParcelForm):
+    """The parcel, and a checkbox for each reason not to ship."""
 
-    carrier = forms.CharField(label="Carrier", required=False, max_length=100)
-    tracking_number = forms.CharField(label="Tracking number", required=False, max_length=200)
     despite_dispute = forms.BooleanField(
-        label="Send the goods although the payment is disputed",
-        error_messages={"required": "Do not ship: the buyer's bank disputes this payment."},
+        label="Ship despite the dispute",
+        error_messages={"required": "Do not ship: this payment is disputed."},
     )
     despite_refund = forms.BooleanField(
-        label="Send the goods although their money is going back",
+        label="Ship despite the pending refund",
         error_messages={"required": "Do not ship: this order is being refunded."},
     )
     despite_failed_capture = forms.BooleanField(
@@ -247,6 +268,10 @@ class ShipForm(StepForm):
     despite_fraud_warning = forms.BooleanField(
         label="Ship despite the fraud warning",
         error_messages={"required": "This payment has a fraud warning. Check it before you ship."},
+    )
+    despite_duplicate = forms.BooleanField(
+        label="Ship despite the possible duplicate",
+        error_messages={"required": "This order may be a duplicate. Check it before you ship."},
     )
     seen_disputed = SeenAmount()
 
@@ -258,11 +283,13 @@ class ShipForm(StepForm):
         self.ask_only_if("despite_failed_capture", is_asked=order.capture_failed)
         is_held = bool(order.fraud_warning) and order.status in Order.UNSHIPPED
         self.ask_only_if("despite_fraud_warning", is_asked=is_held)
+        self.ask_only_if("despite_duplicate", is_asked=bool(self.step.duplicate_notice))
         self.fields["seen_disputed"].required = False
 
     def body(self) -> dict[str, Any]:
-        """Keep the fingerprint of forms that were sent before this checkbox existed."""
+        """Keep the fingerprint of forms that were sent before these checkboxes existed."""
         body = super().body()
+        del body["despite_duplicate"]
         if not body["despite_failed_capture"]:
             del body["despite_failed_capture"]
         return body
@@ -279,6 +306,18 @@ class Ship(OrderStep):
     title, button_words = "Ship", "Mark as shipped"
     form_class = ShipForm
 
+    @cached_property
+    def duplicate_notice(self) -> str:
+        """Name the likely duplicates of an order that has yet to ship."""
+        order = self.row
+        if order.status not in Order.UNSHIPPED:
+            return ""
+        others = unresolved_duplicates([order]).get(order.id)
+        return duplicate_warning(others) if others else ""
+
+    def facts(self) -> list[tuple[str, Any]]:
+        return [*super().facts(), *self.shipping_facts()]
+
     def initial(self) -> dict[str, Any]:
         """Keep what was seen."""
         return {"seen_disputed": self.row.amount_disputed}
@@ -294,8 +333,8 @@ class Ship(OrderStep):
         if order.must_not_ship:
             money = format_amount(order.amount_disputed, order.currency)
             return (
-                f"The buyer's bank disputes this payment: it has taken {money} back, or holds it"
-                " until the dispute is decided. Whoever ships may lose the goods and the money."
+                f"The buyer's bank disputes this payment and has withdrawn {money}. If you ship,"
+                " you may lose both the items and the payment."
             )
         if order.is_being_refunded:
             return BEING_REFUNDED
@@ -305,11 +344,12 @@ class Ship(OrderStep):
         """Say what follows, or what speaks against it."""
         if self.row.capture_failed:
             return []
-        return [self.warning() or "A shipped order stays shipped. It can still be refunded."]
+        return [self.warning() or "You cannot undo this, but you can edit the tracking later."]
 
     def notice(self) -> str:
-        """Highlight a failed capture as well."""
-        return f"{self.warning() if self.row.capture_failed else ''} {super().notice()}".strip()
+        """Highlight a failed capture and likely duplicates as well."""
+        failed_capture = self.warning() if self.row.capture_failed else ""
+        return " ".join(filter(None, [failed_capture, super().notice(), self.duplicate_notice]))
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return ship_order(

@@ -1,91 +1,90 @@
-"""Ship many orders at once: lines are pasted or ticked, shown with what will happen, confirmed."""
+"""Batch shipping: rows are pasted, uploaded or ticked, then previewed and confirmed."""
 
 from __future__ import annotations
 
+import re
 import uuid
-from collections.abc import Iterable
 from datetime import timedelta
+from functools import partial
 from hashlib import sha256
 
 from django import forms
 from django.core.exceptions import PermissionDenied
-from django.db import transaction
+from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from idempotency.answers import Claim
-from orders.core.purchase_signs import Sign
-from orders.core.purchase_states import PurchaseState
 from orders.errors import NotFound
 from orders.fulfilment.ship_batch import ship_batch
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.people.forms.claims import claim_of
 from orders.people.purchases.purchase_rows import name_of
-from orders.people.purchases.shipment_lines import (
-    LONGEST_CARRIER,
-    LONGEST_TRACKING_NUMBER,
-    MOST_LINES,
-    WrittenLine,
-    written_lines,
+from orders.people.purchases.shipment_columns import UnclearColumns
+from orders.people.purchases.shipment_forms import ColumnsForm, FileForm, LinesForm
+from orders.people.purchases.shipment_lines import MOST_LINES, ShipmentTable
+from orders.people.purchases.shipment_preview import (
+    check_again,
+    find_orders,
+    save_preview,
+    ship_anyway,
 )
 from orders.people.viewer import Viewer
-from orders.purchases.purchase_facts import states_of_orders
-from orders.search.named_orders import orders_by_name
 
 PERMISSION = "orders.ship_order"
-# Nobody looks at a page that loads for longer; then the person sees how far it has come.
+# One request ships for this long. The page then shows the progress and sends the next.
 AT_MOST = timedelta(seconds=8)
 Status = ShipmentLine.Status
 
 
-class LinesForm(forms.Form):
-    """The lines, as they were pasted."""
-
-    lines = forms.CharField(
-        label="Order, tracking number, carrier",
-        max_length=200_000,
-        widget=forms.Textarea(attrs={"rows": 14, "spellcheck": "false"}),
-        help_text="A line for each order, as copied from a spreadsheet or with commas. Name it by"
-        " your own number, its id, or the end of its id. Tracking number and carrier are optional.",
-    )
-
-    def clean_lines(self) -> list[WrittenLine]:
-        """Read the lines. Raises `ValidationError`: there are too many, or none."""
-        lines = written_lines(self.cleaned_data["lines"])
-        if not 1 <= len(lines) <= MOST_LINES:
-            raise forms.ValidationError(f"Write from 1 to {MOST_LINES} lines, not {len(lines)}.")
-        return lines
-
-
 @require_http_methods(["GET", "HEAD", "POST"])
 def ship_many(request: HttpRequest, viewer: Viewer) -> HttpResponse:
-    """Take lines, beginning with the ticked orders, and lead to what they will do."""
+    """Take rows, ask for their columns if those are unclear, and redirect to the preview."""
     _demand_permission(viewer)
     if request.method != "POST":
-        ticked = viewer.orders().filter(id__in=request.GET.getlist("order")[:MOST_LINES])
-        names = [f"{_written_name(order)}, " for order in _in_order(ticked)]
-        form = LinesForm(initial={"lines": "\n".join(names)})
+        form = LinesForm(initial={"lines": _initial_text(request, viewer)})
+        return _form_page(request, viewer, form=form)
+    is_upload = "upload" in request.POST or "file" in request.FILES
+    text = request.POST.get("lines", "")
+    if is_upload:
+        file_form = FileForm(request.POST, request.FILES)
+        if not file_form.is_valid():
+            return _form_page(request, viewer, file_form=file_form)
+        text = file_form.cleaned_data["file"]
+    form = LinesForm({"lines": text})
+    if not form.is_valid():
+        return _form_page(request, viewer, form=form)
+    table: ShipmentTable = form.cleaned_data["lines"]
+    if "column-order" in request.POST:
+        choice = ColumnsForm(request.POST, table=table)
+        if not choice.is_valid():
+            return _columns_page(request, viewer, choice, text=text)
+        lines = choice.table.lines(choice.columns())
+    elif "choose" in request.POST:
+        return _columns_page(request, viewer, ColumnsForm(table=table), text=text)
     else:
-        form = LinesForm(request.POST)
-        if form.is_valid():
-            batch = _write_batch(form.cleaned_data["lines"], viewer)
-            return redirect(viewer.address("shipment", intent=str(batch.id)))
-    status = 400 if form.is_bound else 200
-    context = {"form": form}
-    return viewer.page(request, "people/ship_many.html", context, section="orders", status=status)
+        try:
+            lines = table.lines(table.columns(partial(find_orders, viewer)))
+        except UnclearColumns as unclear:
+            choice = ColumnsForm(table=table, known=unclear.known)
+            return _columns_page(request, viewer, choice, text=text, reason=str(unclear))
+    batch = save_preview(lines, viewer, source=text)
+    return redirect(viewer.address("shipment", intent=str(batch.id)))
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
 def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpResponse:
-    """Show what each line will do, or has done; a POST ships those that are ready."""
+    """Show what each row will do, or has done; a POST ships those that are ready or ticked."""
     _demand_permission(viewer)
-    batch = ShipmentBatch.objects.filter(id=intent, actor=viewer.actor).first()
+    batch = _batches(viewer).filter(id=intent).defer("source").first()
     if batch is None:
         raise NotFound("No such shipment.")
     if request.method == "POST":
-        _refuse_changed(batch)
+        ticked = request.POST.getlist("anyway")
+        ship_anyway(batch, [int(number) for number in ticked if re.fullmatch("[0-9]{1,9}", number)])
+        check_again(batch)
         ship_batch(
             batch,
             claim_of=lambda line: _claim_of(line, viewer, request),
@@ -98,10 +97,13 @@ def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpRes
         key=lambda line: line.status not in (Status.LEFT_OUT, Status.REFUSED),  # those first
     )
     counts = {status.value: sum(line.status == status for line in lines) for status in Status}
+    held = sum(line.status == Status.LEFT_OUT and bool(line.warning) for line in lines)
     context = {
         "batch": batch,
         "lines": lines,
         "counts": counts,
+        "held": held,
+        "skipped": counts["left_out"] - held,
         "to_ship": counts["ready"] + counts["shipped"] + counts["refused"],
     }
     return viewer.page(request, "people/shipment.html", context, section="orders")
@@ -112,72 +114,38 @@ def _demand_permission(viewer: Viewer) -> None:
         raise PermissionDenied(PERMISSION)
 
 
-def _in_order(orders: Iterable[Order]) -> list[Order]:
-    return sorted(orders, key=lambda order: (order.created_at, order.id))
+def _batches(viewer: Viewer) -> QuerySet[ShipmentBatch]:
+    return ShipmentBatch.objects.filter(actor=viewer.actor)
+
+
+def _initial_text(request: HttpRequest, viewer: Viewer) -> str:
+    """Return the rows of the batch to edit, or the orders that were ticked in a list."""
+    if re.fullmatch("[0-9a-f]{32}", batch_id := request.GET.get("edit", "")):
+        return _batches(viewer).filter(id=batch_id).values_list("source", flat=True).first() or ""
+    ticked = viewer.orders().filter(id__in=request.GET.getlist("order")[:MOST_LINES])
+    orders = sorted(ticked, key=lambda order: (order.created_at, order.id))
+    return "\n".join(f"{_written_name(order)}, " for order in orders)
 
 
 def _written_name(order: Order) -> str:
-    """Return what an order is called in a line, in which commas part the cells."""
+    """Return the order's number, or its ID if the number would not be read back as one cell."""
     name = name_of(order, order.checkout)
-    return order.id if set(name) & set(',;\t"\n') else name
+    return order.id if set(name) & set(",;|\t\"'\n") else name
 
 
-@transaction.atomic
-def _write_batch(written: list[WrittenLine], viewer: Viewer) -> ShipmentBatch:
-    """Keep the lines with what each will do, under a new intent."""
-    merchants = [viewer.merchant.id] if viewer.merchant else None
-    orders = orders_by_name({line.order for line in written}, merchants=merchants)
-    states = states_of_orders(order for found in orders.values() for order in found)
-    batch = ShipmentBatch.objects.create(id=uuid.uuid4(), actor=viewer.actor)
-    numbers: dict[str, int] = {}
-    lines = []
-    for number, line in enumerate(written, start=1):
-        found = orders.get(line.order, [])
-        order = found[0] if len(found) == 1 else None
-        problem = _problem(line, found, states)
-        if order and not problem and numbers.setdefault(order.id, number) != number:
-            problem = f"Line {numbers[order.id]} has this order already."
-        lines.append(
-            ShipmentLine(
-                batch=batch,
-                number=number,
-                text=line.text,
-                order=order,
-                carrier=line.carrier[:LONGEST_CARRIER],
-                tracking_number=line.tracking_number[:LONGEST_TRACKING_NUMBER],
-                status=Status.LEFT_OUT if problem else Status.READY,
-                detail=problem,
-            )
-        )
-    ShipmentLine.objects.bulk_create(lines)
-    return batch
+def _form_page(request: HttpRequest, viewer: Viewer, **given: forms.Form) -> HttpResponse:
+    context = {"form": LinesForm(), "file_form": FileForm(), **given}
+    status = 400 if request.method == "POST" else 200
+    return viewer.page(request, "people/ship_many.html", context, section="orders", status=status)
 
 
-def _problem(line: WrittenLine, found: list[Order], states: dict[str, PurchaseState]) -> str:
-    """Return why a line ships nothing, or nothing."""
-    if not found:
-        return "There is no such order."
-    if len(found) > 1:
-        return "Several orders have this name. Write the id."
-    if len(line.carrier) > LONGEST_CARRIER or len(line.tracking_number) > LONGEST_TRACKING_NUMBER:
-        return "The tracking number or the carrier is too long."
-    state = states[found[0].id]
-    if state.code in (Sign.SHIPPED, Sign.PARTIALLY_REFUNDED):
-        return "It is shipped already."
-    return "" if state.code == Sign.TO_SHIP else f"{state.word}. {state.advice}".strip()
-
-
-def _refuse_changed(batch: ShipmentBatch) -> None:
-    """Refuse the lines whose orders would be left out by now: the page may be hours old.
-
-    What was shipped and not marked is not among them. After a restore lines wait.
-    """
-    lines = batch.lines.filter(status=Status.READY, order__status__in=Order.UNSHIPPED)
-    orders = {line.order_id: line.order for line in lines.select_related("order") if line.order}
-    for order_id, state in states_of_orders(orders.values()).items():
-        if state.code not in (Sign.TO_SHIP, Sign.RESTORING):
-            detail = f"{state.word}. {state.advice}".strip()
-            lines.filter(order=order_id).update(status=Status.REFUSED, detail=detail)
+def _columns_page(
+    request: HttpRequest, viewer: Viewer, form: ColumnsForm, *, text: str, reason: str = ""
+) -> HttpResponse:
+    context = {"form": form, "text": text, "reason": reason}
+    status = 400 if form.is_bound else 200
+    template = "people/shipment_columns.html"
+    return viewer.page(request, template, context, section="orders", status=status)
 
 
 def _claim_of(line: ShipmentLine, viewer: Viewer, request: HttpRequest) -> Claim:

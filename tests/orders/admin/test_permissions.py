@@ -36,6 +36,7 @@ DEEDS: dict[str, set[str]] = {
     "void": {"finance"},
     "confirm": {"support", "finance"},
     "ship": {"support", "finance"},
+    "shipping": {"support", "finance"},
     "receipt": {"support", "finance"},
     "retry-sync": {"support", "finance"},
     "orders_operation_look-up": {"support", "finance"},

@@ -51,6 +51,7 @@ class TestUpdateShipping:
         for text in ("JD0000222", "quayside"):
             found = acme.get(f"{{m}}/orders?q={text}").json()["data"]
             assert [each["order_id"] for each in found] == [order_id]
+        assert acme.get("{m}/orders?q=JD0000111").json()["data"] == []
 
     def test_changes_only_the_address_before_shipping(self, acme: Shop) -> None:
         order_id = acme.bought()

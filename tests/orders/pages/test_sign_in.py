@@ -53,7 +53,7 @@ ONLY_POSTED = {
 }
 # What everybody may send for themselves.
 OWN = {"password", "email", "exports", "purchase-views", "purchase-view"}
-STEPS = {"refund", "capture", "void", "confirm", "ship"}
+STEPS = {"refund", "capture", "void", "confirm", "ship", "shipping"}
 # What a viewer may not open, and what changes something.
 MANAGERS = (ONLY_POSTED - {"export"}) | {
     "comments",

@@ -158,7 +158,7 @@ class TestConfirming:
             assert shop.ask(order_id, "confirm", {"stock_available": False}).status == 409
             form = desk.person.opens(desk.path(order_id, "confirm"))
 
-            assert "An order is confirmed once its goods are in stock." in form.send().text
+            assert "Confirm the order only when its items are in stock." in form.send().text
             form.fields["in_stock"] = "on"
             assert "The order is confirmed." in form.send().text
             assert TWICE in form.send().text

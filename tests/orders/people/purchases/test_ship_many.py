@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-import re
+from urllib.parse import urlencode
 
 import pytest
+from django.core.files.uploadedfile import SimpleUploadedFile
 
 from orders.models import Order, ShipmentLine
-from orders.people.purchases.shipment_lines import written_lines
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import asked_by, order_of
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 from tests.threads import at_once
 
-ROW = re.compile(r'class="state [a-z]+">([^<]+)</span> ([^<]*)</td>')
+NUMBER = "AB123456785GB"
 
 
 @pytest.fixture
@@ -34,30 +34,6 @@ def pasted(person: Person, lines: str, *, at: str = "/orders/ship") -> tuple[str
 def shipped_events(shop: Shop, order: str) -> int:
     """Return how often an order was shipped, by the audit log."""
     return len(shop.mutations(order_id=order, mutation_type="ship"))
-
-
-class TestLines:
-    @pytest.mark.parametrize(
-        "text",
-        [
-            "W-1,TRACK,DHL",
-            "W-1;TRACK;DHL",
-            "W-1\tTRACK\tDHL",
-            '"W-1", "TRACK", DHL',
-            "Order number,Tracking,Carrier\r\n\r\nW-1 , TRACK , DHL , more\r\n",
-        ],
-    )
-    def test_are_read_as_spreadsheets_write_them(self, text: str) -> None:
-        [line] = written_lines(text)
-
-        assert (line.order, line.tracking_number, line.carrier) == ("W-1", "TRACK", "DHL")
-
-    def test_may_have_an_order_alone(self) -> None:
-        assert [line.order for line in written_lines("W-1\nW-2,\n\n…0123abcd")] == [
-            "W-1",
-            "W-2",
-            "0123abcd",
-        ]
 
 
 class TestABatch:
@@ -89,10 +65,10 @@ class TestABatch:
         address, page = pasted(manager, "\n".join(lines))
 
         assert "Ship 3 orders?" in page
-        assert "Line 3 has this order already" in page
-        assert "It is shipped already" in page
+        assert "Row 3 already has this order" in page
+        assert "Already shipped" in page
         assert "Disputed: do not ship" in page
-        assert page.count("There is no such order") == 2
+        assert page.count("Order not found") == 2
         assert {acme.order(each)["status"] for each in (own, by_end, by_id)} == {"confirmed"}
 
         assert "3 of 3 shipped" in manager.do(address)
@@ -185,3 +161,80 @@ class TestABatch:
         page = manager.send("/orders/ship", manager.form("/orders/ship", lines=lines))
 
         assert page.status_code == 400
+
+
+class TestImport:
+    def test_reads_an_uploaded_file_by_heading(self, acme: Shop, manager: Person) -> None:
+        order_id = acme.bought(metadata={"merchant_order_id": "#1001"})
+        text = (
+            f"Order ID;Service;Tracking ID;Notes\r\n1001;Österreich Post;{NUMBER};{'x' * 300_000}"
+        )
+        file = SimpleUploadedFile("labels.csv", text.encode("utf-16"))
+
+        preview = manager.client.post("/orders/ship", {"upload": "", "file": file})
+
+        assert "1 of 1 shipped" in manager.do(preview.url)
+        shipping = acme.order(order_id)["shipping"]
+        assert shipping == {"carrier": "Österreich Post", "tracking_number": NUMBER}
+
+    def test_explains_that_a_workbook_is_no_csv(self, manager: Person) -> None:
+        file = SimpleUploadedFile("labels.xlsx", b"PK\x03\x04\x14\x00")
+
+        page = manager.client.post("/orders/ship", {"upload": "", "file": file})
+
+        assert page.status_code == 400
+        assert "choose Save As" in page.text
+
+    def test_asks_which_column_is_which(self, acme: Shop, manager: Person) -> None:
+        order_id = acme.bought()
+        form = {"lines": f"Pedido,Empresa,Paquete\n{order_id},Correos,{NUMBER}"}
+        assert "Which column is which?" in manager.send("/orders/ship", form).text
+        form |= {"column-order": "0", "column-carrier": "1", "column-has_headings": "on"}
+
+        twice = manager.send("/orders/ship", form | {"column-tracking_number": "1"})
+        preview = manager.client.post("/orders/ship", form | {"column-tracking_number": "2"})
+
+        assert "Choose a different column" in twice.text
+        assert "Skipped" not in manager.do(preview.url)
+        assert acme.order(order_id)["shipping"] == {"carrier": "Correos", "tracking_number": NUMBER}
+
+    @pytest.mark.parametrize("path", ["/orders/ship", "/admin/purchases/ship/"])
+    def test_names_damaged_rows_and_keeps_the_text(
+        self, acme: Shop, manager: Person, path: str
+    ) -> None:
+        person = manager if path == "/orders/ship" else staff_of("support")
+        damaged, long, good = (acme.bought() for _ in range(3))
+        text = f"{damaged},7.94613E+11\n{long},{'é' * 140_000}\n{good},{NUMBER}"
+        body, form_type = urlencode({"lines": text}), "application/x-www-form-urlencoded"
+
+        preview = person.client.post(path, body, content_type=form_type).url
+        page = person.send(preview, {"anyway": "1"}).text
+
+        assert "Row 1: The tracking number 7.94613E+11 was shortened to scientific notation" in page
+        assert "Row 2: The tracking number is too long: 140,000 characters" in page
+        statuses = [acme.order(each)["status"] for each in (damaged, long, good)]
+        assert statuses == ["confirmed", "confirmed", "shipped"]
+        batch = ShipmentLine.objects.get(order=good).batch_id
+        assert text in person.see(f"{path}?edit={batch.hex}")
+
+
+class TestLikelyDuplicates:
+    def test_ship_only_when_selected(self, acme: Shop, manager: Person) -> None:
+        first, second = (acme.bought(buyer={"email": "ada@example.com"}) for _ in range(2))
+        address, page = pasted(manager, f"{first}\n{second}\n{acme.bought()}")
+        assert page.count("Possible duplicate of") == 2
+
+        assert "1 of 1 shipped" in manager.do(address)
+        assert "2 of 2 shipped" in manager.do(address, anyway="1")
+
+        assert [acme.order(each)["status"] for each in (first, second)] == ["shipped", "confirmed"]
+
+    def test_are_held_if_the_other_order_came_after_the_preview(
+        self, acme: Shop, manager: Person
+    ) -> None:
+        order_id = acme.bought(buyer={"email": "ada@example.com"})
+        address, _ = pasted(manager, order_id)
+        acme.bought(buyer={"email": "ada@example.com"})
+
+        assert "Possible duplicate of" in manager.do(address)
+        assert acme.order(order_id)["status"] == "confirmed"

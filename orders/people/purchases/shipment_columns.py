@@ -1,0 +1,161 @@
+"""Find the order, tracking number and carrier columns of a shipment file."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from orders.base.spreadsheet_damage import damage
+
+_REFERENCE = r"(?:ref|reference)(?:no|number)?\d?"
+_NUMBER = r"(?:id|no|nr|num|number|code)"
+# Patterns for headings without case, spaces or punctuation.
+_ORDER = (
+    rf"(?:merchant|shop|store|sales|channel)?order(?:{_NUMBER}|name|{_REFERENCE})?"
+    rf"|(?:channel|customer|package|shipment|shippers?|senders?|your)?{_REFERENCE}"
+    r"|bestellung|bestell(?:nummer|nr)|auftragsnummer|(?:sendungs|kunden)referenz"
+)
+_TRACKING = (
+    rf"(?:shipment|package|parcel|fulfill?ment)?tracking(?:{_NUMBER}s?|{_REFERENCE})?"
+    rf"|(?:(?:air)?waybill|awb|consignment|trackandtrace|tracktrace){_NUMBER}?"
+    r"|(?:sendungs|paket|tracking)nummer"
+)
+_CARRIER = (
+    r"(?:shipment|shipping|tracking)?(?:carrier|courier)(?:name|used|code)?"
+    r"|(?:fulfill?ment)?(?:tracking|shipping)(?:company|provider)|versanddienstleister"
+)
+_SERVICE = (
+    r"(?:shipment|shipping|delivery|postal|carrier)?service(?:name|type|selected)?"
+    r"|(?:shipping|delivery)method"
+)
+# A field's second pattern counts only if its first finds no column with values.
+HEADINGS = {
+    "order": (_ORDER, "name|id|number"),
+    "tracking_number": (_TRACKING, "(?:shipment|parcel)(?:no|number)"),
+    "carrier": (_CARRIER, _SERVICE),
+}
+MAX_HEADING_LENGTH = 60
+_DATE_OR_AMOUNT = re.compile(r"\d{1,4}([-/.])\d\d?\1\d{2,4}(?:[ T].*)?|\D{0,3}\d{1,4}[.,]\d\d")
+
+# Returns the orders that each name means.
+FindOrders = Callable[[set[str]], Mapping[str, Sequence[Any]]]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Columns:
+    """Zero-based positions. The default is the layout of rows without headings."""
+
+    order: int = 0
+    tracking_number: int | None = 1
+    carrier: int | None = 2
+
+
+class UnclearColumns(Exception):
+    """The user must choose. `known` has the positions of the fields that are clear."""
+
+    def __init__(self, message: str, known: dict[str, int | None] | None = None) -> None:
+        super().__init__(message)
+        self.known = known or {}
+
+
+def known_headings(cells: Sequence[str]) -> int:
+    """Return how many cells name a field."""
+    patterns = [pattern for tiers in HEADINGS.values() for pattern in tiers]
+    return sum(any(re.fullmatch(each, name) for each in patterns) for name in map(_plain, cells))
+
+
+def columns_by_heading(
+    headings: Sequence[str], values: Sequence[Sequence[str]], find_orders: FindOrders
+) -> Columns:
+    """Match headings to fields. `values` holds each column's cells. Raises `UnclearColumns`."""
+    known: dict[str, int | None] = {}
+    questions = []
+    for field in HEADINGS:
+        found = _candidates(field, headings, values)
+        if field == "order" and len(found) > 1:
+            found = _agreeing(found, values, find_orders)
+        label = field.replace("_", " ")
+        if len(found) > 1:
+            names = " or ".join(f"“{headings[index]}”" for index in found)
+            questions.append(f"The {label} could be in {names}.")
+        elif not found and _may_be_elsewhere(field, headings, values):
+            questions.append(f"No heading names the {label}.")
+        else:
+            known[field] = found[0] if found else None
+    order = known.get("order")
+    if questions or order is None:
+        raise UnclearColumns(" ".join(questions), known)
+    return Columns(order=order, tracking_number=known["tracking_number"], carrier=known["carrier"])
+
+
+def columns_by_position(values: Sequence[Sequence[str]]) -> Columns:
+    """Return the default layout if nothing contradicts it. Raises `UnclearColumns`."""
+    _, numbers, carriers, *others = [*values, [], []]
+    if (
+        any(any(column) for column in others)
+        or not all(may_be_tracking_number(cell) for cell in numbers if cell)
+        or any(_digits(cell) >= 6 for cell in carriers)
+    ):
+        raise UnclearColumns("The rows have no headings that Sarvex knows.")
+    return Columns()
+
+
+def may_be_tracking_number(cell: str) -> bool:
+    """False for a date, an amount or a name, such as "Royal Mail Tracked 48".
+
+    A damaged or overlong cell passes, so that its row gets the error that names the cause.
+    """
+    if len(cell) > MAX_HEADING_LENGTH or damage(cell):
+        return True
+    if _DATE_OR_AMOUNT.fullmatch(cell):
+        return False
+    has_word = any(word.isalpha() for word in cell.split())
+    return _digits(cell) >= (6 if has_word else 1)
+
+
+def _candidates(field: str, headings: Sequence[str], values: Sequence[Sequence[str]]) -> list[int]:
+    """Return the columns named like the field. Empty columns and copies are no rivals."""
+    named = [
+        [index for index, name in enumerate(headings) if re.fullmatch(pattern, _plain(name))]
+        for pattern in HEADINGS[field]
+    ]
+    for tier in named:
+        distinct = {tuple(values[index]): index for index in reversed(tier) if any(values[index])}
+        if distinct:
+            return sorted(distinct.values())
+    return [index for tier in named for index in tier][:1]
+
+
+def _agreeing(
+    candidates: list[int], values: Sequence[Sequence[str]], find_orders: FindOrders
+) -> list[int]:
+    """Return the one column that finds every order that the others find, or all of them."""
+    orders = find_orders({cell for index in candidates for cell in values[index]})
+    matches = {
+        index: {
+            (row, order) for row, cell in enumerate(values[index]) for order in orders.get(cell, ())
+        }
+        for index in candidates
+    }
+    every = set().union(*matches.values())
+    return [index for index in candidates if every and matches[index] == every][:1] or candidates
+
+
+def _may_be_elsewhere(field: str, headings: Sequence[str], values: Sequence[Sequence[str]]) -> bool:
+    """Whether a field without a heading needs a question: tracking may be in any other column."""
+    if field != "tracking_number":
+        return field == "order"
+    filled = {index for index, cells in enumerate(values) if any(cells)}
+    return len(filled - set(_candidates("carrier", headings, values))) > 1
+
+
+def _plain(heading: str) -> str:
+    if len(heading) > MAX_HEADING_LENGTH:
+        return ""
+    return re.sub(r"\(s\)|[\W_]", "", heading.casefold())
+
+
+def _digits(cell: str) -> int:
+    return sum(letter.isdigit() for letter in cell)
