@@ -12,7 +12,16 @@ from audit.chain import seal_trail
 from audit.prune import prune_trail
 from idempotency.reap import Reaped, reap
 from orders.core.checkouts import COMPLETING
-from orders.models import Finding, Mail, Order, ProductImport, ShipmentBatch, StockHold
+from orders.models import (
+    Finding,
+    Invitation,
+    Mail,
+    Order,
+    PasswordResetRequest,
+    ProductImport,
+    ShipmentBatch,
+    StockHold,
+)
 from orders.webhooks.prune import prune_events
 
 # Money is kept for good: an operation keeps the key that it was asked under. So does a free order.
@@ -30,7 +39,8 @@ class Pruned:
 
 def prune(*, actor: str, now: datetime) -> Pruned:
     """Delete what is older than `SARVEX_AUDIT_RETENTION`: the trail, arrivals, events, keys,
-    mails, findings that have ended, shipment batches, product imports and deducted stock holds.
+    mails, invitations, password reset requests, findings that have ended, shipment batches,
+    product imports and deducted stock holds.
 
     Orders, checkouts and operations stay, and so do the keys of operations, without the body of
     their answers. Nothing unfinished goes, however old it is. What merchants were told goes after
@@ -40,6 +50,8 @@ def prune(*, actor: str, now: datetime) -> Pruned:
     seal_trail()
     Finding.objects.filter(ended_at__lt=before).delete()
     Mail.objects.filter(ended_at__lt=before, created_at__lt=before).delete()
+    Invitation.objects.filter(expires_at__lt=before).delete()
+    PasswordResetRequest.objects.filter(created_at__lt=before).delete()
     ShipmentBatch.objects.filter(created_at__lt=before).delete()
     ProductImport.objects.filter(NOT_RUNNING, created_at__lt=before).delete()
     # A void needs its holds to put the items back.

@@ -84,7 +84,8 @@ class SetRefundLimit(RowStep[Merchant]):
 def limits_of(merchant: Merchant) -> str:
     """Return what support may refund alone, in each currency."""
     limits = sorted(merchant.support_refund_limits.items())
-    return ", ".join(format_amount(amount, currency) for currency, amount in limits) or "None"
+    amounts = ", ".join(format_amount(amount, currency) for currency, amount in limits)
+    return amounts or "Approval always required"
 
 
 class EndAccess(RowStep[Member]):

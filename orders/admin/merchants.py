@@ -33,16 +33,15 @@ class MerchantFilters(Filters):
 class Merchants(Looking):
     """Every merchant. Its secrets are not read for these pages, and stand on none of them."""
 
-    columns = ("id", "name", "currency", "confirm", "limit", "created")
+    columns = ("id", "name", "currency", "confirmation", "limit", "created")
     keyset = ("id",)
     filters = MerchantFilters
     unread = ("stripe_secret_key_sealed", "stripe_webhook_secret_sealed")
     row_template = "admin/merchant.html"
     facts = (
-        "id",
         "name",
         "currency",
-        "confirm",
+        "confirmation",
         "idempotency",
         "payments",
         "time_zone",
@@ -53,6 +52,7 @@ class Merchants(Looking):
     )
 
     column = Column[Merchant]
+    confirmation = column("Order confirmation", lambda row: row.confirm)
     payments = column("Payments per order", lambda row: row.order_payments)
     limit = column("Support refund limit", limits_of)
     created = column("Created", lambda row: moment(row.created_at))
