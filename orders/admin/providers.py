@@ -1,4 +1,4 @@
-"""What providers told of their own accord, and money that moved without us."""
+"""Provider events, and refunds and disputes made outside Sarvex."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from orders.models import ExternalMovement, ProviderEvent
 
 
 class EventFilters(Filters):
-    """What the provider's events are narrowed to."""
+    """Filters for provider events."""
 
     merchant = merchant_field()
-    reference = forms.CharField(label="Provider's id", required=False, max_length=255)
+    reference = forms.CharField(label="Provider ID", required=False, max_length=255)
     payment = forms.CharField(label="Payment", required=False, max_length=255)
 
 
 class ProviderEvents(Looking):
-    """What providers told of their own accord."""
+    """Webhook events received from providers."""
 
     columns = ("event_id", "received", "merchant", "type", "reference", "effect")
     filters = EventFilters
@@ -42,24 +42,24 @@ class ProviderEvents(Looking):
     column = Column[ProviderEvent]
     provider = column("Provider", lambda row: label_of(row.handler))
     received = column("Received", lambda row: moment(row.received_at))
-    processed = column("Worked on", lambda row: moment(row.processed_at))
+    processed = column("Processed", lambda row: moment(row.processed_at))
     operation = column("Operation", lambda row: by_id("orders_operation", row.operation_id))
-    digest = column("SHA-256 of the signed bytes", lambda row: code(row.body_sha256))
+    digest = column("Payload SHA-256", lambda row: code(row.body_sha256))
 
 
 class MovementFilters(Filters):
     merchant = merchant_field()
-    kind = one_of("Kind", list(ExternalMovement.Kind.values))
+    kind = one_of("Type", list(ExternalMovement.Kind.values))
     status = one_of("Status", list(ExternalMovement.Status.values))
-    reference = forms.CharField(label="Provider's id", required=False, max_length=255)
+    reference = forms.CharField(label="Provider ID", required=False, max_length=255)
 
 
 class Movements(Looking):
-    """Refunds and disputes that were not ours."""
+    """Refunds and disputes made outside Sarvex."""
 
     columns = ("reference", "created", "merchant", "kind", "amount_text", "status_word", "doubled")
     filters = MovementFilters
-    called = ("movement at the provider", "movements at the provider")
+    called = ("external refund or dispute", "external refunds and disputes")
     joined = ("merchant", "order")
     facts = (
         "reference",
@@ -77,9 +77,9 @@ class Movements(Looking):
 
     column = Column[ExternalMovement]
     provider = column("Provider", lambda row: label_of(row.handler))
-    created = column("Known since", lambda row: moment(row.created_at))
+    created = column("Recorded", lambda row: moment(row.created_at))
     amount_text = column("Amount", lambda row: money(row.amount, row.currency))
     status_word = column("Status", lambda row: state(row.status))
     doubled = column(
-        "Beside a refund of ours", lambda row: "yes, look at it" if row.overlaps else "no"
+        "Overlaps a Sarvex refund", lambda row: "Yes, needs review" if row.overlaps else "No"
     )

@@ -68,6 +68,17 @@ class CredentialsForm(StepForm):
             help_text=f"{field.help} {note}".strip(),
         )
 
+    def sections(self) -> dict[str, list[forms.BoundField]]:
+        """Split the fields at the webhook's secret, which follows the webhook's instructions."""
+        fields = [self[field.name] for field in self.step.fields]
+        names, secret = [field.name for field in fields], self.step.schema.webhook.secret_field
+        split = names.index(secret) if secret in names else len(names)
+        return {
+            "first": fields[:split],
+            "webhook": fields[split : split + 1],
+            "other": fields[split + 1 :],
+        }
+
     def body(self) -> dict[str, Any]:
         """Keep the values out of the request's fingerprint."""
         return {}

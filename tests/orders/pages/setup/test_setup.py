@@ -196,6 +196,16 @@ class TestPurchase:
         assert "The test purchase succeeded." in page
         assert f"/orders/{order.id}/refund" in page
 
+    def test_reports_a_failure_and_meets_the_currencys_minimum(self, acme, stripe):
+        Merchant.objects.filter(id=acme.id).update(currency="huf")
+        manager = member_of(acme, "manager")
+        form = manager.form(SETUP)
+        stripe.fault("rate_limited", account=acme.account, method="POST")
+        assert "The test purchase failed." in manager.send(PURCHASE, form).text
+
+        assert "The test purchase succeeded." in manager.send(PURCHASE, form).text
+        assert Order.objects.get(merchant=acme.id).amount_captured == 17500
+
     def test_is_refused_once_the_credentials_are_live(self, acme):
         manager = member_of(acme, "manager")
         form = manager.form(SETUP)
@@ -204,7 +214,7 @@ class TestPurchase:
         page = manager.send(PURCHASE, form).text
 
         assert "needs a provider with test credentials" in page
-        assert "a purchase moves real money" in page
+        assert "a purchase can move real money" in page
         assert PURCHASE not in page
         assert not CheckoutSession.objects.filter(merchant=acme.id).exists()
 
