@@ -77,6 +77,9 @@ OPERATION_COLUMNS = {
     "source": "source",
     "reversed_at": "reversed_at",
     "trace_reference": "trace_reference",
+    "mismatch_amount": "mismatch_amount",
+    "mismatch_currency": "mismatch_currency",
+    "mismatch_refunded": "mismatch_refunded",
     "created_at_local": "created_at",
 }
 MUTATION_COLUMNS = {

@@ -228,7 +228,9 @@ def _cell(row: Any, name: str, attribute: str, spelling: Spelling) -> str:
     value = attrgetter(attribute)(row)
     if name.startswith("amount"):
         return spelling.money(value, row.currency)
-    if attribute == "currency":
+    if name in ("mismatch_amount", "mismatch_refunded") and value is not None:
+        return spelling.money(value, row.mismatch_currency)
+    if attribute.endswith("currency"):
         return str(value).upper()
     if isinstance(value, datetime):
         return spelling.local_time(value) if name.endswith("_local") else spelling.time(value)

@@ -96,7 +96,7 @@ def _refunds(merchant_id: str) -> QuerySet[Operation]:
     )
 
 
-def external_refunds(merchant_id: str) -> QuerySet[ExternalMovement]:
+def external_refunds(merchant_id: str) -> QuerySet[Any]:
     """Return the refunds made in the provider's dashboard, each with its date as `at`."""
     refunds = ExternalMovement.objects.filter(
         merchant=merchant_id, kind=ExternalMovement.Kind.REFUND, operation=None, amount__gt=0

@@ -30,6 +30,7 @@ from orders.purchases.order_records import (
     trail_lines,
     webhooks_of,
 )
+from orders.purchases.shipping_history import describe_correction
 from orders.purchases.timeline import purchase_timeline
 from orders.webhooks.webhook_documents import WebhookDeliveryDocument
 
@@ -61,6 +62,16 @@ def purchase_evidence(order: Order, *, now: datetime) -> dict[str, Any]:
             "carrier": order.carrier,
             "tracking_number": order.tracking_number,
             "shipped_at": time_text(_shipped_at(lines)),
+            "corrections": [
+                {
+                    "at": time_text(correction.created_at),
+                    "actor": correction.actor,
+                    "previous": correction.previous,
+                    "corrected": correction.corrected,
+                    "description": describe_correction(correction),
+                }
+                for correction in order.shipping_corrections.order_by("id")
+            ],
         },
         "history": [
             {

@@ -162,7 +162,7 @@ class TestAnAuditor:
 
         visitor.go(f"{ORDERS}/?merchant={acme.id}")
         with visitor.page.expect_download() as taken:
-            visitor.press("Export orders as CSV")
+            visitor.press("Export")
         content = Path(taken.value.path()).read_bytes()
         assert content.startswith(b"\xef\xbb\xbf")
         assert order.id.encode() in content

@@ -10,10 +10,13 @@ import pytest
 from django.utils import timezone
 from playwright.sync_api import ViewportSize
 
+from orders.models import Merchant
+from orders.reconciliation.read_balances import read_balance
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import WIDTHS, Visitor
 from tests.journeys.conftest import Visit
 from tests.journeys.goods import fill
+from tests.patience import PATIENCE
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop, open_shop
 
@@ -23,6 +26,8 @@ def shop(stripe: SandboxControl) -> Shop:
     """Open a shop that has sold something in every state."""
     shop = open_shop("nordljus", time_zone="Europe/Stockholm")
     fill(shop, stripe)
+    read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(seconds=PATIENCE))
+    shop.bought()
     return shop
 
 

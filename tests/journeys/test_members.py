@@ -107,7 +107,7 @@ class TestExporting:
         buy(acme, buyer={"name": "Somebody Else"})
         viewer.go("/orders/?q=lindqvist&state=to_ship")
         with viewer.page.expect_download() as waiting:
-            viewer.press("Export orders as CSV")
+            viewer.press("Export")
         path = tmp_path / "orders.csv"
         waiting.value.save_as(path)
         assert waiting.value.suggested_filename.startswith(f"orders-{acme.id}-")

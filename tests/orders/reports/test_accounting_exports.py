@@ -7,8 +7,11 @@ from decimal import Decimal
 
 import pytest
 
+from orders.models import Operation
+from orders.reports.exports import operation_rows
 from orders.reports.sales_tax import tax_shares
 from tests.orders.api.payments import payment_of, stripe_client
+from tests.orders.models.rows import an_operation
 from tests.orders.people.test_exports import lines, taken
 from tests.people import staff_of
 from tests.shop import open_shop
@@ -71,6 +74,15 @@ def test_operations_include_bounced_refunds_and_those_made_at_the_provider(acme,
         ("void", "provider", "succeeded", expired, False),
     ]
     assert listed == [row for row in rows if row["type"] == "refund"]
+
+
+def test_a_payment_made_in_error_is_in_its_own_currency():
+    charge = an_operation(mismatch_amount=8900, mismatch_currency="jpy", mismatch_refunded=0)
+
+    header, line = operation_rows(Operation.objects.filter(id=charge.id))
+
+    first = header.index("mismatch_amount")
+    assert line[first : first + 3] == ["8900", "JPY", "0"]
 
 
 def test_orders_end_with_address_items_and_a_spreadsheet_date(stripe):

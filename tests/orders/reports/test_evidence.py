@@ -79,6 +79,7 @@ class TestTheEvidence:
             page = archive.read("evidence.html").decode()
 
         assert evidence["delivery"].pop("shipped_at")
+        assert evidence["delivery"].pop("corrections") == []
         assert evidence["delivery"] == {
             "address": ADDRESS,
             "carrier": "UPS",
