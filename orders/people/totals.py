@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from typing import Any
 from urllib.parse import urlencode
@@ -158,6 +158,7 @@ def _currency_totals(
         rows=[
             (_date(day), amounts.payments, _cells(amounts, currency))
             for day, amounts in reversed(sums.days.items())
+            if replace(amounts, authorised=0, pending_payments=0, pending_refunds=0) != Amounts()
         ],
         fees_complete=total.fees_complete,
         pending=[

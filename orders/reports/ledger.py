@@ -29,12 +29,7 @@ from orders.models import (
 from orders.models.orders import CAPTURE_FAILED
 from orders.reports.totals import start_of_day
 
-Kind, External = BalanceTransaction.Kind, ExternalMovement.Status
-OPEN_STATUSES = (
-    Operation.Status.ACCEPTED,
-    Operation.Status.SUBMITTING,
-    Operation.Status.INDETERMINATE,
-)
+Status, External = Operation.Status, ExternalMovement.Status
 
 
 class Entry(NamedTuple):
@@ -61,12 +56,17 @@ class Source:
     handler: str = "handler"
     fee: Any = None
     rollup: str = ""
+    # Fields between which `at` lies. They narrow the rows before a costly `at` is computed.
+    bounds: tuple[str, str] | None = None
 
     def read(self, merchant: Merchant, begin: datetime, end: datetime) -> list[Entry]:
         """Sum the rows from `begin` to before `end`."""
         if begin >= end:
             return []
         rows = self.rows(merchant.id).filter(**{f"{self.at}__gte": begin, f"{self.at}__lt": end})
+        if self.bounds:
+            earliest, latest = self.bounds
+            rows = rows.filter(**{f"{earliest}__lt": end, f"{latest}__gte": begin})
         day = TruncDate(self.at, tzinfo=ZoneInfo(merchant.time_zone))
         groups = rows.annotate(on_day=day, of_kind=self.kind)
         sums = groups.values_list("on_day", "currency", self.handler, "of_kind").annotate(
@@ -166,7 +166,13 @@ RECORDS = (
         amount=F("amount"),
         kind=REFUND,
     ),
-    Source(rows=_disputes, at="at", amount=-F("amount"), kind=DISPUTE),
+    Source(
+        rows=_disputes,
+        at="at",
+        amount=-F("amount"),
+        kind=DISPUTE,
+        bounds=("created_at", "updated_at"),
+    ),
     Source(
         rows=lambda merchant: _disputes(merchant).filter(status=External.WON),
         at="updated_at",
@@ -187,8 +193,9 @@ BALANCE = Source(
 def open_operations(merchant_id: str) -> QuerySet[Operation]:
     """Return the operations that have not ended."""
     # One condition for each partial index.
-    sent, under_way = Inline(OPEN_STATUSES[2]), [Inline(status) for status in OPEN_STATUSES[:2]]
-    return Operation.objects.filter(Q(status=sent) | Q(status__in=under_way), merchant=merchant_id)
+    is_under_way = Q(status__in=[Inline(Status.ACCEPTED), Inline(Status.SUBMITTING)])
+    is_indeterminate = Q(status=Inline(Status.INDETERMINATE))
+    return Operation.objects.filter(is_under_way | is_indeterminate, merchant=merchant_id)
 
 
 # Money that has not moved yet. Amounts are positive, and `kind` names a field of `Amounts`.

@@ -8,7 +8,8 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from zoneinfo import ZoneInfo
 
-from django.db.models import OuterRef, Q, QuerySet, Subquery, Sum
+from django.db.models import Case, Exists, OuterRef, Q, QuerySet, Subquery, Sum, When
+from django.db.models.functions import Coalesce
 
 from orders.base.inline import Inline
 from orders.handlers.registry import label_of
@@ -19,6 +20,7 @@ from orders.reports.period_totals import CurrencyTotals, Period
 from orders.reports.totals import start_of_day
 
 Kind = BalanceTransaction.Kind
+PENDING = ExternalMovement.Status.PENDING
 OF_ORDERS = (Kind.CHARGE, Kind.REFUND, Kind.DISPUTE)
 # Matching costs an index lookup for each balance transaction.
 MAX_MATCHED = 5_000
@@ -27,6 +29,7 @@ MAX_MATCHED_DAYS = 100
 PENDING_REFUNDS = "Pending refunds, already deducted by the provider"
 ADJUSTMENTS = "Transfers and other balance adjustments"
 WITHOUT_ORDER = "Payments, refunds and disputes without an order"
+OTHER_PERIOD = "Payments that Totals counts in another period"
 OTHER = "Other differences, such as movements that the provider dates outside this period"
 
 # A currency, a reason, and what the reason adds to the net of Totals.
@@ -97,23 +100,29 @@ def _transactions(period: Period) -> QuerySet[BalanceTransaction]:
 
 
 def _pending_refunds(period: Period) -> Iterator[Difference]:
+    """Find them by their payment: a refund of unknown outcome has no provider id yet."""
     merchant_id = period.merchant.id
-    ours = open_operations(merchant_id).filter(type=Operation.Type.REFUND).exclude(reference="")
-    theirs = external_refunds(merchant_id).filter(status=Inline(ExternalMovement.Status.PENDING))
-    pending = [*ours.values_list("reference", "created_at"), *theirs.values_list("reference", "at")]
-    if not pending:
+    ours = open_operations(merchant_id).filter(type=Operation.Type.REFUND)
+    theirs = external_refunds(merchant_id).filter(status=Inline(PENDING))
+    columns = ("order", "order__payment_reference")
+    payments = dict([*ours.values_list(*columns), *theirs.values_list(*columns)])
+    if not payments:
         return
-    deducted = _transactions(period).filter(
-        kind=Kind.REFUND,
-        source__in=[reference for reference, _ in pending],
-        made_at__gte=min(at for _, at in pending) - timedelta(days=1),
+    ended = Operation.objects.filter(order__in=payments, status__in=Operation.FINAL)
+    ended_elsewhere = ExternalMovement.objects.filter(order__in=payments).exclude(status=PENDING)
+    deducted = (
+        _transactions(period)
+        .filter(kind=Kind.REFUND, payment__in=payments.values())
+        .exclude(payment=Inline(""))
+        .exclude(source__in=ended.values("reference"))
+        .exclude(source__in=ended_elsewhere.values("reference"))
     )
     for currency, amount in deducted.values_list("currency").annotate(Sum("gross")).order_by():
         yield currency, PENDING_REFUNDS, amount
 
 
 def _unmatched(period: Period) -> Iterator[Difference]:
-    """Find movements without an order, and sales that were settled in another currency."""
+    """Find movements without an order, and sales settled in another currency or period."""
     zone, on_days = ZoneInfo(period.merchant.time_zone), Q()
     for day in _days_to_match(period):
         end = start_of_day(day + timedelta(days=1), zone)
@@ -122,15 +131,24 @@ def _unmatched(period: Period) -> Iterator[Difference]:
         return
     orders = Order.objects.filter(merchant=period.merchant, payment_reference=OuterRef("payment"))
     rows = _transactions(period).filter(on_days, kind__in=OF_ORDERS)
-    matched = rows.annotate(sold_in=Subquery(orders.order_by().values("currency")[:1]))
-    sums = matched.values_list("handler", "currency", "sold_in").annotate(Sum("gross"))
+    paid = orders.annotate(at=Coalesce("captured_at", "created_at"))
+    outside = paid.exclude(at__gte=period.begin, at__lt=period.end)
+    matched = rows.annotate(
+        sold_in=Subquery(orders.order_by().values("currency")[:1]),
+        is_outside=Case(When(Exists(outside), kind=Kind.CHARGE, then=True), default=False),
+    )
+    sums = matched.values_list("handler", "currency", "sold_in", "is_outside").annotate(
+        Sum("gross")
+    )
     converted = set()
-    for handler, currency, sold_in, amount in sums.order_by():
+    for handler, currency, sold_in, is_outside, amount in sums.order_by():
         if sold_in is None:
             yield currency, WITHOUT_ORDER, amount
         elif sold_in != currency:
             converted.add((handler, sold_in))
             yield currency, f"Converted from {sold_in.upper()}", amount
+        elif is_outside:
+            yield currency, OTHER_PERIOD, amount
     # Where the provider has no balance in a currency, all of its sales were converted.
     converted -= {(entry.handler, entry.currency) for entry in period.reported}
     for entry in period.recorded:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator
+from datetime import timedelta
 from functools import partial
 from io import StringIO
 from typing import Any
@@ -36,7 +37,7 @@ from orders.purchases.request_status import what_happened
 from orders.purchases.timeline import purchase_timeline
 from orders.purchases.verdicts import buyer_verdict, checkout_verdict, key_verdict
 from orders.purchases.work_queues import QUEUES
-from orders.reports.totals import daily_totals
+from orders.reports.period_totals import period_totals
 from orders.search.order_lists import NEWEST_FIRST, counted, filtered_orders
 from orders.search.search import search
 from tests.shop import Shop, open_shop
@@ -249,8 +250,9 @@ def questions(shop: Shop) -> dict[str, Callable[[], Any]]:
     asked["anomalies"] = lambda: anomalies(shop.id, now=timezone.now(), limit=21)
     asked["attention"] = lambda: needs_attention(shop.id, now=timezone.now())
     asked["attention everywhere"] = lambda: needs_attention(now=timezone.now())
-    asked["totals"] = lambda: daily_totals(
-        shop.id, days=30, time_zone="Europe/Copenhagen", now=timezone.now()
+    today = timezone.now().date()
+    asked["totals"] = lambda: period_totals(
+        order.merchant, first=today - timedelta(days=29), last=today
     )
     return asked
 

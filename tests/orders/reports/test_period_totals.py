@@ -157,11 +157,13 @@ class TestTheReconciliation:
         sold(merchant, june(2), payment_handler="paypal")
         sold(merchant, june(3), currency="eur", payment_reference=f"pi_{merchant.id}")
         sold(merchant, june(25))
+        late = sold(merchant, JULY, payment_reference=f"pi_late_{merchant.id}")
         read_until(merchant, june(20))
         for number, facts in enumerate(
             [
                 {"payment": f"pi_{merchant.id}", "gross": 3800},
                 {"payment": "pi_of_another_system", "gross": 900},
+                {"payment": late.payment_reference, "fee": 0},
                 {"kind": "other", "gross": -100, "fee": 0},
                 {"kind": "fee", "gross": -200, "fee": 0},
             ]
@@ -176,6 +178,7 @@ class TestTheReconciliation:
             "Not yet reported by Stripe": -3500,
             "Converted from EUR": 3800,
             reconcile_totals.WITHOUT_ORDER: 900,
+            reconcile_totals.OTHER_PERIOD: 3500,
             reconcile_totals.ADJUSTMENTS: -100,
         }
         assert found["eur"].differences == {"Settled in another currency": -3500}
