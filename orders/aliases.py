@@ -129,6 +129,7 @@ ALIASES: dict[str, str] = {
     "orders.people.search_page": "orders.people.purchases.search_page",
     "orders.people.ship_many": "orders.people.purchases.ship_many",
     "orders.people.shipment_lines": "orders.people.purchases.shipment_lines",
+    "orders.people.shipment_lines:HEADINGS": "orders.people.purchases.shipment_columns:HEADINGS",
     "orders.people.step_forms": "orders.people.forms.step_forms",
     "orders.people.step_results": "orders.people.forms.step_results",
     "orders.people.steps": "orders.people.forms.steps",

@@ -42,13 +42,7 @@ from sarvex.metrics.requests import count_request
 log = structlog.get_logger("sarvex.request")
 
 PEOPLE = ("/admin/", "/orders/")
-# Pages that take more than a form's limit: their request size, and the megabytes to tell users.
-_SHIPMENT_LIMITS = (shipment_forms.MAX_REQUEST_SIZE, shipment_forms.MAX_MEGABYTES)
-UPLOADS = {
-    f"/orders/{UPLOAD_ROUTE}": (MAX_UPLOAD_SIZE, MAX_MEGABYTES),
-    "/orders/ship": _SHIPMENT_LIMITS,
-    "/admin/purchases/ship/": _SHIPMENT_LIMITS,
-}
+SHIPMENT_PATHS = ("/orders/ship", "/admin/purchases/ship/")
 REQUEST_ID = re.compile(r"[\x21-\x7e]{1,128}")
 TRACEPARENT = re.compile(
     r"(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}"
@@ -191,7 +185,9 @@ class PeopleForms:
         """Let Django stream the file to disk. It drops a file whose end does not arrive."""
         length = request.META.get("CONTENT_LENGTH") or ""
         size = int(length) if length.isdecimal() else 0
-        max_size, megabytes = UPLOADS[request.path_info]
+        max_size, megabytes = MAX_UPLOAD_SIZE, MAX_MEGABYTES
+        if request.path_info in SHIPMENT_PATHS:
+            max_size, megabytes = shipment_forms.MAX_REQUEST_SIZE, shipment_forms.MAX_MEGABYTES
         if size > max_size:
             return file_too_large(request, megabytes=megabytes)
         connection.close()  # no database connection waits for a slow sender
@@ -214,13 +210,12 @@ def _read_pasted_file(request: HttpRequest, size: int) -> None:
 
 def _is_upload(request: HttpRequest) -> bool:
     """Whether a signed-in user sends a file, which may exceed the limit for forms."""
-    is_file = request.content_type == "multipart/form-data"
-    may_be_pasted = UPLOADS.get(request.path_info) == _SHIPMENT_LIMITS
-    return (
-        request.path_info in UPLOADS
-        and (is_file or may_be_pasted)
-        and SESSION_KEY in request.session
+    is_product_file = (
+        request.path_info == f"/orders/{UPLOAD_ROUTE}"
+        and request.content_type == "multipart/form-data"
     )
+    is_shipment = request.path_info in SHIPMENT_PATHS  # uploaded or pasted
+    return (is_product_file or is_shipment) and SESSION_KEY in request.session
 
 
 class PeopleCsrf(_ForPeople, CsrfViewMiddleware):

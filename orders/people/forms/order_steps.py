@@ -255,7 +255,7 @@ class ShipForm(ParcelForm):
 
     despite_dispute = forms.BooleanField(
         label="Ship despite the dispute",
-        error_messages={"required": "Do not ship: this payment is disputed."},
+        error_messages={"required": "Do not ship: the buyer's bank disputes this payment."},
     )
     despite_refund = forms.BooleanField(
         label="Ship despite the pending refund",
