@@ -185,6 +185,7 @@ class Settle(OperationStep):
     title, button_words, is_grave = "Resolve manually", "Resolve", True
     begins = (Operation.Status.INDETERMINATE, Operation.Status.SUBMITTING)
     form_class = SettleForm
+    calls_provider = True
 
     @cached_property
     def outcome(self) -> Outcome:

@@ -21,6 +21,8 @@ Steps = Mapping[str, type[Step[Any]]]
 class RowStep(Step[Row]):
     """A step on a row that has a page of its own in the back office."""
 
+    calls_provider = False  # to show its form
+
     @property
     def back(self) -> str:
         """The row's page."""
@@ -33,6 +35,11 @@ class RowStepView:
 
     step: type[Step[Any]]
     admin: Looking
+
+    @property
+    def writes_on_get(self) -> bool:
+        """Whether the page is exempt from the snapshot: no transaction may span a provider call."""
+        return issubclass(self.step, RowStep) and self.step.calls_provider
 
     def __call__(self, request: HttpRequest, object_id: str) -> HttpResponse:
         """Ask, or do it."""

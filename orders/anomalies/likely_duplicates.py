@@ -259,6 +259,20 @@ def looking_like(order: Order) -> QuerySet[Order]:
     return Order.objects.filter(id__in=ids.get(order.id, ())).order_by("created_at", "id")
 
 
+def refunded_for_same_order(order: Order) -> list[Order]:
+    """Return other charged orders of its `merchant_order_id`, if they or it are refunded."""
+    if not (order.metadata.get("merchant_order_id") and order.amount_captured):
+        return []
+    others = Order.objects.filter(
+        NUMBERED_BY_MERCHANT,
+        merchant_id=order.merchant_id,
+        merchant_order_id=order.merchant_order_id,
+        amount_captured__gt=0,
+    ).exclude(id=order.id)
+    rows = others.select_related("checkout")[:MAX_MATCHES]
+    return [other for other in rows if not (other.amount_kept and order.amount_kept)]
+
+
 def can_be_compared(order: Order) -> bool:
     """Whether anything identifies the order's buyer."""
     return bool(order.shipping_address) or any(map(order.buyer.get, ("email", "name", "phone")))

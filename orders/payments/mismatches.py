@@ -9,6 +9,7 @@ from django.db import connection, transaction
 
 from audit.record import line_at_once
 from idempotency.rows import Rows, write
+from orders.clock import database_now
 from orders.core import locks
 from orders.core.error_charges import AUTHORISED, CAPTURED, VOIDED, ErrorCharge, error_charge_of
 from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
@@ -54,21 +55,25 @@ def note_payment(operation: Operation, payment: ProviderPayment, *, now: datetim
     return _note(operation, charge, now=now)
 
 
-def refresh(operation_id: str, *, now: datetime) -> None:
-    """Read an open charge's mismatched payment, if it has one, and record its refunds."""
+def refresh(operation_id: str) -> ErrorCharge | None:
+    """Read an open charge's mismatched payment, record its refunds, and return what is known."""
     operations = Operation.objects.filter(id=operation_id, mismatch_amount__isnull=False)
     operation = operations.select_related("merchant").first()
     if operation is None or operation.is_final or not operation.reference:
-        return
+        return None
     handler = handler_for(operation.handler, operation.merchant)
     connection.close()
     payment = handler.read_payment(operation.reference)
-    if payment is None:
-        return
-    with transaction.atomic(durable=True):
-        operation = locks.operation(operation_id)
-        if not operation.is_final and (entries := note_payment(operation, payment, now=now)):
-            write([operation, *entries])
+    return record_payment(operation_id, payment) if payment else error_charge_of(operation)
+
+
+@transaction.atomic(durable=True)
+def record_payment(operation_id: str, payment: ProviderPayment) -> ErrorCharge | None:
+    """Record a payment made in error for a charge that has not succeeded."""
+    operation = locks.operation(operation_id)
+    if operation.status != Operation.Status.SUCCEEDED:
+        write([operation, *note_payment(operation, payment, now=database_now())])
+    return error_charge_of(operation)
 
 
 def _note(operation: Operation, charge: ErrorCharge, *, now: datetime) -> Rows:

@@ -77,7 +77,7 @@ def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = ""
         )
     answer = settle(operation_id, outcome, actor=actor, now=now)
     if outcome.result is Result.SUCCEEDED and not answer.final:
-        mismatches.refresh(operation_id, now=database_now())
+        mismatches.refresh(operation_id)
     return answer
 
 

@@ -29,6 +29,7 @@ from orders.anomalies.likely_duplicates import (
     intended_repeats_of,
     looking_like,
     paying_for,
+    refunded_for_same_order,
     unsettled_like,
 )
 from orders.anomalies.spending_verdicts import spending_verdict
@@ -200,7 +201,8 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
     """Return the buyer's other orders of the same goods at the same price, a day around this."""
     if order.is_free:
         return BuyerVerdict(verdict=ALONE, sentence="")
-    if not can_be_compared(order):
+    same_number = refunded_for_same_order(order)
+    if not (same_number or can_be_compared(order)):
         return BuyerVerdict(
             verdict=CANNOT_TELL,
             sentence="This order has no customer details to compare with other orders.",
@@ -208,6 +210,7 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
     # An earlier order of the same checkout was released before it could be paid again.
     alike = looking_like(order).exclude(checkout=order.checkout_id)
     similar = list(alike.select_related("checkout")[:MOST])
+    similar += [other for other in same_number if other not in similar]
     intended = intended_repeats_of(order.checkout_id) if similar else {}
     twins = [other for other in similar if other.checkout_id not in intended]
     reversals = reversals_of([order, *twins]) if twins else {}

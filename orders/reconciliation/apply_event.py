@@ -12,7 +12,7 @@ from orders.core.audit_lines import Origin
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import Outcome, ProviderEventData, ProviderPayment, Result
 from orders.models import Merchant, Operation, Order, ProviderEvent
-from orders.payments import fraud_warnings, reconcile
+from orders.payments import fraud_warnings, mismatches, reconcile
 from orders.payments.late_outcomes import can_have_order, outcome_of
 from orders.payments.provider_changes import (
     NOTHING_NEW,
@@ -135,6 +135,7 @@ def _record_late_charge(operation: Operation, snapshot: Outcome, *, actor: str) 
         if payment.status not in MONEY:
             return "no money was taken"
         if payment.is_all_back and not needs_order:
+            mismatches.record_payment(operation.id, payment)
             return ALL_BACK
         outcome = outcome_of(payment)
     settle(operation.id, outcome, actor=actor, now=database_now())
@@ -174,6 +175,7 @@ def _hear_of_money_without_an_order(
     if not payment.captured_amount:
         return "no money was taken"
     if payment.is_all_back and not can_have_order(operation, payment.amount, payment.currency):
+        mismatches.record_payment(operation.id, payment)
         return ALL_BACK
     settle(operation.id, outcome_of(payment), actor=actor, now=database_now())
     return f"contradicts an operation that had ended {operation.status}"

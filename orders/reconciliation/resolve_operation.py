@@ -179,7 +179,12 @@ def _record_error_charge(
         return
     if not operation.is_of(outcome.amount, outcome.currency):
         settle(operation.id, outcome, actor=actor, now=now)  # stays unknown, with that amount
-    mismatches.refresh(operation.id, now=now)
+    charge = mismatches.refresh(operation.id)
+    if charge is not None and not charge.is_returned:
+        raise ProviderSaysOtherwise(
+            f"The refund of {charge.money} cannot be confirmed right now. Try again later.",
+            violations=["The amounts differ."],
+        )
 
 
 def _count_as_made(operation: Operation, claim: Claim) -> None:

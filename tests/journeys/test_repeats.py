@@ -1,13 +1,16 @@
-"""Somebody finds a likely duplicate on the front page, and says that both purchases were meant."""
+"""Somebody finds a likely duplicate on the front page, and marks it as not a duplicate."""
 
 from __future__ import annotations
 
 import pytest
 from playwright.sync_api import ViewportSize
 
+from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
-from tests.people import staff_of
+from tests.orders.purchases.test_error_charges import REFUNDED, mark_failed, overcharged
+from tests.orders.purchases.test_likely_duplicates import buy
+from tests.people import member_of, staff_of
 from tests.shop import Shop
 
 
@@ -28,3 +31,26 @@ def test_a_likely_duplicate_was_meant(acme: Shop, visit: Visit, size: ViewportSi
     someone.press("Not a duplicate")
 
     someone.see("Marked as not a duplicate.")
+
+
+@pytest.mark.parametrize("size", WIDTHS)
+def test_a_manager_sees_duplicates_and_a_wrong_amount(
+    acme: Shop, stripe: SandboxControl, visit: Visit, size: ViewportSize
+) -> None:
+    first, second = (buy(acme, metadata={"merchant_order_id": n}) for n in ("W-1", "W-2"))
+    checkout, operation = overcharged(acme)
+    stripe.dashboard_refund(operation["reference"], account=acme.account)
+    mark_failed(operation)
+    manager = visit(size=size)
+    member_of(acme, "manager").enter(manager)
+
+    def open_purchase(purchase_id: str, text: str, picture: str) -> None:
+        manager.go(f"/orders/{purchase_id}")
+        manager.see(text)
+        manager.examine()
+        manager.show(picture)
+
+    open_purchase(first.id, "Possible duplicate of order W-2.", "likely-duplicate")
+    acme.ask(second.id, "refund")
+    open_purchase(first.id, "Yes; the second charge was refunded.", "refunded-duplicate")
+    open_purchase(checkout, REFUNDED, "charged-in-error")

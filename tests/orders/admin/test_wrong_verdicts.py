@@ -150,7 +150,7 @@ class TestWhatWasSettledWrongly:
         late = finance.do(path, verdict="failed", reference="", reason=FINDING)
 
         assert (known["id"], known["error"]["code"]) == (second["id"], "reference_taken")
-        assert "Refund it in full" in early.text
+        assert "Refund or void it in full" in early.text
         assert "was marked as failed" in late
         assert acme.complete(checkouts[1], new_key()).status == 200
 

@@ -272,4 +272,4 @@ class TestMoneyThatWasTakenInPart:
 
         assert "Paid: 30.00 USD, of an order of 35.00 USD." in page
         assert headline.startswith(f"Charged once: 35.00 USD as {payment}")
-        assert "for which 30.00 USD was taken" in headline
+        assert "for which 30.00 USD was captured" in headline

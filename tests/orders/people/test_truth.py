@@ -107,7 +107,7 @@ def test_money_of_which_the_provider_has_another_amount_is_told_with_that_amount
 
     page = side.see(checkout)
 
-    assert headline(page)[0].startswith("Being checked: the payment provider has 36.00 USD")
+    assert headline(page)[0].startswith("Charged 36.00 USD in error, not refunded yet.")
     assert "may have" not in page
 
 

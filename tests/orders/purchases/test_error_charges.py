@@ -118,6 +118,22 @@ class TestAWrongAmount:
         history.check()
         assert status(acme, checkout).startswith("Charged 89.00 USD in error, not refunded yet.")
 
+    def test_that_staff_could_not_see_is_learned_from_its_events(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
+        checkout, operation = overcharged(acme)
+        acme.let_time_pass(120)
+        stripe.dashboard_refund(operation["reference"], account=acme.account)
+        outage = stripe.fault(
+            "error_before", account=acme.account, method="GET", status=500, times=None
+        )
+        mark_failed(operation)
+        stripe.clear_faults(outage)
+
+        acme.hear_all(stripe, "charge.refunded")
+
+        assert status(acme, checkout).startswith(f"{REFUNDED}.")
+
     def test_of_an_earlier_release_is_backfilled(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, operation = overcharged(acme)
         stripe.dashboard_refund(operation["reference"], account=acme.account)

@@ -157,6 +157,15 @@ class TestARefundedDuplicate:
         assert asked(first).sentence == asked(second).sentence == sentence
         assert anomalies(acme.id, now=timezone.now()) == []
 
+    def test_is_found_by_the_merchants_order_number(self, acme: Shop) -> None:
+        number = {"merchant_order_id": "W-7"}
+        first = buy(acme, who(), metadata=number)
+        acme.ask(first.id, "refund")
+
+        second = buy(acme, who(), metadata=number)
+
+        assert asked(second).sentence == "Yes; the first charge was refunded."
+
     def test_never_counts_a_refund_in_doubt(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = buy(acme), buy(acme)
         refund = acme.ask(second.id, "refund").json()

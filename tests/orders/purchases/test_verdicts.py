@@ -103,7 +103,7 @@ class TestAKey:
         assert verdict.verdict == "once"
         assert verdict.sentence.endswith(
             "2 more requests arrived: 1 retried an attempt that was never sent, 1 got the"
-            " same answer. None of the others moved money."
+            " same response. None of the others moved money."
         )
 
     def test_of_unknown_outcome_is_never_said_to_have_moved_nothing(
@@ -152,8 +152,8 @@ class TestAKey:
 
         verdict = key_verdict(acme.id, key)
         assert verdict.verdict == "not_at_all"
-        assert "reserved" in verdict.sentence
-        assert "released again" in verdict.sentence
+        assert "authorisation of 35.00 USD" in verdict.sentence
+        assert "was released" in verdict.sentence
 
     def test_of_a_reserved_payment_that_was_captured_is_said_to_be_charged(
         self, acme: Shop, stripe: SandboxControl
