@@ -72,6 +72,7 @@ SYSTEM = (
     "tests/orders/admin/test_stuck_operations.py",
     "tests/orders/admin/test_wrong_verdicts.py",
     "tests/orders/pages/test_accounts.py",
+    "tests/orders/pages/setup/",
     "tests/orders/pages/test_lists.py",
     "tests/orders/pages/test_sign_in.py::TestEveryPage",
     "tests/orders/pages/test_states.py",
