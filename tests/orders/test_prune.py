@@ -12,9 +12,10 @@ from django.core.management import call_command
 from django.utils import timezone
 
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
-from orders.models import Operation, Order, ProductImport, StockHold
+from orders.models import Invitation, Operation, Order, ProductImport, StockHold
 from orders.sandbox.client import SandboxControl
 from tests.audit.rules import undone
+from tests.orders.models.invitations import an_invitation
 from tests.shop import Shop, new_key
 from tests.stores import add_product, open_cart
 
@@ -39,6 +40,15 @@ class TestPruning:
         with undone():
             pruned_in(settings.SARVEX_AUDIT_RETENTION.days - 1)
             assert acme.mutations() == trail
+
+    def test_deletes_invitations_that_expired_long_ago(self):
+        an_invitation()
+        recent = an_invitation(expires_at=timezone.now() + timedelta(days=7))
+
+        with undone():
+            pruned_in(settings.SARVEX_AUDIT_RETENTION.days + 1)
+
+            assert list(Invitation.objects.all()) == [recent]
 
     def test_keeps_the_stock_holds_and_imports_that_are_still_needed(self, acme, stripe):
         add_product(acme, stock=10)
