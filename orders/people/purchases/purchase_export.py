@@ -1,27 +1,36 @@
-"""The orders of a list of purchases as a file."""
+"""The list of purchases as a CSV file."""
 
 from __future__ import annotations
 
+import heapq
+from collections.abc import Iterator
 from dataclasses import replace
+from itertools import chain, islice
+from typing import Any
 
 from django.core.exceptions import PermissionDenied
-from django.db.models import Q
+from django.db.models import Q, QuerySet
 from django.http import HttpRequest, HttpResponseBase, HttpResponseNotAllowed
 from django.utils import timezone
 
+from orders.base.inline import planned_for_a_page
 from orders.models import Order
 from orders.people.exports import send_file
 from orders.people.purchases.purchase_filters import PurchaseFilterForm
 from orders.people.viewer import Viewer
-from orders.purchases.purchase_lists import orders_that_meet
-from orders.reports.exports import Spelling, order_rows, short_order_rows
+from orders.purchases.purchase_lists import listed_purchase, orders_that_meet, purchase_queries
+from orders.reports.csv_columns import ORDER_COLUMNS, SHORT_ORDER_COLUMNS
+from orders.reports.exports import AT_ONCE, Spelling, portions, purchase_cells
 from orders.search.order_lists import NEWEST_FIRST, shown_with_payment, shown_with_status
+
+FIRST_RELEASE_FILTERS = {"q", "status", "payment", "since", "until", "least", "most"}
 
 
 def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
-    """Send all orders that meet the filters of the address as CSV, as they are read.
+    """Stream the purchases that the list shows for the same query string, newest first.
 
-    On merchants' pages, GET sends the shorter file of version 0.1.0.
+    On merchants' pages, GET sends the shorter file of version 0.1.0. With no filter newer than
+    that version, it has only orders, as it had then.
     """
     methods = ["POST"] if viewer.is_staff else ["GET", "HEAD", "POST"]
     if request.method not in methods:
@@ -32,16 +41,18 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     if not form.is_valid():
         context = {"form": form}
         return viewer.page(request, "people/purchases.html", context, section="orders", status=400)
-    filters, to_lines = form.purchase_filters(), order_rows
-    if request.method != "POST":
-        filters, to_lines = replace(filters, orders=_stored_statuses(form)), short_order_rows
-    rows = orders_that_meet(filters).order_by(*NEWEST_FIRST)
+    filters, is_short = form.purchase_filters(), request.method != "POST"
+    if is_short:
+        filters = replace(filters, orders=_stored_statuses(form) & form.status_condition())
+    has_only_orders = is_short and form.given.keys() <= FIRST_RELEASE_FILTERS
+    with planned_for_a_page():
+        queries = [orders_that_meet(filters)] if has_only_orders else purchase_queries(filters)
     merchant_id = form.shop.id if form.shop else ""
-    spelling = Spelling(zone=viewer.clock.zone)
+    spelling = Spelling(zone=form.time_zone)
     today = timezone.now().astimezone(spelling.zone)
     return send_file(
         request,
-        to_lines(rows, spelling=spelling),
+        _lines(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, spelling),
         actor=viewer.actor,
         name="orders",
         label="-".join(filter(None, ["orders", merchant_id, f"{today:%Y-%m-%d}"])),
@@ -49,6 +60,16 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
         filters=form.given,
         spelling=spelling,
     )
+
+
+def _lines(
+    queries: list[QuerySet[Any]], columns: dict[str, str], spelling: Spelling
+) -> Iterator[list[str]]:
+    yield list(columns)
+    streams = [chain.from_iterable(portions(rows, NEWEST_FIRST)) for rows in queries]
+    rows = heapq.merge(*streams, key=lambda row: (row.created_at, row.id), reverse=True)
+    while batch := [listed_purchase(row) for row in islice(rows, AT_ONCE)]:
+        yield from purchase_cells(batch, columns=columns, spelling=spelling)
 
 
 def _stored_statuses(form: PurchaseFilterForm) -> Q:
