@@ -63,7 +63,7 @@ class PurchaseFilters:
     `merchants` are whose purchases it shows, None for everybody's. `orders` is a condition that
     only orders can meet; with one, tries without an order are left out. `without_order` leaves out
     the orders instead, and names the states that the rest must be in. With `date`, the times are
-    those of that event, not of the purchase. `matches` is set by `resolved`.
+    those of that event, not of the purchase. `matches` caches what `text` finds.
     """
 
     merchants: Sequence[str] | None
@@ -131,9 +131,14 @@ def purchases_page(
 
     Raises `Invalid`: `after` is not a place in such a list.
     """
-    pages = [
-        page_of(rows, order=order, size=size, after=after) for rows in purchase_queries(filters)
-    ]
+    return merged_page(purchase_queries(filters), order=order, size=size, after=after)
+
+
+def merged_page(
+    queries: list[QuerySet[Any]], *, order: tuple[str, str], size: int, after: Sequence[str] = ()
+) -> PurchasePage:
+    """Like `purchases_page`, for a caller that has the `purchase_queries` already."""
+    pages = [page_of(rows, order=order, size=size, after=after) for rows in queries]
     rows = sorted(
         (row for page, _ in pages for row in page),
         key=lambda row: (row.created_at, row.id),
@@ -150,16 +155,21 @@ def purchases_page(
 
 def count_purchases(filters: PurchaseFilters, *, at_most: int) -> Count:
     """Count the purchases that meet the filters, up to a bound."""
+    return merged_count(purchase_queries(filters), at_most=at_most)
+
+
+def merged_count(queries: list[QuerySet[Any]], *, at_most: int) -> Count:
+    """Like `count_purchases`, for a caller that has the `purchase_queries` already."""
     number = 0
-    for rows in purchase_queries(filters):
+    for rows in queries:
         number += rows.order_by()[: at_most + 1 - number].count()
         if number > at_most:
             return Count(at_most, False)
     return Count(number, True)
 
 
-def resolved(filters: PurchaseFilters) -> PurchaseFilters:
-    """Return the filters with their look-ups done, so that a page and its count share them."""
+def _resolved(filters: PurchaseFilters) -> PurchaseFilters:
+    """Return the filters with the look-ups done that several queries share."""
     if filters.text and filters.matches is None:
         _, matches = purchase_matches(filters.text, Scope.of(filters.merchants, filters.time_zone))
         filters = replace(filters, matches=matches)
@@ -176,7 +186,7 @@ def purchase_queries(filters: PurchaseFilters) -> list[QuerySet[Any]]:
     """Return queries whose rows are the purchases: orders, charges and checkouts."""
     if filters.is_contradictory:
         return []
-    filters = resolved(filters)
+    filters = _resolved(filters)
     if filters.date:
         had_event = filters.date.condition(filters.since, filters.before, filters.merchants)
         queries = purchase_queries(replace(filters, date=None, since=None, before=None))

@@ -166,7 +166,7 @@ class TestADaysWork:
         lines = "\n".join(f"{number}-{n}\tTRACK-{n}\tDHL" for n in range(20))
 
         reader.follow(re.compile("^To ship"))
-        reader.press("Ship many…")
+        reader.press("Ship orders")
         reader.page.get_by_role("textbox", name=re.compile("^Order, tracking number")).fill(lines)
         reader.press("Preview")
         reader.press("Ship 20 orders")

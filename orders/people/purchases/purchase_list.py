@@ -5,10 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from django.core.exceptions import BadRequest
+from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
-from audit.snapshot import one_moment
 from orders.base.inline import planned_for_a_page
 from orders.core.paging import decoded, encoded, own_cursors_only
 from orders.errors import Invalid
@@ -20,10 +20,9 @@ from orders.people.viewer import Viewer
 from orders.purchases.purchase_lists import (
     OLDEST_FIRST,
     ListedPurchase,
-    PurchaseFilters,
-    count_purchases,
-    purchases_page,
-    resolved,
+    merged_count,
+    merged_page,
+    purchase_queries,
 )
 from orders.search.order_lists import NEWEST_FIRST
 
@@ -44,13 +43,14 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     }
     if not form.is_valid():
         return viewer.page(request, "people/purchases.html", context, section="orders")
-    with one_moment(), planned_for_a_page():
-        filters = resolved(form.purchase_filters())
-        shown, links = _page_beside(filters, request)
+    filters = form.purchase_filters()
+    with planned_for_a_page():
+        queries = purchase_queries(filters)
+        shown, links = _page_beside(queries, request, is_queue=filters.queue is not None)
         rows = purchase_rows(shown, viewer)
         context |= {
             "tabs": tabs_of(filters, merchant=form.given.get("merchant", "")),
-            "count": count_purchases(filters, at_most=COUNTED),
+            "count": merged_count(queries, at_most=COUNTED),
         }
     context |= {
         "rows": rows,
@@ -64,7 +64,7 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 
 
 def _page_beside(
-    filters: PurchaseFilters, request: HttpRequest
+    queries: list[QuerySet[Any]], request: HttpRequest, *, is_queue: bool
 ) -> tuple[list[ListedPurchase], dict[str, str]]:
     """Return the first page, or the one beside a cursor, and the cursors of the pages beside it.
 
@@ -74,15 +74,13 @@ def _page_beside(
     after, before = request.GET.get("after", ""), request.GET.get("before", "")
     # What waits is worked through from its oldest on.
     order, reverse = NEWEST_FIRST, OLDEST_FIRST
-    if filters.queue:
+    if is_queue:
         order, reverse = reverse, order
     try:
         with own_cursors_only():
             cursor = before or after
             place = decoded(cursor).decode().split(" ") if cursor else []
-        page = purchases_page(
-            filters, order=reverse if before else order, size=AT_ONCE, after=place
-        )
+        page = merged_page(queries, order=reverse if before else order, size=AT_ONCE, after=place)
     except Invalid as error:
         raise BadRequest("not a cursor of this list") from error
     places = {"before": page.begin, "after": page.end}

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
+from orders.core.purchase_words import DECLINED
 from orders.models import ExternalMovement, Operation, Order
 from orders.purchases import purchase_dates
 from orders.sandbox.client import SandboxControl
@@ -70,7 +71,7 @@ def test_filters_combine_and_the_export_has_the_same_purchases(
 
     finance = staff_of("finance").client
     [row] = lines(finance.post(f"/admin/purchases/export/?merchant={acme.id}&state=refused"))
-    assert (row["order_id"], row["state"], row["amount_total"]) == ("", "Declined", "35.00")
+    assert (row["order_id"], row["state"], row["amount_total"]) == ("", DECLINED, "35.00")
     assert len(lines(viewer.client.get("/orders/export?payment_status=declined"))) == 1
     assert len(lines(viewer.client.get("/orders/export"))) == len(ORDERS.split())
 
