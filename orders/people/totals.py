@@ -114,6 +114,7 @@ def totals(request: HttpRequest, viewer: Viewer) -> HttpResponse:
             "last": _date(last),
             "list_query": urlencode({name: values[name] for name in form.fields}),
             "may_export": viewer.may("orders.export_lists"),
+            "zero": format_amount(0, merchant.currency),
             "columns": COLUMNS,
             "width": WIDTH,
             "height": HEIGHT,

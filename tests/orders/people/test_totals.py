@@ -8,6 +8,7 @@ import pytest
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
+from tests.orders.people.test_exports import lines
 from tests.people import member_of, staff_of
 from tests.shop import Shop
 
@@ -56,6 +57,19 @@ class TestTotals:
         assert "35.00 EUR" in page
         assert re.findall(r'aria-label="Gross, in (\w+)', page) == ["USD"]
         assert ", in EUR" not in page
+
+
+def test_the_export_button_sends_the_days_shown(acme: Shop, stripe: SandboxControl) -> None:
+    order_id = acme.bought()
+    viewer = member_of(acme, "viewer")
+    page = viewer.see("/orders/totals?since=2020-01-01&until=2999-01-01")
+    fields = dict(re.findall(r'type="hidden" name="(\w+)" value="([^"]*)"', page))
+
+    [row] = lines(viewer.client.post("/orders/exports", fields))
+
+    assert row["order_id"] == order_id
+    page = viewer.see("/orders/totals?since=2020-01-01&until=2999-01-01")
+    assert dict(FIGURE.findall(page))["Net"] == f"{row['net']} USD"
 
 
 def test_a_wrong_date_range_is_explained(acme: Shop) -> None:

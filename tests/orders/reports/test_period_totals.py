@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
+from importlib import import_module
 
+from django.db import connection
 from django.db.models import F
 from django.utils import timezone
 
@@ -14,7 +16,7 @@ from orders.reconciliation.read_balances import read_balance
 from orders.reports import reconcile_totals
 from orders.reports.period_totals import period_totals, read_period, totals_of
 from orders.reports.rollups import roll_up
-from tests.orders.api.payments import payment_of
+from tests.orders.api.payments import payment_of, stripe_client
 from tests.orders.models.balances import a_balance_transaction
 from tests.orders.models.rows import a_checkout, a_merchant, an_operation, an_order, brought_to
 from tests.orders.reconciliation.test_balances import exported
@@ -80,6 +82,25 @@ class TestAMovement:
         days = {day.day: (sums.gross, sums.refunds) for day, sums in usd.days.items()}
         assert days == {2: (3500, 0), 3: (0, 500), 4: (0, 700), 9: (0, -700)}
         assert (usd.total.net, usd.total.fees) == (3000, None)
+
+
+def test_the_migration_dates_earlier_captures(acme, stripe):
+    ours, theirs, at_once = (
+        acme.bought(capture="manual"),
+        acme.bought(capture="manual"),
+        acme.bought(),
+    )
+    acme.ask(ours, "capture")
+    stripe_client(acme, stripe).v1.payment_intents.capture(payment_of(acme, theirs))
+    acme.hear_all(stripe)
+    orders = Order.objects.filter(merchant=acme.id)
+    orders.update(captured_at=None)
+
+    migration = import_module("orders.migrations.0111_ledger_indexes")
+    with connection.cursor() as cursor:
+        cursor.execute(migration.DATE_CAPTURES, [[ours, theirs, at_once]])
+
+    assert set(orders.exclude(captured_at=None).values_list("id", flat=True)) == {ours, theirs}
 
 
 class TestRollups:
