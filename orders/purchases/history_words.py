@@ -195,6 +195,9 @@ def _failed(line: MutationAttempt, operation: Operation, noun: str) -> Sentence:
     if operation.type != Type.CHARGE:
         return Sentence(title, message)
     reason = GENERIC_MESSAGE if operation.decline_code in CONFIDENTIAL_CODES else cause or message
+    if facts.get("result") != "declined":
+        # A request that seemed lost can still arrive, and this entry must stay true if it does.
+        return Sentence(title, why_refused(reason))
     return Sentence(title, f"{why_refused(reason)} {NO_MONEY_TAKEN}")
 
 
