@@ -92,7 +92,8 @@ def columns_by_heading(
 
 def columns_by_position(values: Sequence[Sequence[str]]) -> Columns:
     """Return the default layout if nothing contradicts it. Raises `UnclearColumns`."""
-    _, numbers, carriers, *others = [*values, [], []]
+    padded: list[Sequence[str]] = [*values, [], []]
+    _, numbers, carriers, *others = padded
     if (
         any(any(column) for column in others)
         or not all(may_be_tracking_number(cell) for cell in numbers if cell)
