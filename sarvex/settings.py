@@ -308,10 +308,11 @@ SARVEX_URL = url("SARVEX_URL", {"http", "https"})
 
 OUTBOX_SUBSCRIBERS = {
     "serving.checkout.order_intent": ["orders.subscribers.guardian.guard_intention"],
+    "mail.due": ["orders.mails.automatic.write_due_mail"],
     "mail.queued": ["orders.subscribers.postman.deliver_mail"],
 }
 # Left to the process that sends webhooks: a mail server that hangs must hold up no worker.
-OUTBOX_APART = ["mail.queued"] if SENDS_MAIL else []
+OUTBOX_APART = ["mail.due", "mail.queued"] if SENDS_MAIL else []
 # What tells the workers that something is due; empty where nobody is to be told.
 OUTBOX_NUDGE = "idempotency.tasks.nudge"
 # What `deliver_outbox --once` also runs. In service, `deliver_webhooks` does this work.

@@ -91,6 +91,9 @@ class OrderDocument(Document):
     capture_failed: Annotated[
         bool, "Present if the provider failed the capture later, so the order is not paid."
     ] = OPTIONAL
+    amount_refunded_offline: Annotated[
+        int, "Present if failed refunds were paid to the buyer another way, in minor units."
+    ] = OPTIONAL
     status_detail: StatusDetail = OPTIONAL
     status_message: Annotated[str, "A description of the state that you can show to the buyer."] = (
         OPTIONAL
@@ -103,6 +106,8 @@ def order_document(order: Order, **given: Any) -> dict[str, Any]:
         given["capture_failed"] = True
     if order.mandate_id:
         given["mandate_id"] = order.mandate_id
+    if order.amount_refunded_offline:
+        given["amount_refunded_offline"] = order.amount_refunded_offline
     return OrderDocument.of(order, **given)
 
 

@@ -292,9 +292,11 @@ def _too_much(order: Order, requested_amount: int) -> str:
     )
     disputed = format_amount(order.amount_disputed, order.currency)
     dispute = f", {disputed} disputed" if order.amount_disputed else ""
+    paid = format_amount(order.amount_refunded_offline, order.currency)
+    offline = f", {paid} paid another way" if order.amount_refunded_offline else ""
     return (
         f"{requested} exceeds the refundable amount of {refundable}: {captured} captured,"
-        f" {refunded} refunded, {held} held by unresolved refunds{dispute}."
+        f" {refunded} refunded, {held} held by unresolved refunds{dispute}{offline}."
     )
 
 

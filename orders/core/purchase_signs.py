@@ -68,6 +68,14 @@ IN_DOUBT = {
 }
 
 
+class Release(StrEnum):
+    """Why an authorisation ended without a capture."""
+
+    VOIDED = "voided"  # through Sarvex
+    EXPIRED = "expired"
+    AT_PROVIDER = "at_provider"  # the provider does not say whether it expired or was cancelled
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PurchaseFacts:
     """What the sentences about a purchase need. Amounts are in minor units of `currency`.
@@ -104,4 +112,8 @@ class PurchaseFacts:
     error_charge: ErrorCharge | None = None  # the newest payment made in error; it has no order
     dashboard: str = "payment provider's dashboard"
     duplicate: str = ""  # the warning about its unresolved likely duplicates
+    is_under_review: bool = False  # its dispute awaits no response from the merchant
+    refund_failure: str = ""  # why the latest failed refund failed, as a sentence
+    amount_refunded_offline: int = 0
+    release: Release = Release.VOIDED
     has_unconfirmed_refund: bool = False  # staff released one that may still complete

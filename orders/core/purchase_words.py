@@ -11,7 +11,7 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from orders.base.verbs import VERBS
-from orders.core.purchase_signs import PurchaseFacts, Sign
+from orders.core.purchase_signs import PurchaseFacts, Release, Sign
 from orders.currencies import format_amount
 from orders.models.orders import CAPTURE_FAILED
 
@@ -19,7 +19,10 @@ BANKS_TAKE = "Banks usually take 5 to 10 days."
 NO_MONEY_TAKEN = "No money was taken."
 SETTLE_TO_RELEASE = "The buyer cannot pay again until Sarvex staff resolve the payment."
 FREE_ORDER = "Free order: there is nothing to pay."
-DECLINED = "Refused"
+DECLINED = "Declined"
+UNDER_REVIEW = "Under review"
+NO_RESPONSE_NEEDED = "You do not need to respond now. Wait for the decision."
+DO_NOT_SHIP = "Do not ship the order."
 
 
 class Words(NamedTuple):
@@ -47,18 +50,17 @@ def _unless_shipped(facts: PurchaseFacts, word: str) -> str:
 def charged_twice(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     return Words(
         "Charged twice",
-        f"Charged twice: {_money(facts.amount_unknown, facts)} was taken once more than was"
-        " bought.",
-        "Refund the payment that has no order, at the payment provider.",
+        f"Charged twice: {_money(facts.amount_unknown, facts)} was paid a second time.",
+        f"Refund the extra payment in the {facts.dashboard}.",
     )
 
 
 def charged_without_order(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     return Words(
         "Charged, no order",
-        f"Charged, but not ordered: {_money(facts.amount_unknown, facts)} was taken, and there is"
-        " no order for it.",
-        "Make the order, or refund the payment at the payment provider.",
+        f"Charged without an order: {_money(facts.amount_unknown, facts)} was taken, but no order"
+        " was created.",
+        f"Create the order, or refund the payment in the {facts.dashboard}.",
     )
 
 
@@ -82,53 +84,61 @@ def being_checked(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         return Words(
             "Being checked",
             f"Being checked: {facts.other_amount[0].lower()}{facts.other_amount[1:]}",
-            "Look at the payment there. Nothing is sent again meanwhile.",
+            "Check the payment at the provider. Sarvex does not send it again.",
         )
     money = _money(facts.amount_unknown, facts)
     total = _money(facts.amount_total, facts)
     part = "" if money == total else f"{money} of "
     headlines = {
-        "charge": f"Being checked: {money} may have been taken; nobody is charged again meanwhile.",
-        "capture": f"Being checked: {part}the {total} that were authorised may have been captured.",
-        "void": f"Being checked: the {money} that were authorised may have been released.",
-        "refund": f"Being checked: a refund of {money} may have been sent; it is not sent again"
-        " meanwhile.",
+        "charge": f"Being checked: {money} may have been taken. The buyer is not charged again.",
+        "capture": f"Being checked: {part}the authorised {total} may have been captured.",
+        "void": f"Being checked: the authorisation of {money} may have been voided.",
+        "refund": f"Being checked: a refund of {money} may have been sent. It is not sent again.",
     }
-    advice = "Do not send the goods before the outcome is known." if facts.is_unshipped else ""
+    advice = "Do not ship the order until the outcome is known." if facts.is_unshipped else ""
     return Words("Being checked", headlines[facts.unknown_verb], advice)
 
 
 def disputed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     since = f" since {_day(facts.disputed_at, zone)}" if facts.disputed_at else ""
     due = f" by {_day(facts.answer_due_at, zone)}" if facts.answer_due_at else ""
-    money = _money(facts.amount_disputed, facts)
-    goods = "Do not send the goods. " if facts.is_unshipped else ""
+    held = f"the buyer's bank holds {_money(facts.amount_disputed, facts)}"
+    goods = f"{DO_NOT_SHIP} " if facts.is_unshipped else ""
+    if facts.is_under_review:
+        return Words(
+            _unless_shipped(facts, UNDER_REVIEW),
+            f"Under review: {held} until the dispute is decided.",
+            f"{goods}{NO_RESPONSE_NEEDED}",
+        )
     return Words(
         _unless_shipped(facts, "Disputed"),
-        f"Disputed{since}: the buyer's bank holds {money} until the dispute is decided.",
-        f"{goods}Answer the dispute at the payment provider{due}.",
+        f"Disputed{since}: {held} until the dispute is decided.",
+        f"{goods}Respond to the dispute in the {facts.dashboard}{due}.",
     )
 
 
 def dispute_lost(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    advice = "Do not send the goods." if facts.is_unshipped else ""
+    advice = DO_NOT_SHIP if facts.is_unshipped else ""
     money = _money(facts.amount_disputed, facts)
     refunded = (
         f" Refunded: {_money(facts.amount_refunded, facts)}." if facts.amount_refunded else ""
     )
     return Words(
         _unless_shipped(facts, "Dispute lost"),
-        f"Dispute lost: the buyer's bank has given {money} back to the buyer.{refunded}",
+        f"Dispute lost: the buyer's bank returned {money} to the buyer.{refunded}",
         advice,
     )
 
 
 def inquiry(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     due = f" by {_day(facts.answer_due_at, zone)}" if facts.answer_due_at else ""
+    headline = "The buyer's bank opened an inquiry about this payment. No money was withdrawn."
+    if facts.is_under_review:
+        return Words("Inquiry under review", f"Under review. {headline}", NO_RESPONSE_NEEDED)
     return Words(
         "Bank inquiry",
-        "The buyer's bank asks about this payment. No money has been taken back.",
-        f"Answer the inquiry at the payment provider{due}, or it may become a dispute.",
+        headline,
+        f"Respond to the inquiry in the {facts.dashboard}{due}, or it may become a dispute.",
     )
 
 
@@ -144,14 +154,14 @@ def differs(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         )
     return Words(
         "Check at the provider",
-        f"The payment provider has another record of this payment: {facts.differs}.",
-        "Look at the payment there before anything else is done.",
+        f"The payment provider's record of this payment differs: {facts.differs}.",
+        f"Check the payment in the {facts.dashboard} before you act on this order.",
     )
 
 
 def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     money = _money(facts.amount_refund_failed, facts)
-    goods = " Do not send the goods." if facts.amount_disputed and facts.is_unshipped else ""
+    goods = f" {DO_NOT_SHIP}" if facts.amount_disputed and facts.is_unshipped else ""
     if facts.has_unconfirmed_refund:
         return Words(
             "Refund not confirmed",
@@ -159,22 +169,25 @@ def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
             f"Staff released a refund that {facts.provider} may still complete. If you repeat it,"
             f" the buyer may be refunded twice.{goods}",
         )
-    advice = "Refund it again, unless the buyer has had the money in another way."
+    advice = (
+        f"{facts.refund_failure} Refund it again, or pay the buyer directly and choose"
+        " “Paid another way”."
+    ).lstrip()
     if others := facts.amount_refunded + facts.amount_refund_pending:
         # The merchant may have repeated it before the provider reported the failure.
         advice += f" First check whether the other refunds ({_money(others, facts)}) replaced it."
     return Words(
         "Refund failed",
-        f"The refund came back: {money} has not reached the buyer.",
+        f"Refund failed: {money} has not reached the buyer.",
         f"{advice}{goods}",
     )
 
 
 def restoring(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     return Words(
-        "Being compared: do not ship",
-        "The database was restored, and this payment is still being compared with the provider's.",
-        "Do not send the goods before that is done: the money may have gone back.",
+        "Reconciling: do not ship",
+        "The database was restored, and this payment is still being reconciled with the provider.",
+        "Do not ship the order yet: it may have been refunded.",
     )
 
 
@@ -182,8 +195,8 @@ def to_approve(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     money = _money(facts.amount_to_approve, facts)
     return Words(
         "Refund to approve",
-        f"A refund of {money} waits for approval. Nothing has been sent back yet.",
-        "Do not send the goods before it is decided." if facts.is_unshipped else "",
+        f"A refund of {money} is awaiting approval. It has not been sent yet.",
+        "Do not ship the order until it is decided." if facts.is_unshipped else "",
     )
 
 
@@ -203,37 +216,46 @@ def waiting_for_provider(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         "Waiting for the provider",
         f"Waiting for the payment provider to process a {VERBS[facts.unknown_verb].noun} of"
         f" {_money(facts.amount_unknown, facts)}.",
-        "Do not send the goods yet." if facts.is_unshipped else "",
+        "Do not ship the order yet." if facts.is_unshipped else "",
     )
 
 
 def under_way(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    noun = {"void": "release"}.get(facts.unknown_verb, facts.unknown_verb)
     return Words(
         "In progress",
-        f"In progress: a {noun} of {_money(facts.amount_unknown, facts)} is being sent to the"
-        " payment provider.",
+        f"In progress: a {facts.unknown_verb} of {_money(facts.amount_unknown, facts)} is being"
+        " sent to the payment provider.",
     )
 
 
 def refund_pending(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    word, timing = "Refund on its way", BANKS_TAKE
+    word, timing = "Refund pending", BANKS_TAKE
     if facts.amount_unfunded:
         word, timing = "Refund delayed", "It has not been sent to the bank yet."
     return Words(
         _unless_shipped(facts, word),
         f"{word}: {_money(facts.amount_unfunded or facts.amount_refund_pending, facts)}. {timing}",
-        "Do not send the goods." if facts.is_unshipped else "",
+        DO_NOT_SHIP if facts.is_unshipped else "",
     )
 
 
 def refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words("Refunded", f"Refunded: {_money(facts.amount_refunded, facts)}. {BANKS_TAKE}")
+    parts = []
+    if facts.amount_refunded or not facts.amount_refunded_offline:
+        parts.append(f"{_money(facts.amount_refunded, facts)}. {BANKS_TAKE}")
+    if facts.amount_refunded_offline:
+        money = _money(facts.amount_refunded_offline, facts)
+        parts.append(f"{money} was paid to the buyer another way.")
+    return Words("Refunded", f"Refunded: {' '.join(parts)}")
 
 
 def cancelled(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    money = _money(facts.amount_total, facts)
-    return Words("Cancelled", f"Cancelled: no money was taken; the {money} were released.")
+    if facts.release == Release.VOIDED:
+        money = _money(facts.amount_total, facts)
+        headline = f"Cancelled: the authorisation of {money} was voided. {NO_MONEY_TAKEN}"
+        return Words("Cancelled", headline)
+    text = lapsed(facts, zone)
+    return text if facts.release == Release.EXPIRED else text._replace(word="Cancelled")
 
 
 def fraud_warning(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
@@ -249,46 +271,46 @@ def fraud_warning(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 def authorised(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     due = f" by {_day(facts.capture_due_at, zone)}" if facts.capture_due_at else ""
-    stock = "" if facts.is_in_stock else "The goods are not in stock. "
+    stock = "" if facts.is_in_stock else "The items are out of stock. "
     return Words(
         "Authorised",
-        f"Authorised: {_money(facts.amount_total, facts)} is reserved on the buyer's side, and not"
-        " taken yet.",
-        f"{stock}Capture the money{due}, or void the order to release it.",
+        f"Authorised: {_money(facts.amount_total, facts)} is on hold and has not been captured.",
+        f"{stock}Capture the payment{due}, or void the order to release it.",
     )
 
 
 def out_of_stock(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     return Words(
         "Out of stock",
-        f"{_paid(facts)} The goods are not in stock.",
-        "Confirm the order when they are there, or refund it.",
+        f"{_paid(facts)} The items are out of stock.",
+        "Confirm the order when they are back in stock, or refund it.",
     )
 
 
 def to_confirm(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    return Words("To confirm", _paid(facts), "Confirm the order when you can deliver it.")
+    return Words("To confirm", _paid(facts), "Confirm the order when you can fulfil it.")
 
 
 def to_ship(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    returned = facts.amount_refunded + facts.amount_refund_pending
-    advice = "Send the goods."
+    returned = facts.amount_refunded + facts.amount_refund_pending + facts.amount_refunded_offline
+    advice = "Ship the order."
     if 0 < facts.amount_captured < facts.amount_total:
-        advice = "Send the goods that were paid for."
+        advice = "Ship the items that were paid for."
     if returned:
         verb = "is being" if facts.amount_unfunded else "was"
         advice = (
-            f"{_money(returned, facts)} {verb} refunded: see which of the goods are still"
-            " wanted, and send those."
+            f"{_money(returned, facts)} {verb} refunded: check which items are still wanted, and"
+            " ship those."
         )
     return Words("To ship", _paid(facts), advice)
 
 
 def partially_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    money = _money(facts.amount_refunded, facts)
+    returned = facts.amount_refunded + facts.amount_refunded_offline
+    money = _money(returned, facts)
     verb = "refunded"
     if facts.amount_unfunded:
-        money = _money(facts.amount_refunded + facts.amount_refund_pending, facts)
+        money = _money(returned + facts.amount_refund_pending, facts)
         verb = "is being refunded"
     return Words("Partially refunded", f"{_paid(facts)} Shipped, and {money} of it {verb}.")
 
@@ -318,10 +340,19 @@ def released_unconfirmed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def lapsed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
+    money = _money(facts.amount_total, facts)
+    advice = "To keep the sale, ask the buyer to pay again."
+    if facts.release == Release.EXPIRED:
+        return Words(
+            "Authorisation expired",
+            f"Authorisation expired: {money} was not captured in time. {NO_MONEY_TAKEN}",
+            advice,
+        )
     return Words(
-        "Authorisation lapsed",
-        f"Not paid: the {_money(facts.amount_total, facts)} that were authorised were released"
-        " again. No money was taken.",
+        "Authorisation released",
+        f"Not paid: the authorisation of {money} expired or was cancelled at the payment provider"
+        f" before it was captured. {NO_MONEY_TAKEN}",
+        advice,
     )
 
 
@@ -332,7 +363,7 @@ def refused(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def reason_of_refusal(message: str) -> str:
-    """Return the rest of a sentence that begins with "Refused:".
+    """Return the rest of a sentence that begins with "Declined:".
 
     Providers write to the buyer: "Your card has insufficient funds." People read it out to others.
     """

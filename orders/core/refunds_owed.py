@@ -2,7 +2,8 @@
 
 A failed refund adds its amount, and every refund started afterwards subtracts its own, down to
 zero. So a replacement that fails too is owed once, and refunds that were open together add up.
-Of the attempts under one key, only the latest counts.
+Of the attempts under one key, only the latest counts. A payment made another way counts
+as a refund.
 """
 
 from __future__ import annotations
@@ -46,6 +47,9 @@ class UncoveredRefunds(Func):
             FROM orders_externalmovement theirs
             WHERE theirs.order_id = %(expressions)s AND theirs.kind = 'refund'
                 AND theirs.operation_id IS NULL AND theirs.amount > 0
+            UNION ALL
+            SELECT 'offline' || paid.id, paid.amount, paid.created_at, NULL
+            FROM orders_offlinerefund paid WHERE paid.order_id = %(expressions)s
         )
         SELECT COALESCE(MAX((
             SELECT SUM(CASE
@@ -61,7 +65,11 @@ class UncoveredRefunds(Func):
 
 
 _KEPT = (
-    F("amount_captured") - F("amount_refunded") - F("amount_refund_pending") - F("amount_disputed")
+    F("amount_captured")
+    - F("amount_refunded")
+    - F("amount_refund_pending")
+    - F("amount_disputed")
+    - F("amount_refunded_offline")
 )
 # An order that was closed as refunded owes whatever the merchant still has.
 AMOUNT_OWED = Case(

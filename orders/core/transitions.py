@@ -89,6 +89,7 @@ def _unless_money_left(order: Order) -> str:
         (order.amount_refunded, "refunded"),
         (order.amount_refund_pending, "held by unresolved refunds"),
         (order.amount_disputed, "disputed"),
+        (order.amount_refunded_offline, "paid another way"),
     ]
     amounts = ", ".join(
         f"{format_amount(amount, order.currency)} {state}" for amount, state in parts if amount

@@ -15,8 +15,8 @@ TITLES = {
     Status.UNKNOWN: "Receipt to {to} may have been sent",
 }
 MAY_BE_SENT = (
-    "The connection to the mail server was lost while it was being sent. It is not sent again by"
-    " itself; ask the buyer, or send another one."
+    "The connection to the mail server was lost while sending. Sarvex does not resend it"
+    " automatically. Ask the buyer, or send another receipt."
 )
 
 

@@ -17,10 +17,7 @@ MODEL_BACKEND = "django.contrib.auth.backends.ModelBackend"
 SENT_TO_PROVIDER = (
     "The refund is being sent to the payment provider. The order's page shows whether it succeeded."
 )
-WHAT_TO_DO = (
-    "Your shop does not hear of new orders and refunds there. Repair the endpoint, then enable it"
-    " again: it is sent first what it has missed."
-)
+WHAT_TO_DO = "Fix the endpoint, then enable it again. Sarvex will send the missed events first."
 
 
 def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
@@ -33,15 +30,15 @@ def refund_requested(request: RefundRequest, *, traceparent: str) -> Rows:
     who, where = _username(request.asked_by), _order_of(request)
     letter = Letter(
         kind=Mail.Kind.REFUND_REQUESTED,
-        subject=f"A refund of {money} waits for approval",
+        subject=f"Refund of {money} needs approval",
         context={
             "paragraphs": [
-                f"{who} asks to refund {money} of {where}.",
+                f"{who} requested a refund of {money} for {where}.",
                 f"Reason: {request.reason}",
-                "Nothing is refunded until somebody else approves it.",
+                "The refund is not sent until a second person approves it.",
             ],
             "link": _request_page(request),
-            "link_words": "Approve or refuse",
+            "link_words": "Review request",
         },
     )
     return _about_request(request, letter, others, by=request.asked_by, traceparent=traceparent)
@@ -54,20 +51,19 @@ def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
     money = format_amount(request.amount, request.currency)
     who, where = _username(request.decided_by), _order_of(request)
     if request.status == RefundRequest.Status.APPROVED:
-        result = [SENT_TO_PROVIDER]
+        decision, result = "approved", [SENT_TO_PROVIDER]
     else:
-        result = [f"Reason: {request.note}", "Nothing was refunded."]
+        decision, result = "rejected", [f"Reason: {request.note}", "Nothing was refunded."]
     letter = Letter(
         kind=Mail.Kind.REFUND_DECIDED,
-        subject=f"Your refund of {money} was {request.status}",
+        subject=f"Your refund request for {money} was {decision}",
         context={
             "paragraphs": [
-                f"You asked to refund {money} of {where}.",
-                f"{who} has {request.status} it.",
+                f"{who} {decision} your request to refund {money} for {where}.",
                 *result,
             ],
             "link": _request_page(request),
-            "link_words": "Show the request",
+            "link_words": "View request",
         },
     )
     author = User.objects.filter(username=_username(request.asked_by), is_active=True)
@@ -76,28 +72,30 @@ def refund_decided(request: RefundRequest, *, traceparent: str) -> Rows:
 
 def webhook_disabled(endpoint: WebhookEndpoint, *, by: str) -> Rows:
     """Tell a merchant's managers that one of their endpoints gets no webhooks any more."""
-    managers = User.objects.filter(
-        membership__merchant=endpoint.merchant_id,
-        membership__role=Member.Role.MANAGER,
-        is_active=True,
-    )
     is_gone = endpoint.disabled_reason == WebhookEndpoint.DisabledReason.GONE
-    reason = "It answered 410 Gone." if is_gone else "It has accepted nothing for about a day."
+    reason = "It returned 410 Gone." if is_gone else "Every delivery has failed for about a day."
     letter = Letter(
         kind=Mail.Kind.WEBHOOK_DISABLED,
         subject=f"{endpoint.merchant.name}: a webhook endpoint was disabled",
         context={
             "paragraphs": [
-                f"{endpoint.url} gets no webhooks any more. {reason}",
+                f"Sarvex stopped sending events to {endpoint.url}. {reason}",
                 WHAT_TO_DO,
             ],
             "link": link(reverse("pages:webhook", args=[endpoint.id])),
-            "link_words": "Show the endpoint",
+            "link_words": "View endpoint",
         },
     )
-    return write_mail(
-        letter, recipients=_addresses(managers), merchant=endpoint.merchant, requested_by=by
+    recipients = manager_emails(endpoint.merchant_id)
+    return write_mail(letter, recipients=recipients, merchant=endpoint.merchant, requested_by=by)
+
+
+def manager_emails(merchant_id: str) -> list[str]:
+    """Return the email addresses of a merchant's active managers."""
+    managers = User.objects.filter(
+        membership__merchant=merchant_id, membership__role=Member.Role.MANAGER, is_active=True
     )
+    return _addresses(managers)
 
 
 def name_of(order: Order) -> str:

@@ -41,6 +41,7 @@ def receipt(order: Order) -> Letter:
         ("Paid", position.captured),
         ("Not charged", position.released),
         ("Refunded", -position.refunded),
+        ("Refunded another way", -order.amount_refunded_offline),
         ("Refund on its way", position.unfunded - position.held_by_open_refunds),
         ("Refund pending", -position.unfunded),
         ("Refund being checked", -position.held_by_unknown_refunds),

@@ -85,12 +85,12 @@ def _hand_over(mail: Mail) -> None:
     """Give the mail to the mail server. Raises `NotSent`, `Refused`; after anything else it may
     have taken it."""
     if not settings.SENDS_MAIL:
-        raise Refused("Mail is switched off.")
+        raise Refused("Email is not configured.")
     connection = get_connection()
     try:
         connection.open()
     except (OSError, smtplib.SMTPException) as error:
-        raise NotSent(f"The mail server cannot be used: {error_line(error)}") from error
+        raise NotSent(f"Could not connect to the mail server: {error_line(error)}") from error
     try:
         connection.send_messages([_message(mail)])
     except smtplib.SMTPRecipientsRefused as error:
@@ -112,9 +112,9 @@ def _refusal(code: int, answer: bytes | str) -> NotSent | Refused:
     return NotSent(reply) if 400 <= code < 500 else Refused(reply)
 
 
-def _recipient(mail: Mail) -> str:
+def _ascii(email: str) -> str:
     try:
-        return ascii_email(mail.recipient)
+        return ascii_email(email)
     except ValidationError as error:
         raise Refused(error.messages[0]) from error
 
@@ -130,7 +130,8 @@ def _message(mail: Mail) -> EmailMultiAlternatives:
         subject=mail.subject,
         body=text,
         from_email=formataddr((shop.name, address)) if shop else settings.DEFAULT_FROM_EMAIL,
-        to=[_recipient(mail)],
+        to=[_ascii(mail.recipient)],
+        reply_to=[_ascii(shop.support_email)] if shop and shop.support_email else None,
         headers={
             "Message-ID": f"<{mail.id}@{address.rpartition('@')[2]}>",
             "Auto-Submitted": "auto-generated",  # nobody's absence answers it

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from hashlib import sha256
 from typing import Any
 from urllib.parse import urljoin
 
@@ -35,10 +36,12 @@ def write_mail(
     checkout_id: str | None = None,
     requested_by: str,
     traceparent: str = "",
+    once_for: str = "",
 ) -> Rows:
     """Return the rows that have a letter sent to each address, once the caller has written them.
 
-    None where mail is not set up: nobody may be promised one.
+    None where mail is not set up: nobody may be promised one. An address gets at most one
+    mail for each `once_for`; the caller holds a lock that keeps others from writing the same one.
     """
     if not settings.SENDS_MAIL:
         return []
@@ -50,8 +53,11 @@ def write_mail(
     )
     rows: Rows = []
     for recipient in recipients:
+        mail_id = _derived_id(once_for, recipient) if once_for else new_mail_id()
+        if once_for and Mail.objects.filter(id=mail_id).exists():
+            continue
         mail = Mail(
-            id=new_mail_id(),
+            id=mail_id,
             merchant=merchant,
             checkout_id=checkout_id,
             kind=letter.kind,
@@ -63,6 +69,10 @@ def write_mail(
         )
         rows += [mail, _event(mail, traceparent=traceparent)]
     return rows
+
+
+def _derived_id(cause: str, recipient: str) -> str:
+    return "mail_" + sha256(f"{cause} {recipient}".encode()).hexdigest()[:32]
 
 
 def _event(mail: Mail, *, traceparent: str) -> OutboxEvent:

@@ -30,7 +30,12 @@ from orders.refunds.set_refund_limit import change_limit, check_limit
 SECRET_KEY, WEBHOOK_SECRET = "stripe_secret_key", "stripe_webhook_secret"
 STRIPE_FIELDS = {SECRET_KEY: "secret_key", WEBHOOK_SECRET: "webhook_secret"}
 BEGINNINGS = {SECRET_KEY: ("sk_", "rk_"), WEBHOOK_SECRET: ("whsec_",)}  # a released name
-CONFIRMATIONS = "confirmations"
+CONFIRMATIONS, RECEIPTS = "confirmations", "receipts"
+# Boolean settings: the merchant's field, and the choices for false and true.
+SWITCHES = {
+    CONFIRMATIONS: ("requires_confirmation", ("optional", "required")),
+    RECEIPTS: ("sends_receipts", ("manual", "automatic")),
+}
 SETTINGS = (
     "name",
     "currency",
@@ -39,6 +44,8 @@ SETTINGS = (
     "order_payments",
     "time_zone",
     CONFIRMATIONS,
+    "support_email",
+    RECEIPTS,
 )
 
 
@@ -119,8 +126,8 @@ def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str
     facts: dict[str, dict[str, Any]] = {}
     currency = merchant.currency
     for name, value in changes.items():
-        if name == CONFIRMATIONS:
-            before = _set_confirmations(merchant, value)
+        if name in SWITCHES:
+            before = _set_switch(merchant, name, value)
         else:
             before = getattr(merchant, name)
             setattr(merchant, name, value)
@@ -144,12 +151,13 @@ def _check_catalogue_units(merchant: Merchant, *, previous: str) -> None:
         raise ValidationError({"currency": message})
 
 
-def _set_confirmations(merchant: Merchant, choice: str) -> str:
-    """Apply `required` or `optional`, and return the previous choice."""
-    if choice not in ("required", "optional"):
-        raise ValidationError({CONFIRMATIONS: "Must be required or optional."})
-    before = "required" if merchant.requires_confirmation else "optional"
-    merchant.requires_confirmation = choice == "required"
+def _set_switch(merchant: Merchant, name: str, choice: str) -> str:
+    """Apply one of a switch's two choices, and return the previous one."""
+    field, (off, on) = SWITCHES[name]
+    if choice not in (off, on):
+        raise ValidationError({name: f"Must be {on} or {off}."})
+    before = on if getattr(merchant, field) else off
+    setattr(merchant, field, choice == on)
     return before
 
 

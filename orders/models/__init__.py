@@ -19,6 +19,7 @@ from orders.models.mails import Mail
 from orders.models.mandates import Mandate
 from orders.models.merchant_events import MerchantEvent, MerchantEventStream
 from orders.models.merchants import ApiKey, Member, Merchant
+from orders.models.offline_refunds import OfflineRefund
 from orders.models.operations import Operation
 from orders.models.orders import Order
 from orders.models.orphan_charges import OrphanCharge
@@ -66,6 +67,7 @@ __all__ = [
     "MerchantEvent",
     "MerchantEventStream",
     "NameWord",
+    "OfflineRefund",
     "Operation",
     "Order",
     "OrphanCharge",

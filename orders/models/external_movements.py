@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import datetime
+
 from django.db import models
 from django.db.models import Q, QuerySet
 from django.db.models.functions import Now
@@ -68,6 +70,10 @@ class ExternalMovement(models.Model):
     answer_due_at = models.DateTimeField(null=True)
     # When a refund was made, by the provider's clock; `created_at` is when Sarvex learnt of it.
     made_at = models.DateTimeField(null=True)
+    # The provider's code or text for a failed refund.
+    failure_reason = models.CharField(max_length=100, blank=True, default="", db_default="")
+    # An undecided dispute awaits no response from the merchant.
+    is_under_review = models.BooleanField(default=False, db_default=False)
     created_at = models.DateTimeField(db_default=Now())
     updated_at = models.DateTimeField(db_default=Now())
 
@@ -119,6 +125,16 @@ class ExternalMovement(models.Model):
     def on_their_way(cls, order: Order) -> QuerySet[ExternalMovement]:
         """Return the refunds from elsewhere that the bank has not confirmed: they may come back."""
         return cls.objects.filter(order=order, operation=None, status=cls.Status.PENDING)
+
+    @property
+    def is_undecided(self) -> bool:
+        """Whether it is an open inquiry or dispute."""
+        return self.status in (self.Status.INQUIRY, self.Status.OPEN)
+
+    @property
+    def response_due_at(self) -> datetime | None:
+        """The deadline of a dispute that still needs a response."""
+        return self.answer_due_at if self.is_undecided and not self.is_under_review else None
 
     @property
     def counts(self) -> bool:

@@ -32,6 +32,8 @@ class Mail(models.Model):
         REFUND_REQUESTED = "refund_requested"
         REFUND_DECIDED = "refund_decided"
         WEBHOOK_DISABLED = "webhook_disabled"
+        DISPUTE = "dispute"
+        REFUND_FAILED = "refund_failed"
         INVITATION = "invitation"
         PASSWORD_RESET = "password_reset"  # noqa: S105
 

@@ -18,6 +18,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 
+from orders.base.emails import validate_email
 from orders.models.secrets import decrypt
 
 # An object of currencies and whole amounts, as PostgreSQL writes it.
@@ -77,6 +78,12 @@ class Merchant(models.Model):
     )
     # Whether an API request that widens spending needs a person's confirmation.
     requires_confirmation = models.BooleanField(default=False, db_default=False)
+    # Where buyers' replies to receipts go.
+    support_email = models.CharField(
+        max_length=254, blank=True, default="", db_default="", validators=[validate_email]
+    )
+    # Whether each buyer gets a receipt when the payment is captured.
+    sends_receipts = models.BooleanField(default=False, db_default=False)
     # The shop system that sets prices and receives orders; null for the built-in catalogue.
     store = models.ForeignKey(
         "Store",

@@ -107,6 +107,7 @@ class Operation(ConcurrentTransitionMixin, models.Model):
         BUYER = "buyer"
         PROVIDER = "provider"
 
+    EXPIRED = "expired"
     FINAL = (Status.SUCCEEDED, Status.FAILED, Status.CANCELLED)
 
     id = models.CharField(primary_key=True, max_length=40)
@@ -194,6 +195,8 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     released_at = models.DateTimeField(null=True)
     # When the bank turned back a refund that the provider had reported as done.
     reversed_at = models.DateTimeField(null=True)
+    # The provider's reason for a reversed refund; `EXPIRED` for a charge released by expiry.
+    reversal_reason = models.CharField(max_length=100, blank=True, default="", db_default="")
     created_at = models.DateTimeField()
     submitted_at = models.DateTimeField(null=True)
     # By the provider's clock: when it was sent, where that is known and it may have left us; and

@@ -114,6 +114,8 @@ class Order(ConcurrentTransitionMixin, models.Model):
     amount_refund_pending = models.BigIntegerField(default=0)
     # Of `amount_refunded`, what went back at the provider without our having sent it.
     amount_refunded_externally = models.BigIntegerField(default=0, db_default=0)
+    # The sum of its `OfflineRefund`s. It is not part of `amount_refunded`.
+    amount_refunded_offline = models.BigIntegerField(default=0, db_default=0)
     # What buyers' banks have taken back, or hold until a dispute is decided.
     amount_disputed = models.BigIntegerField(default=0, db_default=0)
     # The provider still refunds the part of the payment that is not disputed.
@@ -354,12 +356,12 @@ class Order(ConcurrentTransitionMixin, models.Model):
 
     @property
     def amount_refundable(self) -> int:
-        """What may still be sent back: captured, and neither back nor on its way.
+        """What may still be sent back: captured, and not refunded, pending or paid another way.
 
         A dispute blocks all refunds, unless the provider allows them for the undisputed rest.
         """
         is_blocked = self.amount_disputed and not self.dispute_allows_refund
-        return 0 if is_blocked else self.amount_undisputed
+        return 0 if is_blocked else max(0, self.amount_undisputed - self.amount_refunded_offline)
 
     @property
     def amount_undisputed(self) -> int:
@@ -384,7 +386,9 @@ class Order(ConcurrentTransitionMixin, models.Model):
     @property
     def is_being_refunded(self) -> bool:
         """Whether its goods would be sent while all of its money is, or may be, on its way back."""
-        is_all_under_way = self.amount_captured > 0 and self.amount_kept == 0
+        is_all_under_way = (
+            self.amount_captured > 0 and self.amount_kept <= self.amount_refunded_offline
+        )
         return is_all_under_way and self.status in self.UNSHIPPED
 
     def tell_payment_status(self) -> None:

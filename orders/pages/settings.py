@@ -1,11 +1,11 @@
-"""Where the merchant's days begin and end, and one's own password."""
+"""The merchant's settings, and the user's own password."""
 
 from __future__ import annotations
 
 from typing import Any
-from zoneinfo import available_timezones
 
 from django import forms
+from django.conf import settings as django_settings
 from django.contrib import messages
 from django.contrib.auth import update_session_auth_hash
 from django.contrib.auth.forms import PasswordChangeForm
@@ -22,20 +22,28 @@ from orders.merchants.users import hold_account, password_changed
 from orders.models import Member
 from orders.pages.members import actor_of, for_managers, for_members
 from orders.pages.rendering import page
-
-
-def _zones() -> list[tuple[str, str]]:
-    """Return the places of the IANA database; its old names and abbreviations are left out."""
-    named = {name for name in available_timezones() if "/" in name and not name.startswith("Etc/")}
-    return [(name, name) for name in ["UTC", *sorted(named)]]
+from orders.people.forms.email_field import EmailField
+from orders.people.forms.time_zones import time_zone_choices
 
 
 class TimeZoneForm(forms.Form):
     time_zone = forms.ChoiceField(
         label="Time zone",
-        choices=_zones,
-        help_text="Days in lists, totals and filters begin and end there, and times are shown in"
-        " it, summer time included. What programs are told stays in UTC.",
+        choices=time_zone_choices,
+        help_text="Used for dates and times in lists, totals and filters. The API uses UTC.",
+    )
+
+
+class ReceiptsForm(forms.Form):
+    support_email = EmailField(
+        label="Support email",
+        required=False,
+        help_text="Shown on receipts. Buyers' replies go to this address.",
+    )
+    receipts = forms.ChoiceField(
+        label="Send receipts",
+        choices=[("manual", "Only on request"), ("automatic", "When a payment is captured")],
+        help_text="Automatic receipts go to buyers who gave an email address, once per order.",
     )
 
 
@@ -43,14 +51,22 @@ class TimeZoneForm(forms.Form):
 @for_members
 def settings(request: HttpRequest, member: Member) -> HttpResponse:
     """Show what is set."""
-    form = TimeZoneForm(initial={"time_zone": member.merchant.time_zone})
-    return _settings_page(request, member, form)
+    return _settings_page(request, member)
 
 
-def _settings_page(
-    request: HttpRequest, member: Member, form: TimeZoneForm, *, status: int = 200
-) -> HttpResponse:
-    context = {"form": form, "providers": [*map(label_of, configured_handlers(member.merchant_id))]}
+def _settings_page(request: HttpRequest, member: Member, **invalid: forms.Form) -> HttpResponse:
+    merchant = member.merchant
+    receipts = "automatic" if merchant.sends_receipts else "manual"
+    context = {
+        "form": TimeZoneForm(initial={"time_zone": merchant.time_zone}),
+        "receipts_form": ReceiptsForm(
+            initial={"support_email": merchant.support_email, "receipts": receipts}
+        ),
+        "sends_mail": django_settings.SENDS_MAIL,
+        "providers": [*map(label_of, configured_handlers(member.merchant_id))],
+        **invalid,
+    }
+    status = 400 if invalid else 200
     return page(request, member, "settings.html", context, section="settings", status=status)
 
 
@@ -60,7 +76,7 @@ def change_time_zone(request: HttpRequest, member: Member) -> HttpResponse:
     """Set the merchant's time zone."""
     form = TimeZoneForm(request.POST)
     if not form.is_valid():
-        return _settings_page(request, member, form, status=400)
+        return _settings_page(request, member, form=form)
     chosen = form.cleaned_data["time_zone"]
     set_merchant(
         merchant_id=member.merchant_id,
@@ -68,7 +84,24 @@ def change_time_zone(request: HttpRequest, member: Member) -> HttpResponse:
         actor=actor_of(member),
         now=timezone.now(),
     )
-    messages.success(request, f"Times are told in {chosen} from now on.")
+    messages.success(request, f"Time zone changed to {chosen}.")
+    return redirect("pages:settings")
+
+
+@require_POST
+@for_managers
+def change_receipts(request: HttpRequest, member: Member) -> HttpResponse:
+    """Set the support email, and whether receipts are sent automatically."""
+    form = ReceiptsForm(request.POST)
+    if not form.is_valid():
+        return _settings_page(request, member, receipts_form=form)
+    set_merchant(
+        merchant_id=member.merchant_id,
+        changes=form.cleaned_data,
+        actor=actor_of(member),
+        now=timezone.now(),
+    )
+    messages.success(request, "Receipt settings saved.")
     return redirect("pages:settings")
 
 
@@ -101,7 +134,7 @@ def password(request: HttpRequest, member: Member) -> HttpResponse:
             hold_account(member.user)
             update_session_auth_hash(request, form.save())
             password_changed(actor_of(member), now=timezone.now(), merchant_id=member.merchant_id)
-        messages.success(request, "Your password is changed.")
+        messages.success(request, "Password changed.")
         return redirect("pages:settings")
     status = 400 if form.is_bound else 200
     return page(request, member, "password.html", {"form": form}, section="settings", status=status)

@@ -150,6 +150,7 @@ urlpatterns = [
     path(f"{DELIVERY}/send-again", webhook_steps.send_again, name="send-webhook-again"),
     path("settings", settings.settings, name="settings"),
     path("settings/time-zone", settings.change_time_zone, name="time-zone"),
+    path("settings/receipts", settings.change_receipts, name="receipt-settings"),
     path("settings/confirmations", settings.change_confirmations, name="confirmations"),
     path("settings/password", settings.password, name="password"),
     path("settings/email", for_viewers(own_email), name="email"),

@@ -13,7 +13,7 @@ from django.db.models import Q
 from django.db.models.functions import Now
 
 from idempotency.rows import Rows, write
-from orders.core import audit_lines
+from orders.core import audit_lines, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
 from orders.core.transitions import ends_refunded, preconditions, step
@@ -44,7 +44,8 @@ def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Row
     steps: Rows = []
     if confirm and is_in_stock(order) and not all_money_is_back(order):
         steps.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=origin))
-    return [*steps, *_balanced(order, origin=origin)]
+    receipt = mail_events.payment_captured(order, traceparent=origin.traceparent)
+    return [*steps, *_balanced(order, origin=origin), *receipt]
 
 
 def may_take_over(order: Order, amount: int) -> bool:
@@ -95,7 +96,7 @@ def _by_hand(
     return [line, *order_updated(order, origin=origin)]
 
 
-def voided(order: Order, *, origin: Origin) -> Rows:
+def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
     """The reserved money is released, and the order is off; done before, it changes nothing."""
     if order.payment_status == Order.Payment.VOIDED:
         return []
@@ -105,7 +106,8 @@ def voided(order: Order, *, origin: Origin) -> Rows:
         order=order, type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED
     )
     charge.released_at = origin.now
-    charge.save(update_fields=["released_at"])
+    charge.reversal_reason = Operation.EXPIRED if has_expired else ""
+    charge.save(update_fields=["released_at", "reversal_reason"])
     if order.checkout.pricing is not None:
         stock.release(order.checkout)
     if order.mandate_id:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import datetime
+from typing import Any
 
 import structlog
 
 from idempotency.rows import Rows
 from orders.base.id_formats import OPERATION_ID
-from orders.core import audit_lines, events
+from orders.core import audit_lines, events, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.order_rules import UNDER_WAY
 from orders.handlers.base import Reversal
@@ -18,6 +19,13 @@ from orders.payments import balance
 
 log = structlog.get_logger(__name__)
 MOVED_NOTHING = (Operation.Status.FAILED, Operation.Status.CANCELLED)
+DETAILS = (
+    "trace_reference",
+    "answer_due_at",
+    "pending_reason",
+    "failure_reason",
+    "is_under_review",
+)
 
 
 def apply_external(
@@ -47,11 +55,9 @@ def apply_external(
             # Of ours, which the database has lost: the same request takes it up.
             operation_name=reversal.operation_id if is_lost else "",
             request_digits=reversal.request_digits if is_lost else "",
-            trace_reference=reversal.trace_reference,
-            answer_due_at=reversal.answer_due_at,
-            pending_reason=reversal.pending_reason,
             made_at=reversal.created_at,
             created_at=origin.now,
+            **_details(reversal),
         )
     counted_before = bool(from_status) and movement.counts
     if is_let_go:
@@ -70,7 +76,10 @@ def apply_external(
     order.event_sequence += 1
     event = events.external_event(movement, order, traceparent=origin.traceparent)
     line = audit_lines.moved_externally(movement, order, from_status=from_status, origin=origin)
-    return [order, line, *balance_rows, event]
+    notice = mail_events.movement_changed(
+        movement, order, from_status=from_status, traceparent=origin.traceparent
+    )
+    return [order, line, *balance_rows, event, *notice]
 
 
 def apply_dispute_terms(order: Order, reversals: Iterable[Reversal], *, origin: Origin) -> Rows:
@@ -97,10 +106,15 @@ def _first_event_at(movement: ExternalMovement) -> datetime | None:
 
 def _keep_details(movement: ExternalMovement, reversal: Reversal) -> None:
     """Keep what the provider tells later, and what changes nothing about the money."""
-    details = (reversal.trace_reference, reversal.answer_due_at, reversal.pending_reason)
-    if details != (movement.trace_reference, movement.answer_due_at, movement.pending_reason):
-        movement.trace_reference, movement.answer_due_at, movement.pending_reason = details
-        movement.save(update_fields=["trace_reference", "answer_due_at", "pending_reason"])
+    details = _details(reversal)
+    if any(getattr(movement, name) != value for name, value in details.items()):
+        for name, value in details.items():
+            setattr(movement, name, value)
+        movement.save(update_fields=list(details))
+
+
+def _details(reversal: Reversal) -> dict[str, Any]:
+    return {name: getattr(reversal, name) for name in DETAILS}
 
 
 def _is_let_go(movement: ExternalMovement) -> bool:

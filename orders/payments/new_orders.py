@@ -9,7 +9,7 @@ from typing import Any
 from django.conf import settings
 
 from idempotency.rows import Rows
-from orders.core import events
+from orders.core import events, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.transitions import step
 from orders.models import CheckoutSession, Operation, Order, StoreOrder
@@ -60,6 +60,8 @@ def create_order(
         system = replace(origin, actor="system:auto-confirm")
         rows.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=system))
     rows.append(events.order_event(events.ORDER_CREATED, order, traceparent=origin.traceparent))
+    if is_paid:
+        rows += mail_events.payment_captured(order, traceparent=origin.traceparent)
     return order, rows
 
 

@@ -139,8 +139,8 @@ def _apply(
     matches.sort(key=lambda match: match[1].status != "failed")
     rows = _apply_status(order, payment, origin=origin)
     # What came back to the balance makes room for what somebody else has sent since.
-    for refund in _turned_back(matches):
-        rows += turn_back(refund, order, origin=origin)
+    for refund, reversal in _turned_back(matches):
+        rows += turn_back(refund, order, reason=reversal.failure_reason, origin=origin)
     for operation, reversal in matches:
         if operation is not None:
             _keep_trace_reference(operation, reversal)
@@ -176,7 +176,7 @@ def _apply_status(order: Order, payment: ProviderPayment, *, origin: Origin) -> 
     if captured > 0:
         return _take_captured(order, captured, origin=origin)
     if payment.status == "voided":
-        rows = balance.voided(order, origin=origin)
+        rows = balance.voided(order, has_expired=payment.has_expired, origin=origin)
         if not _voided_by_us(order):
             balance.reopen(order.checkout)
         return rows
@@ -219,10 +219,12 @@ def _ours(order: Order, reversal: Reversal) -> Operation | None:
     return None if by_operation_id.reference else by_operation_id
 
 
-def _turned_back(matches: list[tuple[Operation | None, Reversal]]) -> list[Operation]:
+def _turned_back(
+    matches: list[tuple[Operation | None, Reversal]],
+) -> list[tuple[Operation, Reversal]]:
     """Return the refunds of ours that had succeeded and have failed since."""
     return [
-        operation
+        (operation, reversal)
         for operation, reversal in matches
         if operation is not None
         and operation.status == Operation.Status.SUCCEEDED

@@ -10,6 +10,7 @@ from django.urls.converters import StringConverter
 
 from orders.models import Order
 from orders.people.exports import exports
+from orders.people.forms.offline_refund_step import PaidAnotherWay
 from orders.people.forms.order_offers import ORDER_STEPS
 from orders.people.forms.steps import StepView
 from orders.people.purchases import purchase_export, purchase_list, saved_views, ship_many
@@ -66,7 +67,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
     *(
         (f"<order-id:order_id>/{step.verb}", step.verb, StepView(step, _order))
-        for step in ORDER_STEPS
+        for step in (*ORDER_STEPS, PaidAnotherWay)
     ),
     ("<order-id:order_id>/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
     ("", "purchases", purchase_list.purchases),

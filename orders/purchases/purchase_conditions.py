@@ -25,7 +25,10 @@ IS_RESTORING = Q(merchant__restored_since__isnull=False)
 # What was cancelled may have been bought again in the time that the database has lost.
 MAY_HAVE_CHANGED = (*Order.UNSHIPPED, Order.Status.CANCELLED)
 IS_BACK_OR_PENDING = Q(
-    amount_captured__gt=0, amount_captured__lte=F("amount_refunded") + F("amount_refund_pending")
+    amount_captured__gt=0,
+    amount_captured__lte=F("amount_refunded")
+    + F("amount_refund_pending")
+    + F("amount_refunded_offline"),
 )
 OWES_REFUND = Q(GreaterThan(AMOUNT_OWED, 0))
 
@@ -118,7 +121,8 @@ ORDER_SIGNS: dict[Sign, Q] = {
     Sign.OUT_OF_STOCK: Q(status=Order.Status.CREATED, stock_available=False),
     Sign.TO_CONFIRM: Q(status=Order.Status.CREATED),
     Sign.TO_SHIP: Q(status=Inline(Order.Status.CONFIRMED)),
-    Sign.PARTIALLY_REFUNDED: Q(status=Order.Status.SHIPPED, amount_refunded__gt=0),
+    Sign.PARTIALLY_REFUNDED: Q(status=Order.Status.SHIPPED)
+    & (Q(amount_refunded__gt=0) | Q(amount_refunded_offline__gt=0)),
     Sign.SHIPPED: Q(status=Order.Status.SHIPPED),
 }
 

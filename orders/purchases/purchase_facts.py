@@ -29,9 +29,10 @@ from orders.core.operation_messages import (
     public_error,
 )
 from orders.core.pending import amounts_unfunded
-from orders.core.purchase_signs import PurchaseFacts, Sign
+from orders.core.purchase_signs import PurchaseFacts, Release, Sign
 from orders.core.purchase_states import UTC, PurchaseState, state_of
 from orders.core.purchase_warnings import duplicate_warning
+from orders.core.refund_failures import latest_failures
 from orders.core.refunds_owed import amounts_owed
 from orders.core.wording import provider_name
 from orders.handlers.base import AMOUNT_MISMATCH
@@ -50,7 +51,8 @@ Operations = Mapping[str, list[Operation]]
 
 # The signs whose sentences need more than the row itself.
 OPEN = {Sign.BEING_CHECKED, Sign.WAITING_FOR_BUYER, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY}
-CHARGED = OPEN | {Sign.CHARGED_WITHOUT_ORDER, Sign.REFUSED, Sign.NOT_SENT}
+CHARGED = OPEN | {Sign.CHARGED_WITHOUT_ORDER, Sign.LAPSED, Sign.REFUSED, Sign.NOT_SENT}
+WITH_OPERATIONS = {*OPEN, Sign.REFUND_FAILED, Sign.CANCELLED}
 WITH_DISPUTE = {Sign.DISPUTED, Sign.DISPUTE_LOST, Sign.INQUIRY}
 
 
@@ -106,7 +108,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     """Return the facts of each order by its id, as the database has them now."""
     rows = list(orders)
     signs = _signs_of(Order, [row.id for row in rows])
-    unsettled = [row.id for row in rows if signs[row.id] & {*OPEN, Sign.REFUND_FAILED}]
+    unsettled = [row.id for row in rows if signs[row.id] & WITH_OPERATIONS]
     operations = _operations(unsettled, by="order_id")
     authorised = _capture_dues([row.id for row in rows if Sign.AUTHORISED in signs[row.id]])
     charged_twice = [row.checkout_id for row in rows if Sign.CHARGED_TWICE in signs[row.id]]
@@ -114,6 +116,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     movements = _disputes([row.id for row in rows if signs[row.id] & WITH_DISPUTE])
     requests = _requests([row.id for row in rows if Sign.REFUND_TO_APPROVE in signs[row.id]])
     owed = amounts_owed([row.id for row in rows if Sign.REFUND_FAILED in signs[row.id]])
+    failures = latest_failures({order_id: operations[order_id] for order_id in owed})
     elsewhere = _pending_elsewhere([row.id for row in rows if Sign.REFUND_PENDING in signs[row.id]])
     unfunded = amounts_unfunded(
         [row.id for row in rows if row.amount_refund_pending or row.amount_refunded_externally]
@@ -135,7 +138,12 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
             is_unshipped=row.status in Order.UNSHIPPED,
             is_in_stock=row.stock_available,
             disputed_at=dispute.created_at if dispute else None,
-            answer_due_at=dispute.answer_due_at if dispute else None,
+            answer_due_at=dispute.response_due_at if dispute else None,
+            is_under_review=dispute is not None and dispute.is_under_review,
+            refund_failure=failures.get(row.id, ""),
+            amount_refunded_offline=row.amount_refunded_offline,
+            release=_release(operations[row.id]),
+            dashboard=dashboard_name(row.payment_handler),
             capture_due_at=authorised.get(row.id),
             differs=row.provider_differs,
             provider=provider_name(row.payment_handler),
@@ -163,6 +171,7 @@ def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, Purcha
             signs=signs[row.id],
             currency=row.currency,
             amount_total=row.amount_total,
+            release=_release(charges[row.id]),
             **_failure(charges[row.id]),
             **_error_charge(charges[row.id]),
             **_unknown(charges[row.id], amount=row.amount_total),
@@ -258,6 +267,17 @@ def _error_charge(charges: Sequence[Operation]) -> dict[str, Any]:
     }
 
 
+def _release(operations: Sequence[Operation]) -> Release:
+    """Return why the newest released authorisation ended."""
+    for operation in reversed(operations):
+        if operation.type == Operation.Type.VOID and operation.status == Operation.Status.SUCCEEDED:
+            return Release.VOIDED
+        if operation.released_at is not None:
+            has_expired = operation.reversal_reason == Operation.EXPIRED
+            return Release.EXPIRED if has_expired else Release.AT_PROVIDER
+    return Release.VOIDED
+
+
 def _lost_charges(checkout_ids: list[str]) -> dict[str, int]:
     """Return what the provider took for each checkout by a charge that the database has lost."""
     if not checkout_ids:
@@ -279,11 +299,15 @@ def _failure(charges: Sequence[Operation]) -> dict[str, Any]:
 
 
 def _disputes(order_ids: list[str]) -> dict[str, ExternalMovement]:
-    """Return the newest dispute of each order."""
+    """Return each order's most urgent dispute: needing a response, else undecided, else newest."""
     if not order_ids:
         return {}
     rows = ExternalMovement.objects.filter(order__in=order_ids, kind=ExternalMovement.Kind.DISPUTE)
-    return {movement.order_id: movement for movement in rows.order_by("created_at", "id")}
+    urgent_last = sorted(
+        rows.order_by("created_at", "id"),
+        key=lambda row: (row.is_undecided, row.is_undecided and not row.is_under_review),
+    )
+    return {movement.order_id: movement for movement in urgent_last}
 
 
 def _requests(order_ids: list[str]) -> dict[str, int]:

@@ -15,7 +15,7 @@ from orders.models import Operation, Order, RefundRequest
 from orders.payments.accept import move_money
 from orders.payments.modify import Refund
 from orders.refunds.refund_order import hold_refund
-from orders.refunds.refund_request_rules import Seen, refuse_decided
+from orders.refunds.refund_request_rules import Seen, refuse_decided, refuse_unseen_offline_refund
 
 # Kept with a refund that counts against the limit.
 MARK = "within_support_limit"
@@ -87,6 +87,9 @@ def _hold(
     refund_requests = list(_requests_under_key(claim))
     for request in refund_requests:
         refuse_decided(request)
+    is_made = earlier is not None and bool(earlier.contradicted_by)
+    if not is_made:
+        refuse_unseen_offline_refund(order, seen)
     left = left_within_limit(order, trying_again=earlier) if limited else order.amount_captured
     held_amount, rows = hold_refund(
         order,
@@ -96,7 +99,6 @@ def _hold(
         expected_pending=seen.pending,
         now=now,
     )
-    is_made = earlier is not None and bool(earlier.contradicted_by)
     if refund_requests or (held_amount > left and not is_made):
         raise AboveLimit(
             f"{format_amount(held_amount, order.currency)} is more than the"

@@ -19,6 +19,7 @@ from orders.payments.keys import KeyReused
 from orders.payments.modify import Refund
 from orders.payments.movements.base import origin_of
 from orders.payments.movements.refund import no_longer_external
+from orders.refunds.refund_request_rules import PaidMeanwhile
 
 
 def refund_order(
@@ -98,6 +99,10 @@ def hold_refund(
 
 def _refuse_if_made_elsewhere(order: Order, earlier: Operation) -> None:
     """Refuse to repeat a refund that somebody has sent instead while its outcome was unknown."""
+    if order.amount_refunded_offline and (
+        order.offline_refunds.filter(created_at__gte=earlier.record.first_seen_at).exists()
+    ):
+        raise PaidMeanwhile(order)
     movement = ExternalMovement.made_instead_of(earlier).first()
     if movement is None:
         return

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from orders.core.order_rules import OrderRefusal
-from orders.models import RefundRequest
+from orders.core.order_rules import InvalidTransition, OrderRefusal
+from orders.currencies import format_amount
+from orders.models import Order, RefundRequest
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -14,12 +15,33 @@ class Seen:
 
     refunded: int
     pending: int
+    offline: int = 0  # paid another way
 
 
 class AlreadyDecided(OrderRefusal):
     """Somebody has approved or refused the request before."""
 
     code = "invalid_transition"
+
+
+class PaidMeanwhile(InvalidTransition):
+    """The buyer was paid another way after this refund was decided on."""
+
+    def __init__(self, order: Order) -> None:
+        money = format_amount(order.amount_refunded_offline, order.currency)
+        violation = f"The buyer has since been paid {money} another way."
+        super().__init__(
+            f"{violation} Nothing was refunded. Start a new refund if more is owed.",
+            order=order,
+            preconditions=[{"name": "not_paid_another_way", "passed": False}],
+            violations=[violation],
+        )
+
+
+def refuse_unseen_offline_refund(order: Order, seen: Seen) -> None:
+    """Raise `PaidMeanwhile` if the person's form did not show all that was paid another way."""
+    if order.amount_refunded_offline != seen.offline:
+        raise PaidMeanwhile(order)
 
 
 def refuse_decided(request: RefundRequest) -> None:

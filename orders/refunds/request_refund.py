@@ -16,7 +16,7 @@ from orders.models import Order, RefundRequest
 from orders.models.refund_requests import new_refund_request_id
 from orders.payments.keys import KeyReused
 from orders.payments.modify import note_refusal, order_of
-from orders.refunds.refund_request_rules import Seen, refuse_decided
+from orders.refunds.refund_request_rules import Seen, refuse_decided, refuse_unseen_offline_refund
 
 
 class AlreadyRequested(OrderRefusal):
@@ -64,6 +64,7 @@ def _request(
     if earlier is not None:
         return _repeated(earlier, claim, amount)
     refuse_other_refunded(order, seen.refunded, expected_pending=seen.pending)
+    refuse_unseen_offline_refund(order, seen)
     requested_amount = amount_to_refund(order, amount)
     _refuse_second(order)
     request = RefundRequest(

@@ -118,7 +118,7 @@ class TestEveryPage:
                 someone.fill("Reason (optional)", "One tee came back")
             address = someone.page.url
             someone.page.locator("main form button").click()
-            someone.see("What was bought")
+            someone.see("Payments and refunds")
             stop(f"{name}-done")
             someone.page.goto(address)
             stop(f"{name}-sent-before")

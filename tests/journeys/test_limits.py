@@ -13,7 +13,7 @@ class TestAViewer:
 
     def test_is_offered_no_step(self, order: Bought, viewer: Visitor) -> None:
         viewer.go(f"/orders/{order.id}")
-        viewer.see("What was bought")
+        viewer.see("Payments and refunds")
         viewer.examine()
         assert viewer.page.locator("main .purchase-head").get_by_role("button").count() == 0
         assert viewer.page.locator("main .purchase-head .button").count() == 0

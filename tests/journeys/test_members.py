@@ -78,7 +78,7 @@ class TestOtherSteps:
         manager.go(f"/orders/{order.id}")
         manager.follow(leads)
         manager.press(button)
-        manager.see("What was bought")
+        manager.see("Payments and refunds")
         seen = acme.order(order.id)
         assert (seen["status"], seen["payment"]["status"]) == ends
 

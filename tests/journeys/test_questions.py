@@ -76,7 +76,7 @@ class TestWhatCustomersAsk:
 
         reader.search(number)
 
-        reader.see("Refund on its way: 35.00 USD. Banks usually take 5 to 10 days.")
+        reader.see("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
         took("Where is my money?", reader)
 
     def test_why_was_my_card_refused(self, acme: Shop, reader: Visitor, number: str) -> None:
@@ -87,7 +87,7 @@ class TestWhatCustomersAsk:
         reader.search("9995")
         reader.follow(number)
 
-        reader.see("Refused: the card has insufficient funds. No money was taken.")
+        reader.see("Declined: the card has insufficient funds. No money was taken.")
         took("Why was my card refused?", reader)
 
     @only_for("manager", "support", "finance")
@@ -96,7 +96,7 @@ class TestWhatCustomersAsk:
 
         reader.search(number)
         reader.follow("Send receipt")
-        reader.press("Send the receipt")
+        reader.press("Send receipt")
 
         reader.see("Receipt to jm@example.com")
         assert Mail.objects.get(checkout=order.checkout).recipient == "jm@example.com"
@@ -151,7 +151,7 @@ class TestADaysWork:
         support.follow("Ask finance to refund")
         support.fill("Reason", "Never arrived")
         support.press(re.compile("^Ask finance to refund 35.00 USD"))
-        support.see("waits for approval")
+        support.see("awaiting approval")
         finance.search(number)
         finance.follow("Approve refund")
         finance.press(re.compile("^Approve"))

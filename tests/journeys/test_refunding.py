@@ -75,7 +75,7 @@ class TestRefunding:
         form = manager.page.url
 
         sent = double_click_refund(manager, "Refund 12.50 USD", stripe, acme)
-        manager.see("What was bought")
+        manager.see("Payments and refunds")
 
         assert sent == [form, form]
         assert refunds(stripe, acme) == 1

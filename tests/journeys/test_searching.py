@@ -31,7 +31,7 @@ class TestTheSearchBox:
         for someone in (merchant, staff):
             someone.search("asa lindqvist")
             someone.see("W-1047")
-            someone.see("Refused")
+            someone.see("Declined")
             someone.examine()
             someone.show(f"search-{'merchant' if someone is merchant else 'staff'}")
         other.search("asa lindqvist")

@@ -18,6 +18,7 @@ from orders.management.commands.create_merchant import in_one_line
 from orders.merchants.merchants import NoSuchMerchant
 from orders.merchants.set_merchant import (
     CONFIRMATIONS,
+    RECEIPTS,
     SECRET_KEY,
     SETTINGS,
     WEBHOOK_SECRET,
@@ -85,6 +86,17 @@ class Command(BaseCommand):
         )
         parser.add_argument(
             "--time-zone", help=("time zone for dates and daily totals, such as Europe/Berlin")
+        )
+        parser.add_argument(
+            "--support-email",
+            type=str.strip,
+            metavar="EMAIL",
+            help="where buyers' replies to receipts go; an empty value removes it",
+        )
+        parser.add_argument(
+            "--receipts",
+            choices=["automatic", "manual"],
+            help="whether buyers get a receipt when their payment is captured, or only on request",
         )
         parser.add_argument(
             "--stripe-secret-key", action="store_true", help="prompt for the Stripe secret key"
@@ -178,4 +190,5 @@ def _agrees() -> bool:
 
 
 def _words(name: str) -> str:
-    return "confirmation setting" if name == CONFIRMATIONS else name.replace("_", " ")
+    labels = {CONFIRMATIONS: "confirmation setting", RECEIPTS: "receipt setting"}
+    return labels.get(name, name.replace("_", " "))

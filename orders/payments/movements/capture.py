@@ -62,6 +62,9 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
         confirm = operation.merchant.confirms_at_once
         return captured_by_others(operation, outcome, confirm=confirm, now=now)
     order = locked_order(operation)
-    rows = balance.voided(order, origin=provider_origin(operation, now=now))
+    has_expired = outcome.decline_code == "automatic" or "expired" in outcome.decline_code.lower()
+    rows = balance.voided(
+        order, has_expired=has_expired, origin=provider_origin(operation, now=now)
+    )
     balance.reopen(operation.purchase)
     return [*rows, *follow_money(operation.purchase, order)]

@@ -6,10 +6,10 @@ from datetime import datetime, timedelta
 
 from idempotency.models import OutboxEvent
 from idempotency.rows import Rows
-from orders.core import audit_lines, events
+from orders.core import audit_lines, events, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.documents import operation_and_order_document
-from orders.handlers.base import BY_HAND, Handler, Outcome, Result
+from orders.handlers.base import AMOUNT_NOT_ALLOWED, BY_HAND, Handler, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import ExternalMovement, Operation, Order
 from orders.payments import balance
@@ -72,18 +72,21 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
         or outcome.absent_at is not None
     )
     again = [events.payment_check(operation)] if is_told else []
+    if outcome is not None and outcome.code != AMOUNT_NOT_ALLOWED:
+        rows += mail_events.refund_failed(operation, order)
     return [*rows, tell(operation, order), *again]
 
 
-def turn_back(operation: Operation, order: Order, *, origin: Origin) -> Rows:
+def turn_back(operation: Operation, order: Order, *, reason: str = "", origin: Origin) -> Rows:
     """Give a made refund's amount back to the balance, once: the bank has turned it back."""
     if operation.reversed_at is not None:
         return []
-    operation.reversed_at = origin.now
-    operation.save(update_fields=["reversed_at"])
+    operation.reversed_at, operation.reversal_reason = origin.now, reason
+    operation.save(update_fields=["reversed_at", "reversal_reason"])
     balance_rows = balance.refund_reversed(order, operation.amount, origin=origin)
     line = audit_lines.reversed_refund(operation, now=origin.now)
-    return [line, *balance_rows, tell(operation, order)]
+    notice = mail_events.refund_failed(operation, order)
+    return [line, *balance_rows, tell(operation, order), *notice]
 
 
 def tell(operation: Operation, order: Order) -> OutboxEvent:

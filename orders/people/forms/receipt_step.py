@@ -13,6 +13,8 @@ from orders.people.forms.email_field import EmailField
 from orders.people.forms.order_steps import OrderStep
 from orders.people.forms.step_forms import StepForm
 
+NO_SUPPORT_EMAIL = "Replies do not reach the shop until a support email is set in Settings."
+
 
 class ReceiptForm(StepForm):
     """Where the receipt goes."""
@@ -25,7 +27,7 @@ class SendReceipt(OrderStep):
 
     verb, route, permission = "receipt", "send_receipt", "orders.send_receipt"
     phrase = "send a receipt for"
-    title, button_words = "Send receipt", "Send the receipt"
+    title, button_words = "Send receipt", "Send receipt"
     form_class = ReceiptForm
 
     def obstacles(self) -> list[str]:
@@ -40,7 +42,9 @@ class SendReceipt(OrderStep):
     def sentences(self) -> list[str]:
         """Say what it has, and what was sent before."""
         before = [f"{title(mail)}." for mail in receipts_of(self.row.checkout_id)]
-        return ["It lists the goods, tax, shipping, what was paid and what was refunded.", *before]
+        email = self.row.merchant.support_email
+        replies = f"Replies go to {email}." if email else NO_SUPPORT_EMAIL
+        return [f"The receipt lists the items, shipping, tax and refunds. {replies}", *before]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return send_receipt(recipient=form_data["recipient"], claim=claim, now=timezone.now())
@@ -48,4 +52,4 @@ class SendReceipt(OrderStep):
     def done(self, form_data: dict[str, Any]) -> str:
         """Say where it will be seen whether it was sent."""
         recipient = form_data["recipient"]
-        return f"The receipt is on its way to {recipient}. The history says when it is sent."
+        return f"The receipt is on its way to {recipient}. The history shows when it is sent."

@@ -41,9 +41,12 @@ class RefundForm(AmountForm):
     )
     seen_refunded = SeenAmount()
     seen_pending = SeenAmount()
+    seen_offline = SeenAmount()
 
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
+        if self.is_bound and "seen_offline" not in self.data:  # a form of an earlier release
+            del self.fields["seen_offline"]
         if not self.step.viewer.is_staff:
             self.fields["reason"].required = False
             self.fields["reason"].label = "Reason (optional)"
@@ -81,7 +84,18 @@ class Refund(OrderStep):
             "amount": decimal_text(amount, self.row.currency),
             "seen_refunded": self.row.amount_refunded,
             "seen_pending": self.row.amount_refund_pending,
+            "seen_offline": self.row.amount_refunded_offline,
         }
+
+    def notice(self) -> str:
+        """Warn against repeating a refund that was paid another way."""
+        if not self.row.amount_refunded_offline:
+            return super().notice()
+        money = format_amount(self.row.amount_refunded_offline, self.row.currency)
+        return (
+            f"The buyer was already paid {money} another way, in place of a failed refund. A refund"
+            f" made here is in addition to that. {super().notice()}"
+        ).strip()
 
     def facts(self) -> list[tuple[str, Any]]:
         """Return also what can be refunded."""
@@ -125,7 +139,11 @@ class Refund(OrderStep):
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
         """Refund it, or ask for it where a second person is needed."""
-        seen = Seen(refunded=form_data["seen_refunded"], pending=form_data["seen_pending"])
+        seen = Seen(
+            refunded=form_data["seen_refunded"],
+            pending=form_data["seen_pending"],
+            offline=form_data.get("seen_offline", 0),
+        )
         try:
             return refund_by_person(
                 claim=claim,

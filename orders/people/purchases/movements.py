@@ -9,6 +9,8 @@ from typing import Any, NamedTuple
 
 from django.urls import reverse
 
+from orders.core.dashboards import dashboard_name
+from orders.core.error_charges import error_charge_of
 from orders.core.operation_messages import (
     MAY_COMPLETE_LATE,
     RELEASED_UNCONFIRMED,
@@ -21,6 +23,7 @@ from orders.core.operation_messages import (
 )
 from orders.core.purchase_warnings import top_up
 from orders.core.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN
+from orders.core.refund_failures import failure_reason
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS, NOT_SETTLED
@@ -32,8 +35,8 @@ from orders.purchases.history_words import after_settlement, reason_of, why_refu
 
 Status, Type = Operation.Status, Operation.Type
 Kind, Elsewhere = ExternalMovement.Kind, ExternalMovement.Status
-BEING_CHECKED_CHARGE = "It may have been taken. Nobody is charged again meanwhile."
-BEING_CHECKED = "The payment provider gave no clear answer. It is not sent again meanwhile."
+BEING_CHECKED_CHARGE = "It may have been taken. The buyer is not charged again."
+BEING_CHECKED = "The outcome is unknown. Sarvex does not send it again."
 
 
 class MovementState(NamedTuple):
@@ -48,32 +51,38 @@ DONE = {
     Type.CHARGE: MovementState("Paid", "good", "check"),
     Type.CAPTURE: MovementState("Captured", "good", "check"),
     Type.REFUND: MovementState("Refunded", "idle", "back"),
-    Type.VOID: MovementState("Released", "idle", "cross"),
+    Type.VOID: MovementState("Voided", "idle", "cross"),
 }
 NOT_DONE = {
     Status.ACCEPTED: MovementState("Not sent yet", "busy", "ring"),
     Status.SUBMITTING: MovementState("In progress", "busy", "half"),
     Status.INDETERMINATE: MovementState("Being checked", "warn", "dot"),
     Status.CANCELLED: MovementState("Cancelled", "idle", "cross"),
-    Status.FAILED: MovementState("Refused", "bad", "cross"),
+    Status.FAILED: MovementState("Declined", "bad", "cross"),
 }
 NOT_SENT = MovementState("Not sent", "idle", "cross")
 AUTHORISED = MovementState("Authorised", "warn", "ring")
 RELEASED = MovementState("Released", "idle", "cross")
-MOVED_AFTER_ALL = MovementState("Moved after all", "bad", "dot")
+MOVED_AFTER_ALL = MovementState("Completed late", "bad", "dot")
 WITHOUT_ORDER = MovementState("Paid, no order", "bad", "dot")
-ON_ITS_WAY = MovementState("On its way", "warn", "back")
+ON_ITS_WAY = MovementState("Pending", "warn", "back")
 DELAYED = MovementState("Delayed", "bad", "back")
 WAITING = MovementState("Waiting", "busy", "half")
 FAILED = MovementState("Failed", "bad", "cross")
 UNCONFIRMED = MovementState("Unconfirmed", "warn", "dot")
-PARTLY_CAPTURED = MovementState("Partly captured", "good", "half")
+PARTLY_CAPTURED = MovementState("Partially captured", "good", "half")
 CAPTURE_FAILED = MovementState("Capture failed", "bad", "cross")
-CAME_BACK = MovementState("Came back", "bad", "back")
+EXPIRED = MovementState("Expired", "idle", "cross")
+UNDER_REVIEW = MovementState("Under review", "warn", "dot")
+REFUND_FAILED = MovementState("Refund failed", "bad", "back")
+DETAILS = {
+    UNCONFIRMED: RELEASED_UNCONFIRMED,
+    EXPIRED: "The authorisation expired before it was captured.",
+}
 ELSEWHERE = {
     (Kind.REFUND, Elsewhere.PENDING): ON_ITS_WAY,
     (Kind.REFUND, Elsewhere.SUCCEEDED): DONE[Type.REFUND],
-    (Kind.REFUND, Elsewhere.FAILED): CAME_BACK,
+    (Kind.REFUND, Elsewhere.FAILED): REFUND_FAILED,
     (Kind.DISPUTE, Elsewhere.INQUIRY): MovementState("Inquiry", "warn", "dot"),
     (Kind.DISPUTE, Elsewhere.OPEN): MovementState("Disputed", "bad", "dot"),
     (Kind.DISPUTE, Elsewhere.WON): MovementState("Won", "good", "check"),
@@ -135,6 +144,7 @@ def movement_rows(
             if movement.payment and movement.handler in handlers
             else "",
             "provider": provider_name(movement.handler),
+            "dashboard": dashboard_name(movement.handler),
             "answer_due": movement.answer_due_at and viewer.clock.brief(movement.answer_due_at),
             # Where staff look it up, or settle it by hand.
             "operation_address": reverse("admin:orders_operation_change", args=[movement.id])
@@ -147,14 +157,13 @@ def movement_rows(
 
 def _of_operation(operation: Operation) -> Movement:
     state, order = _state_of(operation), operation.order
+    in_error = operation.status != Status.SUCCEEDED and error_charge_of(operation)
     return Movement(
         at=operation.submitted_at or operation.created_at,
-        noun={"charge": "Payment", "void": "Release"}.get(
-            operation.type, operation.type.capitalize()
-        ),
-        money=format_amount(operation.amount, operation.currency),
+        noun="Payment" if operation.type == Type.CHARGE else operation.type.capitalize(),
+        money=in_error.money if in_error else format_amount(operation.amount, operation.currency),
         state=state,
-        detail=_detail_of(operation, state),
+        detail=f"{in_error.summary}." if in_error else _detail_of(operation, state),
         reference=operation.reference
         if _was_paid_twice(operation)
         else operation.contradicted_by or operation.reference,
@@ -186,9 +195,9 @@ def _state_of(operation: Operation) -> MovementState:
     if operation.status != Status.SUCCEEDED:
         return unsuccessful_state(operation)
     if operation.reversed_at is not None:
-        return CAME_BACK
+        return REFUND_FAILED
     if operation.type == Type.CHARGE and operation.released_at is not None:
-        return RELEASED
+        return EXPIRED if operation.reversal_reason == Operation.EXPIRED else RELEASED
     order = operation.order
     if operation.type in (Type.CHARGE, Type.CAPTURE) and order and order.capture_failed:
         return CAPTURE_FAILED
@@ -201,6 +210,8 @@ def _state_of(operation: Operation) -> MovementState:
 
 def unsuccessful_state(operation: Operation) -> MovementState:
     """Return the state of an operation that has not succeeded."""
+    if charge := error_charge_of(operation):
+        return MovementState(charge.label, "idle" if charge.is_returned else "bad", "back")
     if operation.contradicted_by:
         return MOVED_AFTER_ALL
     if operation.is_waiting and operation.type == Type.REFUND:
@@ -211,6 +222,8 @@ def unsuccessful_state(operation: Operation) -> MovementState:
         return UNCONFIRMED
     if operation.status == Status.FAILED and failure_cause(operation):
         return FAILED
+    if operation.type == Type.REFUND and operation.decline_code:
+        return REFUND_FAILED
     return NOT_SENT if operation.error_code == "not_sent" else NOT_DONE[operation.status]
 
 
@@ -219,20 +232,20 @@ def _detail_of(operation: Operation, state: MovementState) -> str:
     if operation.status == Status.INDETERMINATE and operation.error_code == NO_PROOF:
         return (
             f"{provider_name(operation.handler)} shows no record of it, which proves nothing there."
-            " Sarvex staff must check it at the provider. It is not sent again meanwhile."
+            " Sarvex staff must check it at the provider. It is not sent again."
         )
     if state in (ON_ITS_WAY, DELAYED):
         return " ".join(filter(None, [_refund_timing(operation), reason_of(operation)]))
     if state is WAITING:
         return f"{pending_message(operation.waiting_for).capitalize()}."
-    if state is UNCONFIRMED:
-        return RELEASED_UNCONFIRMED
+    if state in DETAILS:
+        return DETAILS[state]
     if state is MOVED_AFTER_ALL:
-        return f"{provider_name(operation.handler)} moved the money although this had ended."
+        return f"{provider_name(operation.handler)} completed it after Sarvex had closed it."
     if state is NOT_SENT and operation.pending_reason == NOT_SETTLED:
         return after_settlement(operation.handler)
-    if state is CAME_BACK:
-        return "The buyer's bank did not take it: the money has not reached the buyer."
+    if state is REFUND_FAILED:
+        return failure_reason(operation)
     if state == NOT_DONE[Status.INDETERMINATE] and operation.error_code != AMOUNT_MISMATCH:
         detail = BEING_CHECKED_CHARGE if is_charge else BEING_CHECKED
         return f"{MAY_COMPLETE_LATE} {detail}" if operation.may_complete_late else detail
@@ -253,12 +266,15 @@ def _made_elsewhere(movement: ExternalMovement) -> Movement:
     state = ELSEWHERE[Kind(movement.kind), Elsewhere(movement.status)]
     reason = movement.reason.replace("_", " ")
     if movement.kind == Kind.REFUND:
-        detail = f"Made at {provider_name(movement.handler)}, not here."
+        detail = f"Made in the {dashboard_name(movement.handler)}."
+        if state is REFUND_FAILED:
+            detail = f"{detail} {failure_reason(movement)}"
         if state is ON_ITS_WAY:
             detail = f"{detail} {_refund_timing(movement)}"
             state = DELAYED if movement.pending_reason == INSUFFICIENT_FUNDS else state
     else:
-        detail = f"The buyer's bank gives as the reason: {reason}." if reason else ""
+        detail = f"Reason: {reason}." if reason else ""
+        state = UNDER_REVIEW if movement.is_undecided and movement.is_under_review else state
     return Movement(
         at=movement.created_at,
         noun=movement.kind.capitalize(),
@@ -269,7 +285,7 @@ def _made_elsewhere(movement: ExternalMovement) -> Movement:
         trace_reference=movement.trace_reference,
         handler=movement.handler,
         payment=movement.order.payment_reference,
-        answer_due_at=movement.answer_due_at,
+        answer_due_at=movement.response_due_at,
     )
 
 
@@ -280,7 +296,7 @@ def lost_payment(charge: OrphanCharge) -> Movement:
         noun="Payment",
         money=format_amount(charge.amount, charge.currency),
         state=RELEASED if charge.released_at else WITHOUT_ORDER,
-        detail=f"{provider_name(charge.handler)} has it; the records of it here were lost.",
+        detail=f"{provider_name(charge.handler)} has this payment, but Sarvex has no record of it.",
         reference=charge.reference,
         trace_reference="",
         handler=charge.handler,

@@ -19,6 +19,7 @@ from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundRequest
+from orders.people.forms.offline_refund_step import PaidAnotherWay
 from orders.people.forms.order_offers import Offer, steps_for
 from orders.people.purchases.comments import comments_context
 from orders.people.purchases.customer_page import of_customer, rows_of
@@ -62,7 +63,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
             if found.order
             else _settling(viewer, found.checkout),
             "is_nothing_taken": found.state.is_nothing_taken or not found.checkout.amount_total,
-            "money": _money(money_position(found.order))
+            "money": _money(money_position(found.order), found.order.amount_refunded_offline)
             if found.order and not found.order.is_free
             else [],
             "movements": movement_rows(
@@ -95,11 +96,16 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
     offers = steps_for(viewer, order)
     if state.code not in LEADS_ON or state.is_likely_duplicate:
         offers = [replace(offer, is_main=False) for offer in offers]
+    if state.code == Sign.REFUND_FAILED and (closing := PaidAnotherWay(viewer, order)).is_offered():
+        address = viewer.address(closing.verb, order_id=order.id)
+        offers.insert(0, Offer(words=closing.title, address=address))
     waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if waiting is None or not viewer.is_staff:
         return offers
     may_approve = viewer.may("orders.decide_refundrequest") and waiting.asked_by != viewer.actor
-    words, step = ("Approve refund", "approve") if may_approve else ("See the request", "change")
+    words, step = (
+        ("Approve refund", "approve") if may_approve else ("View refund request", "change")
+    )
     address = reverse(f"admin:orders_refundrequest_{step}", args=[waiting.id])
     decide = Offer(words=words, address=address, is_main=True)
     return [decide, *(replace(offer, is_main=False) for offer in offers)]
@@ -111,7 +117,7 @@ def _settling(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
         return []
     return [
         Offer(
-            words="Make its order, or release it",
+            words="Create order or release payment",
             address=reverse("admin:orders_orphancharge_change", args=[charge.id]),
             is_main=True,
         )
@@ -119,9 +125,9 @@ def _settling(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
     ]
 
 
-def _money(at: MoneyPosition) -> list[tuple[str, str, str]]:
+def _money(at: MoneyPosition, offline: int) -> list[tuple[str, str, str]]:
     """Return where the money is, as (words, amount, what to know of it)."""
-    settling = "It may have been captured or released since; that is being checked."
+    settling = "Sarvex is checking whether it was captured or voided."
     elsewhere = at.refunded_externally and format_amount(at.refunded_externally, at.currency)
     lines = [
         ("Authorised", at.authorised, settling if at.is_settling else "Not captured yet"),
@@ -132,17 +138,18 @@ def _money(at: MoneyPosition) -> list[tuple[str, str, str]]:
             at.refunded,
             f"{elsewhere} of it at the payment provider" if elsewhere else "",
         ),
-        ("On its way back", at.held_by_open_refunds - at.unfunded, "Usually 5 to 10 days"),
+        ("Paid another way", offline, "Outside Sarvex, for a failed refund"),
+        ("Refund pending", at.held_by_open_refunds - at.unfunded, "Usually 5 to 10 days"),
         ("Refund delayed", at.unfunded, "Until your balance covers it"),
         ("Refund being checked", at.held_by_unknown_refunds, ""),
-        ("Disputed", at.disputed, "Taken back by the buyer's bank"),
+        ("Disputed", at.disputed, "Withdrawn by the buyer's bank"),
     ]
     shown = [
         (words, format_amount(amount, at.currency), note)
         for words, amount, note in lines
         if amount or (words == "Captured" and not at.authorised)
     ]
-    return [*shown, ("Can be refunded", format_amount(at.refundable, at.currency), "")]
+    return [*shown, ("Refundable", format_amount(at.refundable, at.currency), "")]
 
 
 def _goods(checkout: CheckoutSession) -> list[dict[str, Any]]:
@@ -200,7 +207,7 @@ def _names(purchase: Purchase) -> list[tuple[str, str]]:
         ("Order", order.id if order else ""),
         *(("Earlier order", other.id) for other in earlier),
         ("Checkout", checkout.id),
-        ("Key", order.idempotency_key if order else ""),
+        ("Idempotency key", order.idempotency_key if order else ""),
     ]
     return [(name, text) for name, text in names if text]
 

@@ -38,6 +38,7 @@ DEEDS: dict[str, set[str]] = {
     "ship": {"support", "finance"},
     "shipping": {"support", "finance"},
     "receipt": {"support", "finance"},
+    "paid-another-way": {"finance"},
     "retry-sync": {"support", "finance"},
     "orders_operation_look-up": {"support", "finance"},
     "orders_operation_settle": {"finance"},

@@ -78,8 +78,8 @@ class TestARefundAboveTheLimit:
         ours = finance.see(page(order_id, "ship"))
 
         words = "A refund of 35.00 USD waits for a second person to approve it. Do not send the"
-        assert "A refund of 35.00 USD waits for approval." in merchants
-        assert "Do not send the goods before it is decided." in merchants
+        assert "A refund of 35.00 USD is awaiting approval." in merchants
+        assert "Do not ship the order until it is decided." in merchants
         assert words in ours
 
     def test_is_never_approved_by_who_asked_for_it(

@@ -31,7 +31,7 @@ class TestAnOperationThatWasMadeAfterAll:
             seen = finance.see(path)
             assert ">contradicted</span>" in seen, path
         page = finance.see(f"/admin/purchases/{checkout}/")
-        assert "Charged, but not ordered: 35.00 USD was taken" in page
+        assert "Charged without an order: 35.00 USD was taken" in page
         assert "No money was taken" not in page
 
     def test_counts_against_what_support_may_refund_alone(

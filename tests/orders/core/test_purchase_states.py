@@ -32,32 +32,32 @@ PAID = PurchaseFacts(
 )
 # Each state with its word, and what its headline and its advice must say.
 SAID = {
-    Sign.CHARGED_TWICE: ("Charged twice", "13.00 USD was taken once more", "Refund the payment"),
-    Sign.CHARGED_WITHOUT_ORDER: ("Charged, no order", "13.00 USD was taken", "Make the order"),
-    Sign.DISPUTED: ("Disputed: do not ship", "since 3 December", "provider by 17 December"),
-    Sign.DISPUTE_LOST: ("Dispute lost: do not ship", "given 35.00 USD back", "Do not send"),
-    Sign.BEING_CHECKED: ("Being checked", "13.00 USD may have been taken", "Do not send"),
-    Sign.DIFFERS_AT_PROVIDER: ("Check at the provider", "captured 10.00 USD", "Look at"),
+    Sign.CHARGED_TWICE: ("Charged twice", "13.00 USD was paid a second time", "Refund the extra"),
+    Sign.CHARGED_WITHOUT_ORDER: ("Charged, no order", "13.00 USD was taken", "Create the order"),
+    Sign.DISPUTED: ("Disputed: do not ship", "since 3 December", "dashboard by 17 December"),
+    Sign.DISPUTE_LOST: ("Dispute lost: do not ship", "returned 35.00 USD", "Do not ship"),
+    Sign.BEING_CHECKED: ("Being checked", "13.00 USD may have been taken", "Do not ship"),
+    Sign.DIFFERS_AT_PROVIDER: ("Check at the provider", "captured 10.00 USD", "Check the"),
     Sign.REFUND_FAILED: ("Refund failed", "9.00 USD has not reached the buyer", "Refund it again"),
-    Sign.RESTORING: ("Being compared: do not ship", "database was restored", "Do not send"),
-    Sign.REFUND_TO_APPROVE: ("Refund to approve", "11.00 USD waits for approval", "Do not send"),
-    Sign.INQUIRY: ("Bank inquiry", "No money has been taken back", "by 17 December"),
+    Sign.RESTORING: ("Reconciling: do not ship", "database was restored", "Do not ship"),
+    Sign.REFUND_TO_APPROVE: ("Refund to approve", "11.00 USD is awaiting approval", "Do not ship"),
+    Sign.INQUIRY: ("Bank inquiry", "No money was withdrawn", "by 17 December"),
     Sign.WAITING_FOR_BUYER: ("Waiting for the buyer", "to authenticate", "is cancelled"),
-    Sign.WAITING_FOR_PROVIDER: ("Waiting for the provider", "charge of 13.00 USD", "Do not send"),
+    Sign.WAITING_FOR_PROVIDER: ("Waiting for the provider", "charge of 13.00 USD", "Do not ship"),
     Sign.FRAUD_WARNING: ("Fraud warning: do not ship", "The order is on hold.", "Do not ship"),
     Sign.RELEASED_UNCONFIRMED: ("Released unconfirmed", "may still take 35.00", "charged twice"),
     Sign.UNDER_WAY: ("In progress", "a charge of 13.00 USD is being sent", ""),
-    Sign.REFUND_PENDING: ("Refund on its way: do not ship", "7.00 USD", "Do not send the goods."),
+    Sign.REFUND_PENDING: ("Refund pending: do not ship", "7.00 USD", "Do not ship the order."),
     Sign.REFUNDED: ("Refunded", "Refunded: 5.00 USD. Banks usually take 5 to 10 days.", ""),
     Sign.CANCELLED: ("Cancelled", "no money was taken", ""),
-    Sign.AUTHORISED: ("Authorised", "35.00 USD is reserved", "Capture the money"),
-    Sign.OUT_OF_STOCK: ("Out of stock", "The goods are not in stock", "or refund it"),
+    Sign.AUTHORISED: ("Authorised", "35.00 USD is on hold", "Capture the payment"),
+    Sign.OUT_OF_STOCK: ("Out of stock", "The items are out of stock", "or refund it"),
     Sign.TO_CONFIRM: ("To confirm", "Paid: 35.00 USD.", "Confirm the order"),
     Sign.TO_SHIP: ("To ship", "Paid: 35.00 USD.", "12.00 USD was refunded"),
     Sign.PARTIALLY_REFUNDED: ("Partially refunded", "5.00 USD of it refunded", ""),
     Sign.SHIPPED: ("Shipped", "Paid: 35.00 USD. Shipped.", ""),
-    Sign.LAPSED: ("Authorisation lapsed", "No money was taken.", ""),
-    Sign.REFUSED: ("Refused", "the card has insufficient funds. No money was taken.", ""),
+    Sign.LAPSED: ("Authorisation released", "No money was taken.", "pay again"),
+    Sign.REFUSED: ("Declined", "the card has insufficient funds. No money was taken.", ""),
     Sign.NOT_SENT: ("Not paid", "did not reach the payment provider", "can be sent again"),
     Sign.CANCELED: ("Checkout cancelled", "No money was taken.", ""),
     Sign.EXPIRED: ("Expired", "No money was taken.", ""),
@@ -98,4 +98,4 @@ class TestTheStateOfAPurchase:
         state = state_of(shipped)
 
         assert "do not ship" not in state.word
-        assert "goods" not in state.advice
+        assert "ship" not in state.advice

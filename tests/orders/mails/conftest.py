@@ -18,7 +18,7 @@ def mails(monkeypatch: pytest.MonkeyPatch) -> Iterator[MailServer]:
     with mail_server() as server:
         for name, value in {
             "SENDS_MAIL": True,
-            "OUTBOX_APART": ["mail.queued"],
+            "OUTBOX_APART": ["mail.due", "mail.queued"],
             "EMAIL_BACKEND": "django.core.mail.backends.smtp.EmailBackend",
             "EMAIL_HOST": "127.0.0.1",
             "EMAIL_PORT": server.port,

@@ -42,7 +42,7 @@ class TestARequestedRefund:
         request = asked_by(support, order_of(acme))
 
         [mail] = received(mails, addresses[1])
-        assert mail.startswith("A refund of 35.00 USD waits for approval")
+        assert mail.startswith("Refund of 35.00 USD needs approval")
         assert "Reason: Never arrived" in mail
         assert f"https://sarvex.example.com/admin/orders/refundrequest/{request.id}/" in mail
         assert not received(mails, addresses[0]) + received(mails, addresses[2])
@@ -50,7 +50,7 @@ class TestARequestedRefund:
     @pytest.mark.parametrize(
         ("verb", "typed", "words"),
         [
-            ("approve", {}, "has approved it."),
+            ("approve", {}, "approved your request"),
             ("refuse", {"note": "It was delivered"}, "Reason: It was delivered"),
         ],
     )
@@ -92,6 +92,6 @@ class TestADisabledEndpoint:
             send_due()
 
         [mail] = received(mails, manager)
-        assert f"{shop.url} gets no webhooks any more. It answered 410 Gone." in mail
+        assert f"stopped sending events to {shop.url}. It returned 410 Gone." in mail
         assert f"https://sarvex.example.com/orders/webhooks/{endpoint.id}" in mail
         assert received(mails, viewer) == []

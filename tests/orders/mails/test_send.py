@@ -91,7 +91,7 @@ class TestAReceipt:
             "Refunded: -10.00 USD",
             "Paid with Visa ending in 4242",
             "",
-            "Questions about your order? Acme will help you.",
+            "Questions about your order? Contact Acme. Replies to this email do not reach them.",
         ]
         assert "Hello Bo &lt;Ek&gt;," in text_of(mail, "html")
 

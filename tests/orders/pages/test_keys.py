@@ -86,7 +86,7 @@ class TestSettings:
         address = "/orders/settings/time-zone"
         assert manager.post(address, {"time_zone": "Mars/Olympus"}).status_code == 400
         response = manager.post(address, {"time_zone": "Asia/Kathmandu"}, follow=True)
-        assert b"Times are told in Asia/Kathmandu from now on." in response.content
+        assert b"Time zone changed to Asia/Kathmandu." in response.content
         [line] = acme.mutations(mutation_type="set_time_zone")
         assert line["handler_response"]["after"] == "Asia/Kathmandu"
         assert line["actor"].endswith("@pages")
@@ -103,6 +103,6 @@ class TestSettings:
             },
             follow=True,
         )
-        assert b"Your password is changed." in page.content
+        assert b"Password changed." in page.content
         assert elsewhere.get("/orders/").status_code == 302
         assert here.get("/orders/").status_code == 200

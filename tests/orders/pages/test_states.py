@@ -30,7 +30,7 @@ def at_the_providers_desk(shop: Shop, stripe: SandboxControl, order_id: str) -> 
 class TestAnOrderWhoseMoneyIsOnItsWayBack:
     @pytest.mark.parametrize(
         ("refund", "state"),
-        [(at_our_hand, "Being checked"), (at_the_providers_desk, "Refund on its way: do not ship")],
+        [(at_our_hand, "Being checked"), (at_the_providers_desk, "Refund pending: do not ship")],
     )
     def test_is_not_said_to_be_shipped(
         self, acme: Shop, stripe: SandboxControl, manager: Client, refund: object, state: str
@@ -45,10 +45,10 @@ class TestAnOrderWhoseMoneyIsOnItsWayBack:
 
         assert acme.order(order_id)["status"] == "confirmed"
         assert (state in page, state in listed) == (True, True)
-        assert "Send the goods" not in page
-        assert "Do not send the goods" in page
+        assert "Ship the order" not in page
+        assert "Do not ship the order" in page
         assert 'class="button primary"' not in page
-        assert "Do not send the goods" in sentences[-1]
+        assert "Do not ship the order" in sentences[-1]
 
     def test_in_part_is_to_be_shipped(
         self, acme: Shop, stripe: SandboxControl, manager: Client
@@ -58,7 +58,7 @@ class TestAnOrderWhoseMoneyIsOnItsWayBack:
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
-        assert "see which of the goods are still wanted, and send those" in page
+        assert "check which items are still wanted, and ship those" in page
 
 
 class TestAnOrderThatWasRefundedAtTheProvidersDesk:
@@ -75,7 +75,7 @@ class TestAnOrderThatWasRefundedAtTheProvidersDesk:
 
         late = manager.get(f"/orders/{order_id}").content.decode()
 
-        assert "Refund on its way: 35.00 USD." in early
+        assert "Refund pending: 35.00 USD." in early
         assert "Refunded: 35.00 USD." not in early
         assert "Refunded: 35.00 USD." in late
 
@@ -95,8 +95,8 @@ class TestAnOrderWhoseRefundWasTurnedBack:
 
         assert "Refunded: 35.00 USD." in gone
         assert "Refunded: 35.00 USD." not in page
-        assert "The refund came back: 35.00 USD has not reached the buyer." in page
-        assert "The refund came back: 35.00 USD has not reached the buyer." in sentences
+        assert "Refund failed: 35.00 USD has not reached the buyer." in page
+        assert "Refund failed: 35.00 USD has not reached the buyer." in sentences
 
 
 class TestAnOrderThatIsBeingRefunded:
@@ -141,7 +141,7 @@ class TestARefundThatTheBankHasYetToConfirm:
 
         assert "Refund of 10.00 USD pending" in page
         assert "Usually 5 to 10 days" in page
-        assert "no clear answer" not in page
+        assert "outcome is unknown" not in page
         assert acme.get("{m}/anomalies").json()["data"] == []
 
 
@@ -164,7 +164,7 @@ class TestAnOrderWhoseCaptureIsNotKnownToHaveHappened:
         assert "It is being checked." in step
         for answer in (refund, confirmed):
             assert (answer.status, answer.json()["code"]) == (409, "operation_in_progress")
-        assert "Being checked: the 35.00 USD that were authorised may have been captured." in page
+        assert "Being checked: the authorised 35.00 USD may have been captured." in page
         assert "Not captured" not in page
         assert "<dt>Captured" not in page
 
@@ -183,7 +183,7 @@ class TestAnOrderThatWasShipped:
 
         later = manager.get(f"/orders/{order_id}").content.decode()
 
-        words = "The refund came back: 10.00 USD has not reached the buyer."
+        words = "Refund failed: 10.00 USD has not reached the buyer."
         assert (words in page, words in later) == (True, False)
 
     def test_and_whose_refund_bounced_that_was_made_at_the_providers_desk_says_so(
@@ -198,7 +198,7 @@ class TestAnOrderThatWasShipped:
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
-        assert "The refund came back: 35.00 USD has not reached the buyer." in page
+        assert "Refund failed: 35.00 USD has not reached the buyer." in page
 
     def test_and_whose_refund_never_reached_the_provider_says_so(
         self, acme: Shop, stripe: SandboxControl, manager: Client
@@ -212,7 +212,7 @@ class TestAnOrderThatWasShipped:
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
-        assert "The refund came back: 10.00 USD has not reached the buyer." in page
+        assert "Refund failed: 10.00 USD has not reached the buyer." in page
 
     def test_and_whose_refund_was_made_again_at_the_providers_desk_needs_no_other(
         self, acme: Shop, stripe: SandboxControl, manager: Client
@@ -236,7 +236,7 @@ class TestAnOrderThatWasShipped:
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
-        refundable = '<dt class="sum">Can be refunded</dt><dd class="sum">{} USD</dd>'
+        refundable = '<dt class="sum">Refundable</dt><dd class="sum">{} USD</dd>'
         assert refundable.format("35.00") in before
         assert refundable.format("0.00") in page
         assert "Refunded: 35.00 USD." in page

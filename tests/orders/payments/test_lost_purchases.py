@@ -152,7 +152,7 @@ class TestALostPurchaseThatNobodyAsksForAgain:
         finance = staff_of("finance")
         checkout, key, order, page = self.orphan(acme)
         assert page in finance.see("/admin/anomalies/?kind=orphan_charge")
-        assert "Charged, but not ordered: 35.00" in finance.see(f"/admin/purchases/{checkout}/")
+        assert "Charged without an order: 35.00" in finance.see(f"/admin/purchases/{checkout}/")
 
         assert "The order was made." in finance.do(f"{page}order/")
 

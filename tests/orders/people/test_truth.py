@@ -80,7 +80,7 @@ def test_disputed_goods_are_nowhere_said_to_be_sent(
     acme.hear_all(stripe)
 
     page = side.see(order_id)
-    assert headline(page)[1].startswith("Do not send the goods.")
+    assert headline(page)[1].startswith("Do not ship the order.")
     assert 'class="button primary"' not in page  # shipping is not what comes next
     word = "Dispute lost: do not ship" if status == "lost" else "Disputed: do not ship"
     assert word in side.listed()
@@ -148,7 +148,7 @@ def test_the_audit_log_leads_to_the_purchase_of_an_order_that_never_came_to_be(a
         ATTEMPTED_ORDER.findall(support.see(f"/admin/audit/mutationattempt/?idempotency_key={key}"))
     )
 
-    assert headline(support.see(address))[0].startswith("Refused: ")
+    assert headline(support.see(address))[0].startswith("Declined: ")
 
 
 def test_support_asks_finance_for_what_it_may_not_refund(acme: Shop) -> None:

@@ -94,7 +94,7 @@ def test_the_headline_warns_until_it_is_dismissed(acme: Shop) -> None:
 
     warning = "Possible duplicate of order W-1, which has already shipped. Paid: 35.00 USD."
     assert headline(page)[0] == warning
-    assert "Send the goods" not in page
+    assert "Ship the order" not in page
     assert answer(page)[1].startswith("Possibly: Zoe Smith also placed order W-1 ")
     assert f'href="/orders/{first.id}"' in page
     assert ">Not a duplicate</a>" in page

@@ -102,7 +102,7 @@ class TestTheStatesOfOrders:
         state = states_of_orders(Order.objects.filter(id=order_id))[order_id]
 
         due = datetime.now(UTC) + timedelta(days=7)
-        assert f"Capture the money by {due.day} {due:%B}" in state.advice
+        assert f"Capture the payment by {due.day} {due:%B}" in state.advice
 
 
 class TestTheStatesOfCheckoutsWithoutAnOrder:

@@ -29,7 +29,7 @@ class TestWhatHappened:
             assert verdict.operation == operation
             assert verdict.checkout is not None
             assert (verdict.checkout.id, verdict.key) == (order.checkout_id, key)
-            assert verdict.sentences[-2:] == ["Paid: 35.00 USD.", "Send the goods."]
+            assert verdict.sentences[-2:] == ["Paid: 35.00 USD.", "Ship the order."]
             assert not what_happened(text, merchant_id=rival.id).is_known
 
     def test_is_answered_for_a_checkout_that_nobody_paid(self, acme: Shop) -> None:
@@ -66,7 +66,7 @@ class TestWhatHappened:
 
         sentences = what_happened(order.id, merchant_id=acme.id).sentences
 
-        assert sentences[-1].startswith("Do not send the goods. Answer the dispute")
+        assert sentences[-1].startswith("Do not ship the order. Respond to the dispute")
 
     @pytest.mark.parametrize("text", ["never-seen", "a@example.com", "\0", "two words", "x" * 5000])
     def test_never_takes_a_name_that_nothing_has_for_proof(self, acme: Shop, text: str) -> None:

@@ -157,7 +157,7 @@ class TestAnOrderThatWasRefundedInTheLostTime:
         after_restore()
 
         assert (early.status, early.json()["code"]) == (503, "service_unavailable")
-        assert "Do not send the goods before that is done: the money may have gone back." in page
+        assert "Do not ship the order yet: it may have been refunded." in page
         assert acme.ask(order_id, "ship").json()["code"] == "invalid_transition"
         assert "Refunded: 35.00 USD" in manager.see(f"/orders/{order_id}")
 

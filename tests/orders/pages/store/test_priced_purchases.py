@@ -59,5 +59,5 @@ def test_explains_an_order_that_was_paid_after_the_catalogue_ran_out(acme, manag
 
     page = text(manager.see(f"/orders/{checkout_id}"))
 
-    assert "The goods are not in stock. Confirm the order when they are there, or refund" in page
+    assert "The items are out of stock. Confirm the order when they are back in stock" in page
     assert "A payment can succeed after the catalogue has run out" in page

@@ -27,7 +27,7 @@ class TestAFraudWarning:
         page, state = reader.see(order_id), purchase(acme, order_id)
 
         assert headline(page)[1].startswith("Fraud warning")
-        assert "Send the goods" not in page
+        assert "Ship the order" not in page
         assert state["status_detail"] == "fraud_warning"
         for order in (state["order"], acme.order(order_id), acme.orders()[0]):
             assert order["fraud_warning"] == kind

@@ -27,10 +27,10 @@ class TestAFreeOrder:
 
         page = reader.see(order_id)
 
-        assert headline(page) == (MESSAGE, "Send the goods.")
+        assert headline(page) == (MESSAGE, "Ship the order.")
         assert answer(page)[:2] == ("good", f"No. {MESSAGE}")
         assert "Free order placed" in page
-        for phrase in ("Nobody has tried", "Paid", "Captured", ">Refund<"):
+        for phrase in ("No payment attempts", "Paid", "Captured", ">Refund<"):
             assert phrase not in page
         assert "To ship" in reader.see(order_id, "/customer")
         assert findings(acme) == {}

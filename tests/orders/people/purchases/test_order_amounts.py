@@ -25,7 +25,7 @@ class TestAPartialCapture:
         page = desk.person.do(desk.path(order_id, "capture"), amount="20")
 
         assert "20.00 USD captured, 15.00 USD released." in page
-        assert "Partly captured" in page
+        assert "Partially captured" in page
         assert answer(page)[1] == "No. 20.00 USD was charged once."
         assert "Paid: 20.00 USD\nNot charged: 15.00 USD" in receipt_text(order_id)
         [row] = lines(taken("viewer", acme))

@@ -36,7 +36,7 @@ class TestAHandOff:
         assert purchase(acme, checkout)["status_detail"] == "waiting_for_buyer"
         assert f"{deadline:%H:%M} UTC" in headline(page)[0]
         assert "waiting for the buyer" in answer(page)[1]
-        for phrase in ("Being checked", "no clear answer", "may have", "No money was taken"):
+        for phrase in ("Being checked", "outcome is unknown", "may have", "No money was taken"):
             assert phrase not in page
         assert is_listed(acme, checkout, "state=waiting_for_buyer")
         assert not is_listed(acme, checkout, "queue=being_checked")

@@ -44,7 +44,7 @@ class TestAPurchase:
             page = reader.see(purchase_id)
             assert '<h1 class="wrap">W-1047 · Zoe O&#x27;Hara</h1>' in page
             assert "Visa •••• 4242" in page
-            assert headline(page) == ("Paid: 35.00 USD.", "Send the goods.")
+            assert headline(page) == ("Paid: 35.00 USD.", "Ship the order.")
 
     def test_that_was_refused_says_why_and_that_no_money_was_taken(
         self, acme: Shop, reader: Reader
@@ -55,7 +55,7 @@ class TestAPurchase:
         page = reader.see(checkout)
 
         sentence = "the card has insufficient funds. No money was taken."
-        assert headline(page)[0] == f"Refused: {sentence}"
+        assert headline(page)[0] == f"Declined: {sentence}"
         assert f"<p>T{sentence[1:]}</p>" in page
         assert answer(page)[:2] == ("good", "No. No money was taken.")
 
@@ -65,7 +65,7 @@ class TestAPurchase:
         acme.complete(acme.checkout(), key, "pm_card_chargeDeclined")
         [line] = acme.mutations(idempotency_key=key)
 
-        assert headline(reader.see(line["order_id"]))[0].startswith("Refused: the card")
+        assert headline(reader.see(line["order_id"]))[0].startswith("Declined: the card")
         reader.see("0" * 24, status=404)
 
     def test_of_unknown_outcome_may_have_been_paid(
@@ -77,7 +77,7 @@ class TestAPurchase:
         page = reader.see(checkout)
 
         assert headline(page)[0] == (
-            "Being checked: 35.00 USD may have been taken; nobody is charged again meanwhile."
+            "Being checked: 35.00 USD may have been taken. The buyer is not charged again."
         )
         assert "No money was taken" not in page
         assert answer(page)[0] == "warn"
@@ -94,7 +94,7 @@ class TestAPurchase:
 
         assert 'class="button primary" href' in before
         assert 'class="button primary" href' not in page
-        assert "Do not send the goods before the outcome is known." in page
+        assert "Do not ship the order until the outcome is known." in page
 
     def test_whose_refund_came_back_says_so_and_what_to_do(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
@@ -107,8 +107,11 @@ class TestAPurchase:
         page = reader.see(order_id)
 
         assert headline(page) == (
-            "The refund came back: 35.00 USD has not reached the buyer.",
-            "Refund it again, unless the buyer has had the money in another way.",
+            "Refund failed: 35.00 USD has not reached the buyer.",
+            (
+                "The card was reported lost or stolen. Refund it again, or pay the buyer directly"
+                " and choose “Paid another way”."
+            ),
         )
         assert "<dt>Refunded" not in page
 
@@ -120,10 +123,8 @@ class TestAPurchase:
 
         page = reader.see(order_id)
 
-        assert headline(page)[0] == (
-            "Refund on its way: 35.00 USD. Banks usually take 5 to 10 days."
-        )
-        assert "no clear answer" not in page
+        assert headline(page)[0] == ("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
+        assert "outcome is unknown" not in page
 
     def test_that_is_disputed_says_until_when_to_answer(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
@@ -136,8 +137,8 @@ class TestAPurchase:
 
         sentence, advice = headline(page)
         assert sentence.startswith("Disputed since ")
-        assert advice.startswith("Do not send the goods. Answer the dispute at")
-        assert "Answer it at Stripe until" in page
+        assert advice.startswith("Do not ship the order. Respond to the dispute in")
+        assert "Respond in the Stripe Dashboard by" in page
         assert answer(page)[0] == "good"
         assert answer(page)[1].endswith("35.00 USD of it was withdrawn in a dispute.")
 
@@ -152,9 +153,9 @@ class TestAPurchase:
         after_restore()
 
         page = reader.see(checkout)
-        assert headline(page)[0].startswith("Charged, but not ordered: 35.00 USD")
+        assert headline(page)[0].startswith("Charged without an order: 35.00 USD")
         is_staff = reader.person.actor.startswith("staff:")
-        assert ("Make its order, or release it" in page) == is_staff
+        assert ("Create order or release payment" in page) == is_staff
         for name in (lost, order["order_id"]):
             page = reader.see(name)
             assert "Charged once: 35.00 USD" in headline(page)[0]

@@ -1,0 +1,77 @@
+"""Outbox events that ask for an email. The payment flow writes them, and the mailer the email."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Any
+
+from django.conf import settings
+
+from idempotency.models import OutboxEvent, new_event_id
+from idempotency.rows import Rows, later
+from orders.models import ExternalMovement, Mail, Operation, Order
+
+MAIL_DUE = "mail.due"
+# The caller of a refund that was not sent usually retries it within this time.
+RETRY_GRACE = timedelta(minutes=10)
+
+
+def payment_captured(order: Order, *, traceparent: str) -> Rows:
+    """Ask for the buyer's receipt if the merchant sends receipts automatically. Makes no query."""
+    if not (order.merchant.sends_receipts and order.buyer.get("email")):
+        return []
+    return _due(Mail.Kind.RECEIPT, order, {}, traceparent=traceparent)
+
+
+def refund_failed(refund: Operation, order: Order) -> Rows:
+    """Ask for the managers' notice of a refund that failed, or was returned after it succeeded."""
+    return _due(
+        Mail.Kind.REFUND_FAILED,
+        order,
+        {"operation_id": refund.id},
+        due_in=RETRY_GRACE if refund.error_code == "not_sent" else timedelta(0),
+        traceparent=refund.traceparent,
+    )
+
+
+def movement_changed(
+    movement: ExternalMovement, order: Order, *, from_status: str, traceparent: str
+) -> Rows:
+    """Ask for the managers' notice of a new inquiry or dispute, or of a failed dashboard refund."""
+    status = ExternalMovement.Status
+    if movement.status == from_status or movement.operation_id is not None:
+        return []
+    is_new = from_status in ("", status.INQUIRY, status.WON)
+    if movement.status == status.FAILED:
+        kind = Mail.Kind.REFUND_FAILED
+    elif is_new and movement.status in (status.INQUIRY, status.OPEN, status.LOST):
+        kind = Mail.Kind.DISPUTE
+    else:
+        return []
+    details = {"movement_id": movement.id, "status": movement.status}
+    return _due(kind, order, details, traceparent=traceparent)
+
+
+def _due(
+    kind: Mail.Kind,
+    order: Order,
+    details: dict[str, Any],
+    *,
+    due_in: timedelta = timedelta(0),
+    traceparent: str,
+) -> Rows:
+    if not settings.SENDS_MAIL:
+        return []
+    event_id = new_event_id()
+    event = OutboxEvent(
+        event_id=event_id,
+        topic=MAIL_DUE,
+        merchant=order.merchant_id,
+        # A subject of its own: a conflict between events must never roll back a payment.
+        subject=event_id,
+        sequence=1,
+        payload={"kind": kind.value, "order_id": order.id, **details},
+        due_at=later(due_in),
+        traceparent=traceparent,
+    )
+    return [event]

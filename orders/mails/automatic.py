@@ -1,0 +1,54 @@
+"""Write the emails that payment events ask for: receipts, and notices of disputes and refunds."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.db import transaction
+
+from idempotency.models import OutboxEvent
+from idempotency.rows import write
+from orders.core import locks
+from orders.mails import payment_notices
+from orders.mails.notices import manager_emails
+from orders.mails.receipts import receipt
+from orders.mails.write import Letter, write_mail
+from orders.models import ExternalMovement, Mail, Order
+
+ACTOR = "system:mailer"
+MAX_EMAIL_LENGTH = 254
+
+
+@transaction.atomic(durable=True)
+def write_due_mail(event: OutboxEvent) -> None:
+    """Queue the event's emails. The order's lock makes repeated deliveries queue them once."""
+    order = locks.order(event.payload["order_id"])
+    if event.payload["kind"] == Mail.Kind.RECEIPT:
+        letter: Letter | None = receipt(order)
+        recipients, cause = [order.buyer["email"]], f"receipt:{order.id}"
+    else:
+        letter = _notice(event.payload, order)
+        recipients, cause = manager_emails(order.merchant_id), event.event_id
+    if letter is None:
+        return
+    rows = write_mail(
+        letter,
+        recipients=[email for email in recipients if len(email) <= MAX_EMAIL_LENGTH],
+        merchant=order.merchant,
+        checkout_id=order.checkout_id,
+        requested_by=ACTOR,
+        traceparent=event.traceparent,
+        once_for=cause,
+    )
+    write(rows)
+
+
+def _notice(payload: dict[str, Any], order: Order) -> Letter | None:
+    if "operation_id" in payload:
+        return payment_notices.refund_failed(
+            order.operations.get(id=payload["operation_id"]), order
+        )
+    movement = order.external_movements.get(id=payload["movement_id"])
+    if movement.kind == ExternalMovement.Kind.REFUND:
+        return payment_notices.refund_failed(movement, order)
+    return payment_notices.dispute_opened(movement, order, status=payload["status"])

@@ -1,0 +1,82 @@
+"""The text of the emails that tell managers about disputes and failed refunds."""
+
+from __future__ import annotations
+
+from zoneinfo import ZoneInfo
+
+from django.urls import reverse
+
+from orders.core.refund_failures import failure_reason
+from orders.core.refunds_owed import amounts_owed
+from orders.core.wording import provider_name
+from orders.currencies import format_amount
+from orders.mails.notices import name_of
+from orders.mails.write import Letter, link
+from orders.models import ExternalMovement, Mail, Operation, Order
+
+Status = ExternalMovement.Status
+
+
+def dispute_opened(dispute: ExternalMovement, order: Order, *, status: str) -> Letter:
+    """Return the notice of a dispute that was first seen in `status`; the advice is current."""
+    money, number = format_amount(dispute.amount, dispute.currency), name_of(order)
+    if status == Status.INQUIRY:
+        subject = f"Inquiry about {money} for order {number}"
+        summary = f"The buyer's bank opened an inquiry about {money} of order {number}."
+    else:
+        subject = f"Dispute of {money} for order {number}"
+        summary = f"The buyer disputed {money} of order {number}."
+    reason = dispute.reason.replace("_", " ").rstrip(".") or "not given"
+    paragraphs = [summary, f"Reason: {reason}.", _dispute_advice(dispute, order)]
+    if order.must_not_ship:
+        paragraphs.append("Do not ship this order.")
+    return _letter(Mail.Kind.DISPUTE, order, subject, paragraphs)
+
+
+def _dispute_advice(dispute: ExternalMovement, order: Order) -> str:
+    if dispute.status == Status.LOST:
+        return "The dispute was decided in the buyer's favour."
+    if dispute.status == Status.WON:
+        return "It has since been closed, and you keep the payment."
+    if dispute.is_under_review:
+        return "It is under review. You do not need to respond now."
+    due = ""
+    if dispute.answer_due_at:
+        due_at = dispute.answer_due_at.astimezone(ZoneInfo(order.merchant.time_zone))
+        due = f" by {due_at:%-d %B %Y, %H:%M %Z}"
+    return f"Respond in your {provider_name(dispute.handler)} dashboard{due}."
+
+
+def refund_failed(refund: Operation | ExternalMovement, order: Order) -> Letter | None:
+    """Return the notice of a failed refund; None for an unsent one that was retried or replaced."""
+    owed = amounts_owed([order.id])[order.id]
+    if isinstance(refund, Operation) and refund.status == Operation.Status.FAILED:
+        is_superseded = refund.newest_try().id != refund.id or not owed
+        if refund.contradicted_by or (refund.error_code == "not_sent" and is_superseded):
+            return None
+    money, number = format_amount(refund.amount, refund.currency), name_of(order)
+    advice = "Check the order before you refund it again: it shows nothing owed to the buyer."
+    if owed:
+        advice = (
+            f"The buyer is still owed {format_amount(owed, order.currency)}. Refund it again, or"
+            " pay the buyer directly and choose “Paid another way” on the order's page."
+        )
+    paragraphs = [
+        f"A refund of {money} for order {number} failed.",
+        f"Reason: {failure_reason(refund)}",
+        advice,
+    ]
+    subject = f"Refund of {money} failed for order {number}"
+    return _letter(Mail.Kind.REFUND_FAILED, order, subject, paragraphs)
+
+
+def _letter(kind: Mail.Kind, order: Order, subject: str, paragraphs: list[str]) -> Letter:
+    return Letter(
+        kind=kind,
+        subject=f"{subject} ({order.merchant.name})",
+        context={
+            "paragraphs": paragraphs,
+            "link": link(reverse("pages:purchase", kwargs={"purchase_id": order.id})),
+            "link_words": "View order",
+        },
+    )

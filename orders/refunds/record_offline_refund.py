@@ -1,0 +1,86 @@
+"""Close a failed refund by recording that the buyer was paid another way. Moves no money."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from orders.clock import database_now
+from orders.core import audit_lines, events
+from orders.core.answers import done
+from orders.core.order_rules import InvalidTransition
+from orders.core.refunds_owed import amounts_owed
+from orders.currencies import format_amount
+from orders.errors import Invalid, Refusal
+from orders.models import OfflineRefund, Order, RefundRequest
+from orders.payments import keys
+from orders.payments.keys import Change
+from orders.payments.modify import order_of
+
+NOTHING_OWED = "No failed refund is owed to the buyer."
+REQUEST_WAITS = "A refund of this order is awaiting approval. Finance must decide it first."
+
+
+def why_no_offline_refund(order: Order, *, owed: int) -> str:
+    """Return why a payment made another way cannot be recorded now, or ""."""
+    if not owed:
+        return NOTHING_OWED
+    is_requested = order.refund_requests.filter(status=RefundRequest.Status.WAITING).exists()
+    return REQUEST_WAITS if is_requested else ""
+
+
+def record_offline_refund(
+    *, amount: int, note: str, expected_owed: int, claim: Claim, now: datetime
+) -> Answer:
+    """Record it once for the claim's key. The amount is then neither owed nor refundable.
+
+    Raises:
+        InvalidTransition: nothing is owed, the amount owed has changed, or a request waits.
+        Invalid: the amount is more than is owed.
+        NotFound, KeyReused, RequestInProgress
+    """
+
+    def record(key: ClaimedKey | None) -> Change:
+        order = order_of(claim)
+        _check(order, amount, expected_owed)
+        refund = OfflineRefund(
+            order=order,
+            amount=amount,
+            note=note,
+            recorded_by=claim.actor,
+            # It must sort after the failures that it covers, which either clock may have dated.
+            created_at=max(now, database_now()),
+        )
+        order.amount_refunded_offline += amount
+        order.updated_at = now
+        facts = {"amount": amount, "currency": order.currency}
+        entry = audit_lines.decided(
+            claim, "offline_refund", order=order, facts=facts, reason=note, now=now
+        )
+        event = events.update_event(order, traceparent=claim.traceparent)
+        return Change(rows=[refund, order, entry, event], answer=done(facts), result_id=order.id)
+
+    try:
+        return keys.change_once(claim, record, now=now)
+    except Refusal as refusal:
+        keys.note_refusal(claim, refusal, None, now=now)
+        raise
+
+
+def _check(order: Order, amount: int, expected_owed: int) -> None:
+    owed = amounts_owed([order.id])[order.id]
+    money = format_amount(owed, order.currency)
+    problem = why_no_offline_refund(order, owed=owed)
+    if not problem and owed != expected_owed:
+        problem = f"The amount owed to the buyer has changed to {money}. Nothing was recorded."
+    if problem:
+        raise InvalidTransition(
+            problem,
+            order=order,
+            preconditions=[{"name": "refund_owed", "passed": False}],
+            violations=[problem],
+        )
+    if not 0 < amount <= owed:
+        message = f"Enter an amount above zero and up to the {money} that is owed."
+        raise Invalid(message, errors={"amount": [message]})

@@ -1,0 +1,87 @@
+"""A failed refund is closed with "Paid another way", and is then not paid a second time."""
+
+from __future__ import annotations
+
+from orders.models import OfflineRefund
+from orders.sandbox.client import SandboxControl
+from tests.orders.people.purchases.test_refunds_owed import assert_owes, fail, refund
+from tests.orders.people.states import is_listed, purchase
+from tests.people import member_of, staff_of
+from tests.shop import Shop, new_key
+
+NOTE = "Bank transfer <4711>"
+
+
+def path_of(order_id: str) -> str:
+    return f"/orders/{order_id}/paid-another-way"
+
+
+class TestPaidAnotherWay:
+    def test_closes_a_full_refund_once_and_moves_no_money(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
+        order_id, manager = acme.bought(), member_of(acme, "manager")
+        stripe.end_refund(
+            refund(acme, order_id, 3500), "failed", failure_reason="lost_or_stolen_card"
+        )
+        acme.hear_all(stripe, "refund.failed")
+        page = manager.see(f"/orders/{order_id}")
+        assert "The card was reported lost or stolen." in page
+        assert path_of(order_id) in page
+        form = manager.form(path_of(order_id), note=NOTE)
+        sent = len(stripe.requests(account=acme.account))
+
+        for _ in range(2):
+            page = manager.send(path_of(order_id), form).text
+
+        assert len(stripe.requests(account=acme.account)) == sent
+        assert OfflineRefund.objects.get(order=order_id).recorded_by == manager.actor
+        assert "Bank transfer &lt;4711&gt;" in page
+        assert path_of(order_id) not in page
+        state = purchase(acme, order_id)
+        assert (state["status_detail"], state["status_advice"] or "") == ("refunded", "")
+        assert "35.00 USD was paid to the buyer another way" in state["status_message"]
+        assert not is_listed(acme, order_id, "queue=refund_failed")
+        order = acme.order(order_id)
+        amounts = ("amount_refunded", "amount_refunded_offline", "amount_refundable")
+        assert [order[name] for name in amounts] == [0, 3500, 0]
+        second = acme.ask(order_id, "refund")
+        assert (second.status, "paid another way" in second.json()["detail"]) == (409, True)
+        entries = [row for row in acme.mutations() if row["mutation_type"] == "offline_refund"]
+        assert [row["actor"] for row in entries] == [manager.actor]
+
+    def test_covers_only_its_amount_and_stops_a_refund_form_opened_before(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
+        order_id, manager = acme.bought(), member_of(acme, "manager")
+        fail(acme, stripe, refund(acme, order_id, 1000))
+        stale_refund = manager.opens(f"/orders/{order_id}/refund")
+        stale_record = manager.opens(path_of(order_id), amount="4.00", note=NOTE)
+
+        assert "up to the 10.00 USD" in manager.do(path_of(order_id), amount="10.01", note=NOTE)
+        assert "is required" in manager.do(path_of(order_id), note=" ")
+        manager.do(path_of(order_id), amount="4.00", note=NOTE)
+
+        assert "has changed to 6.00 USD" in stale_record.send().text
+        page = stale_refund.send().text
+        assert "has since been paid 4.00 USD another way" in page
+        assert "A refund made here is in addition to that." in page
+        manager.do(path_of(order_id), note=NOTE)
+        assert_owes(acme, order_id, None)
+        fail(acme, stripe, refund(acme, order_id, 500))
+        assert_owes(acme, order_id, "5.00")
+
+    def test_is_for_finance_and_stops_the_retry_of_an_unsent_refund(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
+        order_id, key = acme.bought(), new_key()
+        stripe.fault("rate_limited", account=acme.account, method="POST")
+        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 503
+        path = f"/admin/purchases/{order_id}/paid-another-way/"
+        staff_of("support").see(path, status=403)
+        member_of(acme, "viewer").see(path_of(order_id), status=403)
+
+        staff_of("finance").do(path, note=NOTE)
+
+        assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 409
+        assert stripe.summary(acme.account).refunds == 0
