@@ -94,6 +94,17 @@ class ExternalMovement(models.Model):
                 fields=["merchant"], condition=Q(overlaps=True), name="overlapping_movements"
             ),
             models.Index(fields=["reference"], name="movements_by_reference"),
+            models.Index(fields=["amount", "merchant"], name="movements_by_amount"),
+            models.Index(
+                fields=["trace_reference"],
+                condition=~Q(trace_reference=""),
+                name="movements_by_bank_reference",
+            ),
+            models.Index(
+                fields=["request_digits"],
+                condition=~Q(request_digits=""),
+                name="movements_by_request",
+            ),
             models.Index(
                 fields=["merchant", "status"],
                 condition=Q(status__in=["open", "inquiry", "failed", "pending"]),

@@ -330,6 +330,16 @@ class Operation(ConcurrentTransitionMixin, models.Model):
                 name="operations_misconfigured",
             ),
             models.Index(fields=["root_id", "retry_count"], name="operations_by_root"),
+            models.Index(
+                fields=["amount", "merchant"],
+                condition=Q(type__in=["capture", "refund"]),
+                name="captures_and_refunds_by_amount",
+            ),
+            models.Index(
+                fields=["trace_reference"],
+                condition=~Q(trace_reference=""),
+                name="refunds_by_bank_reference",
+            ),
             *(
                 models.Index(
                     fields=[subject, "id"],

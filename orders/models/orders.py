@@ -242,6 +242,8 @@ class Order(ConcurrentTransitionMixin, models.Model):
             models.Index(fields=["payment_reference"], name="orders_by_payment_reference"),
             # Indexes for the queries in `orders.search`.
             models.Index(fields=["-created_at", "-id"], name="orders_by_time_everywhere"),
+            # Without the merchant: PostgreSQL would prefer so small an index for other queries too.
+            models.Index(fields=["currency"], name="orders_by_currency"),
             models.Index(
                 fields=["merchant", "amount_total", "-created_at"], name="orders_by_amount"
             ),
