@@ -9,9 +9,10 @@ from orders.core.checkouts import COMPLETING
 from orders.handlers.base import BY_HAND, Result
 from orders.models import Operation
 
-# Conditions on `Operation`. A charge that was never sent, or was settled by hand, got no decline.
+# Conditions on `Operation`. A charge that was never sent, was made in error or was settled by hand
+# got no decline.
 IS_CHARGE = Q(type=Inline(Operation.Type.CHARGE))
-IS_DECLINED = Q(status=Inline(Operation.Status.FAILED)) & ~Q(
+IS_DECLINED = Q(status=Inline(Operation.Status.FAILED), mismatch_amount=None) & ~Q(
     error_code__in=[Result.NOT_SENT.value, BY_HAND]
 )
 # A condition on `Arrival`: a repeated request to pay, for which nothing was sent to the provider.

@@ -6,19 +6,25 @@ To add one, add a line to `DATE_FILTERS`. The list, its export and saved views t
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from functools import reduce
 from operator import or_
 from typing import Any
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import Exists, F, OuterRef, Q, QuerySet
+from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
+from django.db.models.fields.json import KT
+from django.db.models.functions import Coalesce
 
+from audit.models import MutationAttempt
+from idempotency.models import Arrival
 from orders.base.inline import Inline
-from orders.models import ExternalMovement, Operation
+from orders.models import ExternalMovement, Operation, Order
+from orders.purchases.payment_attempts import IS_CHARGE, IS_DECLINED, IS_RETRY
 from orders.search.merchant_scope import IsAnyOf
 
+External = ExternalMovement.Status
 # With more events than this, a scan from the newest purchase fills a page sooner.
 MAX_EVENTS = 10_000
 
@@ -30,19 +36,34 @@ class Events:
     rows: QuerySet[Any]
     time: str
     checkout: str = "checkout"
+    where: Q = field(default_factory=Q)
 
     def between(
         self, since: datetime | None, before: datetime | None, merchants: Sequence[str] | None
     ) -> QuerySet[Any]:
         """Return the checkout id of each event in the period."""
-        lookups = {
-            f"{self.time}__gte": since,
-            f"{self.time}__lt": before,
-            "merchant__in": merchants,
-        }
-        rows = self.rows.filter(**{k: value for k, value in lookups.items() if value is not None})
+        rows = self.rows.filter(self._during(since, before))
+        if merchants is not None:
+            rows = rows.filter(merchant__in=merchants)
         checkouts: QuerySet[Any] = rows.order_by().values(event_checkout=F(self.checkout))
         return checkouts
+
+    def of_outer_row(self, since: datetime | None, before: datetime | None) -> Q:
+        """Return the condition that a listed row's checkout had an event in the period."""
+        same = {"merchant": OuterRef("merchant"), self.checkout: OuterRef("checkout")}
+        return Q(Exists(self.rows.filter(self._during(since, before), **same)))
+
+    def _during(self, since: datetime | None, before: datetime | None) -> Q:
+        bounds = {f"{self.time}__gte": since, f"{self.time}__lt": before}
+        given = {lookup: bound for lookup, bound in bounds.items() if bound is not None}
+        return self.where & (Q(**given) or Q((f"{self.time}__isnull", False)))
+
+
+class OrderEvents(Events):
+    """Events that are a time on the listed order itself."""
+
+    def of_outer_row(self, since: datetime | None, before: datetime | None) -> Q:
+        return self._during(since, before)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,6 +74,7 @@ class DateFilter:
     label: str
     events: Callable[[], list[Events]]
     needs_order: bool = True  # only an existing order has such events
+    events_per_purchase: int = 1
 
     def condition(
         self, since: datetime | None, before: datetime | None, merchants: Sequence[str] | None
@@ -61,41 +83,88 @@ class DateFilter:
         sources = [events.between(since, before, merchants) for events in self.events()]
         first, *others = sources
         ids = first.union(*others, all=True) if others else first
-        if ids[: MAX_EVENTS + 1].count() <= MAX_EVENTS:
+        max_events = MAX_EVENTS * self.events_per_purchase
+        if ids[: max_events + 1].count() <= max_events:
             return Q(IsAnyOf(F("checkout"), ArraySubquery(ids)))
-        had_event = [
-            Q(Exists(rows.filter(event_checkout=OuterRef("checkout")))) for rows in sources
-        ]
+        had_event = [events.of_outer_row(since, before) for events in self.events()]
         existed = Q(created_at__lt=before) if before and self.needs_order else Q()
         return existed & reduce(or_, had_event)
 
 
-def _operations(kind: str, status: str) -> QuerySet[Operation]:
-    return Operation.objects.filter(type=Inline(kind), status=Inline(status))
+def dated_disputes() -> QuerySet[ExternalMovement]:
+    """Return the disputes that took money, with when they did as `at`. An inquiry takes none."""
+    withdrawals = MutationAttempt.objects.filter(
+        order_id=OuterRef("order_id"),
+        mutation_type="external_dispute",
+        to_status__in=[External.OPEN, External.LOST],
+    ).exclude(order_id=Inline(""))
+    own = withdrawals.annotate(dispute=KT("handler_response__reference"))
+    first = own.filter(dispute=OuterRef("reference")).order_by("attempted_at")
+    disputes = ExternalMovement.objects.filter(
+        kind=ExternalMovement.Kind.DISPUTE, amount__gt=0
+    ).annotate(opened_at=Subquery(first.values("attempted_at")[:1]))
+    took_money = Q(status__in=[External.OPEN, External.LOST]) | Q(opened_at__isnull=False)
+    return disputes.filter(took_money).annotate(at=Coalesce("opened_at", "created_at"))
 
 
-def _movements(kind: str) -> Events:
-    rows = ExternalMovement.objects.filter(kind=kind, operation=None)
-    rows = rows.exclude(status=ExternalMovement.Status.FAILED)
-    return Events(rows, "created_at", "order__checkout")
+# Payments, refunds and their reversals have the same dates as in `orders.reports.ledger`.
+
+
+def _captures() -> list[Events]:
+    captured = Q(amount_captured__gt=0)
+    return [
+        OrderEvents(Order.objects.all(), "created_at", where=captured & Q(captured_at=None)),
+        OrderEvents(Order.objects.all(), "captured_at", where=captured),
+    ]
 
 
 def _refunds() -> list[Events]:
-    ours = _operations(Operation.Type.REFUND, Operation.Status.SUCCEEDED)
-    return [Events(ours, "submitted_at"), _movements(ExternalMovement.Kind.REFUND)]
+    ours = Operation.objects.filter(
+        type=Inline(Operation.Type.REFUND), status=Inline(Operation.Status.SUCCEEDED)
+    )
+    external = ExternalMovement.objects.filter(kind=ExternalMovement.Kind.REFUND, operation=None)
+    made = external.exclude(status=External.PENDING).annotate(at=Coalesce("made_at", "created_at"))
+    return [
+        Events(ours, "submitted_at"),
+        Events(ours.exclude(reversed_at=None), "reversed_at"),
+        Events(made, "at", "order__checkout"),
+        Events(external.filter(status=External.FAILED), "updated_at", "order__checkout"),
+    ]
 
 
 def _disputes() -> list[Events]:
-    return [_movements(ExternalMovement.Kind.DISPUTE)]
+    disputes = ExternalMovement.objects.filter(kind=ExternalMovement.Kind.DISPUTE)
+    return [Events(disputes, "created_at", "order__checkout")]
+
+
+def _balance_activity() -> list[Events]:
+    return [
+        *_captures(),
+        *_refunds(),
+        Events(dated_disputes(), "at", "order__checkout"),
+        Events(dated_disputes().filter(status=External.WON), "updated_at", "order__checkout"),
+    ]
 
 
 def _declines() -> list[Events]:
-    failed = _operations(Operation.Type.CHARGE, Operation.Status.FAILED)
-    return [Events(failed.exclude(error_code="not_sent"), "created_at")]
+    return [Events(Operation.objects.filter(IS_CHARGE, IS_DECLINED), "created_at")]
+
+
+def _retries() -> list[Events]:
+    return [Events(Arrival.objects.filter(IS_RETRY), "arrived_at", "subject")]
 
 
 DATE_FILTERS = [
+    DateFilter(name="captured", label="Capture date", events=_captures),
     DateFilter(name="refunded", label="Refund date", events=_refunds),
     DateFilter(name="disputed", label="Dispute date", events=_disputes),
+    DateFilter(name="activity", label="Capture, refund or dispute date", events=_balance_activity),
     DateFilter(name="declined", label="Decline date", events=_declines, needs_order=False),
+    DateFilter(
+        name="retried",
+        label="Retry date",
+        events=_retries,
+        needs_order=False,
+        events_per_purchase=3,
+    ),
 ]
