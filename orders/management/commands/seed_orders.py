@@ -5,7 +5,8 @@ from __future__ import annotations
 import secrets
 import time
 from argparse import ArgumentTypeError
-from datetime import timedelta
+from collections.abc import Iterator
+from datetime import datetime, timedelta
 from itertools import islice
 from typing import Any
 
@@ -13,10 +14,11 @@ from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 from django.utils import timezone
 
-from orders.management.seed import writing
-from orders.management.seed.purchases import Inventor
+from orders.management.seed import balance, writing
+from orders.management.seed.purchases import FIRST_NUMBER, Inventor, Purchase
 from orders.merchants.merchants import create_merchant
 from orders.models import Merchant
+from orders.reports import attempt_rollups, rollups
 
 SEEDED = "seeded"
 AT_ONCE = 2_500  # purchases in one transaction: seconds of work, and memory for a small machine
@@ -51,6 +53,12 @@ class Command(BaseCommand):
         parser.add_argument(
             "--days", type=int, default=365, help=("number of past days to cover (default: 365)")
         )
+        parser.add_argument(
+            "--new-merchants",
+            type=number,
+            metavar="M",
+            help="spread the purchases over M new merchants, instead of using --merchant",
+        )
         parser.add_argument("--yes", action="store_true", help="required if DATABASE_URL is set")
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -62,22 +70,39 @@ class Command(BaseCommand):
             )
         if options["days"] < 1:
             raise CommandError("--days must be 1 or more")
-        merchant = self._merchant(options["merchant"])
         count, until = options["count"], timezone.now() - timedelta(minutes=5)
-        inventor = Inventor(
-            merchant=merchant.id, currency=merchant.currency, run=f"seed-{secrets.token_hex(4)}"
-        )
-        since = until - timedelta(days=options["days"])
+        since, run = until - timedelta(days=options["days"]), f"seed-{secrets.token_hex(4)}"
+        began = time.monotonic()
+        if new_merchants := options["new_merchants"]:
+            merchants, whose = _new_merchants(new_merchants, run), f"{new_merchants:,} merchants"
+            self._write(_spread(count, merchants, since=since, until=until), count)
+        else:
+            merchant = self._merchant(options["merchant"])
+            whose, first = merchant.id, FIRST_NUMBER + merchant.checkouts.count()
+            inventor = Inventor(
+                merchant=merchant.id, currency=merchant.currency, run=run, first_number=first
+            )
+            self._write(inventor.purchases(count, since=since, until=until), count)
+            self._summarise(merchant, run=run, since=since)
+        self.stdout.write("refreshing the planner's statistics …")
+        writing.refresh_statistics()
+        took = time.monotonic() - began
+        self.stdout.write(f"{count:,} purchases written for {whose} in {took:.0f} s")
+
+    def _write(self, purchases: Iterator[Purchase], count: int) -> None:
         began, written = time.monotonic(), 0
-        purchases = inventor.purchases(count, since=since, until=until)
         while batch := list(islice(purchases, AT_ONCE)):
             writing.write(batch)
             written += len(batch)
             self._show(written, count, took=time.monotonic() - began)
-        self.stdout.write("refreshing the planner's statistics …")
+
+    def _summarise(self, merchant: Merchant, *, run: str, since: datetime) -> None:
+        self.stdout.write("adding payouts and rollups …")
         writing.refresh_statistics()
-        took = time.monotonic() - began
-        self.stdout.write(f"{written:,} purchases written for {merchant.id} in {took:.0f} s")
+        now = timezone.now()
+        balance.add_payouts(merchant.id, run=run, since=since, now=now)
+        rollups.rebuild(merchant.id, now=now)
+        attempt_rollups.rebuild(merchant, now=now)
 
     def _merchant(self, merchant_id: str) -> Merchant:
         merchant = Merchant.objects.filter(id=merchant_id).first()
@@ -109,6 +134,22 @@ class Command(BaseCommand):
             self.stdout.flush()
         elif written == count or 10 * written // count > 10 * (written - AT_ONCE) // count:
             self.stdout.write(line)
+
+
+def _new_merchants(count: int, run: str) -> list[Merchant]:
+    return Merchant.objects.bulk_create(
+        Merchant(id=f"{run}-{index}", name=f"Sample shop {index}", currency="usd")
+        for index in range(1, count + 1)
+    )
+
+
+def _spread(
+    count: int, merchants: list[Merchant], *, since: datetime, until: datetime
+) -> Iterator[Purchase]:
+    each, rest = divmod(count, len(merchants))
+    for index, merchant in enumerate(merchants):
+        inventor = Inventor(merchant=merchant.id, currency=merchant.currency, run=merchant.id)
+        yield from inventor.purchases(each + (index < rest), since=since, until=until)
 
 
 def _spelt(seconds: float) -> str:

@@ -36,6 +36,9 @@ GOODS = [
     ("CHAIR", "Folding chair", 12900),
     ("PEN-10", "Ten pens", 640),
 ]
+STREETS = ["High Street", "Station Road", "Church Lane", "Mill Lane", "Park Avenue", "Queen Street"]
+CITIES = [("London", "N1"), ("Leeds", "LS6"), ("Bristol", "BS8"), ("Glasgow", "G12")]
+DECLINE_CODES = ["generic_decline", "insufficient_funds", "expired_card", "incorrect_cvc"]
 # How purchases go on, of a hundred. Nothing is left for a worker to do.
 FATES = [
     ("shipped", 68),
@@ -46,9 +49,22 @@ FATES = [
     ("voided", 3),
     ("declined", 3),
 ]
+FIRST_NUMBER = 1001
 DAY = timedelta(days=1)
 REPEATED, MISTAKEN = 0.12, 0.01  # requests that arrive again, and keys used for something else
 BOUGHT_TWICE = 0.0005  # buyers whose agent came again under another key
+WITHOUT_EMAIL, WITH_PHONE, IN_EUROS = 0.08, 0.6, 0.04
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Buyer:
+    """`email` and `phone` may be empty."""
+
+    name: str
+    email: str
+    phone: str
+    address: dict[str, str]
+    last4: str
 
 
 @dataclass(slots=True, kw_only=True)
@@ -68,8 +84,12 @@ class Purchase:
     request_id: str
     payment: str
     refund: str
-    name: str
-    email: str
+    run: str
+    seeded_at: datetime
+    order_number: str
+    bank_reference: str  # of its refund
+    decline_code: str
+    buyer: Buyer
     goods: tuple[str, str, int]
     quantity: int
     shipping: int
@@ -99,8 +119,11 @@ class Purchase:
 class Inventor:
     """Invents purchases of one merchant, each later than the one before."""
 
-    def __init__(self, *, merchant: str, currency: str, run: str) -> None:
+    def __init__(
+        self, *, merchant: str, currency: str, run: str, first_number: int = FIRST_NUMBER
+    ) -> None:
         self.merchant, self.currency, self.run = merchant, currency, run
+        self.first_number = first_number
         self.random = random.Random(run)  # noqa: S311 (nothing here is secret)
         self.fates = [fate for fate, share in FATES for _ in range(share)]
 
@@ -111,20 +134,19 @@ class Inventor:
         for number in range(count):
             at = since + step * (number + self.random.random() * 0.999)
             twice = before is not None and self.random.random() < BOUGHT_TWICE
-            later = min(DAY, (until - at) / 2)
-            before = self._purchase(number, at, later, original=before if twice else None)
+            before = self._purchase(number, at, until, original=before if twice else None)
             yield before
 
     def _purchase(
-        self, number: int, at: datetime, later: timedelta, *, original: Purchase | None
+        self, number: int, at: datetime, until: datetime, *, original: Purchase | None
     ) -> Purchase:
         chance = self.random
         key = f"{self.run}-{number:07d}"
-        first, last = chance.choice(FIRST), chance.choice(LAST)
-        mailbox = f"{first}.{last}{chance.randrange(900)}".replace("'", "").lower()
+        later = min(DAY, (until - at) / 2)
+        currency = "eur" if chance.random() < IN_EUROS else self.currency
         return Purchase(
             merchant=self.merchant,
-            currency=self.currency,
+            currency=original.currency if original else currency,
             at=at,
             later=later,
             key=key,
@@ -141,14 +163,38 @@ class Inventor:
             request_id=f"req_{chance.getrandbits(128):032x}",
             payment=f"pi_{chance.getrandbits(96):024x}",
             refund=f"re_{chance.getrandbits(96):024x}",
-            name=original.name if original else f"{first} {last}",
-            email=original.email if original else f"{mailbox}@{chance.choice(HOSTS)}",
+            run=self.run,
+            seeded_at=until,
+            order_number=str(self.first_number + number),
+            bank_reference=f"7{chance.randrange(10**22):022}",
+            decline_code=chance.choice(DECLINE_CODES),
+            buyer=original.buyer if original else self._buyer(),
             goods=original.goods if original else chance.choice(GOODS),
             quantity=original.quantity if original else chance.randint(2, 5),
             shipping=original.shipping if original else chance.choice([0, 390, 500]),
             fate=chance.choice(self.fates),
             repeats=chance.randint(1, 3) if chance.random() < REPEATED else 0,
             is_mistaken=chance.random() < MISTAKEN,
+        )
+
+    def _buyer(self) -> Buyer:
+        chance = self.random
+        first, last = chance.choice(FIRST), chance.choice(LAST)
+        mailbox = f"{first}.{last}{chance.randrange(900)}".replace("'", "").lower()
+        email = f"{mailbox}@{chance.choice(HOSTS)}"
+        phone = f"+44 7700 9{chance.randrange(10**5):05}"
+        city, district = chance.choice(CITIES)
+        return Buyer(
+            name=f"{first} {last}",
+            email="" if chance.random() < WITHOUT_EMAIL else email,
+            phone=phone if chance.random() < WITH_PHONE else "",
+            address={
+                "line1": f"{chance.randint(1, 400)} {chance.choice(STREETS)}",
+                "city": city,
+                "postal_code": f"{district} {chance.randint(1, 9)}AB",
+                "country": "GB",
+            },
+            last4=f"{chance.randrange(10_000):04}",
         )
 
     def _name(self, at: datetime) -> str:

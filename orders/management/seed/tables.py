@@ -22,7 +22,7 @@ AGENT, MERCHANT = "agent:default", "merchant:default"
 
 CHECKOUTS = """id, merchant_id, status, currency, capture, line_items, amount_subtotal,
 shipping_amount, tax_amount, discount_amount, amount_total, buyer, metadata, search, expires_at,
-created_at"""
+created_at, shipping_address"""
 RECORDS = """merchant, key, generation, fingerprint, actor, route, subject, request_id, traceparent,
 state, operation_id, result_id, first_seen_at, answered_at, expires_at, answer_status,
 answer_headers"""
@@ -31,11 +31,13 @@ arrived_at"""
 OPERATIONS = """id, merchant_id, type, status, amount, currency, handler, handler_key,
 handler_request, reference, checkout_id, order_id, planned_order_id, record_id, idempotency_key,
 generation, mutation_id, root_id, retry_count, actor, request_id, traceparent, error_code,
-error_message, misconfigured, contradicted_by, created_at, submitted_at, looks"""
+error_message, misconfigured, contradicted_by, created_at, submitted_at, looks,
+payment_method, decline_code, trace_reference"""
 ORDERS = """order_id, merchant_id, checkout_id, status, currency, amount_total, amount_captured,
 amount_refunded, amount_refund_pending, stock_available, idempotency_key, generation, actor,
 payment_handler, payment_status, payment_reference, line_items, buyer, metadata, carrier,
-tracking_number, search, event_sequence, created_at, updated_at"""
+tracking_number, search, event_sequence, created_at, updated_at, shipping_address,
+merchant_order_id"""
 TRAIL = """mutation_id, phase, mutation_type, merchant_id, checkout_session_id, order_id,
 operation_id, idempotency_key, generation, actor, attempted_at, completed_at, local_status,
 from_status, to_status, preconditions, handler_response, error_message, retry_count, request_id,
@@ -54,17 +56,25 @@ def _items(purchase: Purchase) -> str:
 
 
 def _buyer(purchase: Purchase) -> str:
-    return _json({"email": purchase.email, "name": purchase.name})
+    buyer = purchase.buyer
+    fields = {"email": buyer.email, "name": buyer.name, "phone": buyer.phone}
+    return _json({name: value for name, value in fields.items() if value})
+
+
+def _metadata(purchase: Purchase) -> str:
+    return _json({"merchant_order_id": purchase.order_number})
 
 
 def _words(purchase: Purchase, *ids: str | None) -> str:
     """What the purchase is searched by."""
     sku, name, _ = purchase.goods
+    buyer, number = purchase.buyer, purchase.order_number
+    place = [buyer.address[part] for part in ("line1", "postal_code", "city")]
     return vector(
         merchant=purchase.merchant,
-        texts=[purchase.name, purchase.email, sku, name, "visa"],
-        ids=[*ids, purchase.payment, purchase.key],
-        marks=[f"{int(purchase.order_id[-4:], 16) % 10_000:04}", total_mark(purchase.total)],
+        texts=[buyer.name, buyer.email, *place, number, sku, name, "visa"],
+        ids=[*ids, purchase.payment, purchase.key, number, buyer.phone],
+        marks=[buyer.last4, total_mark(purchase.total)],
     )
 
 
@@ -76,9 +86,9 @@ def checkout(purchase: Purchase) -> Row:
         *(purchase.checkout_id, purchase.merchant, "open"),
         *(purchase.currency, "manual" if manual else "automatic"),
         *(_items(purchase), purchase.subtotal, purchase.shipping, 0),
-        *(0, purchase.total, _buyer(purchase), "{}"),
+        *(0, purchase.total, _buyer(purchase), _metadata(purchase)),
         _words(purchase, purchase.checkout_id) if purchase.fate == "declined" else None,
-        *(opened + DAY, opened),
+        *(opened + DAY, opened, _json(purchase.buyer.address)),
     )
 
 
@@ -175,12 +185,15 @@ def _operation(
     mutation = purchase.mutation_ids[1 if kind == "charge" else 3]
     declined = kind == "charge" and purchase.fate == "declined"
     error = ("card_declined", "Your card was declined.") if declined else ("", "")
+    card = {"type": "card", "brand": "visa", "last4": purchase.buyer.last4, "wallet": None}
     return (
         *(operation_id, purchase.merchant, kind, "submitting", amount, purchase.currency, "stripe"),
         *(f"{purchase.merchant}:{key}", "{}", reference),
         *(purchase.checkout_id, order_id, purchase.order_id),
         *(record_id, key, 0, mutation, operation_id, 0, actor, purchase.request_id, "", *error),
-        *(False, "", at, at, 0),
+        *(False, "", at, at, 0, _json(card if kind == "charge" else {})),
+        purchase.decline_code if declined else "",
+        purchase.bank_reference if kind == "refund" else "",
     )
 
 
@@ -199,9 +212,10 @@ def order(purchase: Purchase) -> Row:
         *("confirmed" if purchase.captured else "created", purchase.currency),
         *(purchase.total, purchase.captured),
         *(purchase.refunded, 0, True, purchase.key, 0, AGENT, "stripe", payment, purchase.payment),
-        *(_items(purchase), _buyer(purchase), "{}", *carrier),
+        *(_items(purchase), _buyer(purchase), _metadata(purchase), *carrier),
         _words(purchase, purchase.checkout_id, purchase.order_id, carrier[1]),
         *(1, purchase.at + MOMENT, purchase.at + MOMENT),
+        *(_json(purchase.buyer.address), purchase.order_number),
     )
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from django.db import connection, transaction
 
-from orders.management.seed import tables
+from orders.management.seed import balance, tables
 from orders.management.seed.purchases import Purchase
 from orders.management.seed.tables import Row
 from orders.search.similar_names import note_names
@@ -20,19 +20,23 @@ TABLES = [
     "idempotency_arrival",
     "idempotency_outboxevent",
     "audit_mutationattempt",
+    "orders_balancetransaction",
+    "orders_dailyrollup",
+    "orders_attemptrollup",
 ]
 RECORD_IDS = """SELECT key, id FROM idempotency_idempotencyrecord
-WHERE merchant = %s AND generation = 0 AND key = ANY(%s)"""
+JOIN unnest(%s::text[], %s::text[]) AS wanted (merchant, key) USING (merchant, key)
+WHERE generation = 0"""
 ENDED = "UPDATE orders_operation SET status = %s, settled_at = submitted_at + %s"
 
 
 @transaction.atomic(durable=True)
 def write(purchases: Sequence[Purchase]) -> None:
-    """Write purchases of one merchant with everything that belongs to them, in one transaction."""
+    """Write purchases with everything that belongs to them, in one transaction."""
     charged = [purchase for purchase in purchases if purchase.fate != "declined"]
     moved_on = [purchase for purchase in charged if tables.follow_up(purchase)]
     keys = [
-        key
+        (purchase.merchant, key)
         for purchase in purchases
         for key in (purchase.key, f"{purchase.key}-{tables.follow_up(purchase)}")
     ]
@@ -42,7 +46,7 @@ def write(purchases: Sequence[Purchase]) -> None:
         tables.RECORDS,
         (row for purchase in purchases for row in tables.records(purchase)),
     )
-    ids = _record_ids(purchases[0].merchant, keys)
+    ids = _record_ids(keys)
     _copy(
         "orders_operation",
         tables.OPERATIONS,
@@ -60,11 +64,16 @@ def write(purchases: Sequence[Purchase]) -> None:
         ),
     )
     _move_on(purchases)
-    note_names(purchase.name for purchase in purchases)
+    note_names(purchase.buyer.name for purchase in purchases)
     _copy(
         "idempotency_arrival",
         tables.ARRIVALS,
         (row for purchase in purchases for row in tables.arrivals(purchase)),
+    )
+    _copy(
+        "orders_balancetransaction",
+        balance.TRANSACTIONS,
+        (row for purchase in purchases for row in balance.transactions(purchase)),
     )
     _copy("idempotency_outboxevent", tables.EVENTS, map(tables.event, charged))
     _copy(
@@ -135,9 +144,10 @@ def _do(statement: str, *values: Any) -> None:
         cursor.execute(statement, values)
 
 
-def _record_ids(merchant: str, keys: list[str]) -> dict[str, int]:
+def _record_ids(keys: list[tuple[str, str]]) -> dict[str, int]:
+    """Return the ids by key. A key names its run, so no two merchants share one."""
     with connection.cursor() as cursor:
-        cursor.execute(RECORD_IDS, (merchant, keys))
+        cursor.execute(RECORD_IDS, [list(column) for column in zip(*keys, strict=True)])
         return dict(cursor.fetchall())
 
 

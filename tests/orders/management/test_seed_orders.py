@@ -135,7 +135,7 @@ class TestSeedOrders:
         arrival = Arrival.objects.filter(
             merchant=acme.id, outcome="replayed", key__in=paid.values("idempotency_key")
         )[0]
-        assert "got the same answer" in key_verdict(acme.id, arrival.key).sentence
+        assert "got the same response" in key_verdict(acme.id, arrival.key).sentence
         assert len(attempts(merchant_id=acme.id)) > 500
         assert MutationAttempt.objects.filter(order_id=order.id).count() == 5
 
