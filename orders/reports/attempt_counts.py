@@ -11,8 +11,19 @@ from zoneinfo import ZoneInfo
 
 from django.conf import settings
 from django.contrib.postgres.aggregates import JSONBAgg
-from django.db.models import Count, DateTimeField, Func, OuterRef, Q, QuerySet, Subquery, Sum
-from django.db.models.functions import TruncDate
+from django.contrib.postgres.fields import ArrayField
+from django.db.models import (
+    Count,
+    DateTimeField,
+    Func,
+    IntegerField,
+    OuterRef,
+    Q,
+    QuerySet,
+    Subquery,
+    Sum,
+    Value,
+)
 
 from idempotency.models import Arrival
 from orders.models import AttemptRollup, AttemptRollupCursor, CheckoutSession, Merchant, Operation
@@ -131,20 +142,26 @@ def _count_charges(charges: QuerySet[Operation]) -> list[Any]:
 def _rolled_up(
     merchant: Merchant, begin: datetime, end: datetime, zone: ZoneInfo
 ) -> Iterator[tuple[str, date, Attempts]]:
-    days = (
-        AttemptRollup.objects.filter(merchant=merchant, begins_at__gte=begin, begins_at__lt=end)
-        .values_list("currency", TruncDate("begins_at", tzinfo=zone))
-        .annotate(
-            Sum("succeeded"),
-            Sum("declined"),
-            Sum("retries"),
-            ids=JSONBAgg("unfinished", filter=Q(unfinished__isnull=False)),
-        )
+    rollups = AttemptRollup.objects.filter(
+        merchant=merchant, begins_at__gte=begin, begins_at__lt=end
     )
-    unfinished: list[str] = []
-    for currency, day, succeeded, declined, retries, id_lists in days:
-        unfinished += [charge_id for ids in id_lists or () for charge_id in ids]
-        yield currency, day, Attempts(succeeded, declined, retries)
+    first, last = begin.astimezone(zone).date(), end.astimezone(zone).date()
+    days = [first + timedelta(days=offset) for offset in range((last - first).days + 1)]
+    # A search among the midnights is much faster than converting each row's time to the zone.
+    midnights = [start_of_day(day, zone) for day in days]
+    day_number = Func(
+        "begins_at",
+        Value(midnights, ArrayField(DateTimeField())),
+        function="width_bucket",
+        output_field=IntegerField(),
+    )
+    sums = rollups.values_list("currency", day_number).annotate(
+        Sum("succeeded"), Sum("declined"), Sum("retries")
+    )
+    for currency, number, succeeded, declined, retries in sums:
+        yield currency, days[number - 1], Attempts(succeeded, declined, retries)
+    id_lists = rollups.filter(unfinished__isnull=False).values_list("unfinished", flat=True)
+    unfinished = [charge_id for ids in id_lists for charge_id in ids or ()]
     for counts in _count_charges(Operation.objects.filter(id__in=unfinished)):
         day = counts["begins_at"].astimezone(zone).date()
         yield counts["currency"], day, Attempts(counts["succeeded"], counts["declined"])

@@ -137,10 +137,11 @@ class Command(BaseCommand):
 
 
 def _new_merchants(count: int, run: str) -> list[Merchant]:
-    return Merchant.objects.bulk_create(
+    merchants = [
         Merchant(id=f"{run}-{index}", name=f"Sample shop {index}", currency="usd")
         for index in range(1, count + 1)
-    )
+    ]
+    return Merchant.objects.bulk_create(merchants, batch_size=1_000)
 
 
 def _spread(

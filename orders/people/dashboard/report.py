@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from urllib.parse import urlencode
 
+from orders.base.inline import planned_for_a_page
 from orders.models import Merchant
 from orders.people.dashboard.charts import Chart, Point, bar_chart
 from orders.people.dashboard.metrics import METRICS, Figures, Metric, Reading, sum_amounts
@@ -34,7 +35,8 @@ class Report:
     ) -> None:
         self.merchant, self.period, self.is_staff = merchant, period, viewer.is_staff
         self._orders_url, self._totals_url = viewer.address("purchases"), viewer.address("totals")
-        totals = period_totals(merchant, first=period.first, last=period.last)
+        with planned_for_a_page():
+            totals = period_totals(merchant, first=period.first, last=period.last)
         counts = attempt_counts(merchant, first=period.first, last=period.last, now=now)
         self._money = {each.currency: each for each in totals}
         self._attempts, self.retries_since = counts.days, counts.retries_since
