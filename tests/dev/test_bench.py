@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from sarvex.dev.bench import people
+from sarvex.dev.bench.page_requests import MERCHANT_PAGES, STAFF_PAGES
 from sarvex.dev.servers import CHECKOUT
 
 ROWS = ["naive view", "fresh keys", "replays, warm", "replays, cold"]
@@ -42,7 +42,7 @@ LINES = (
 )
 
 
-PAGE = r"^((?:back office|merchant): .+?) +\d+ +\d+$"
+PAGE = r"(?m)^ +\d+ +\d+  (/.+)$"
 
 
 def bench(home: Path, *words: str) -> str:
@@ -80,8 +80,12 @@ class TestBench:
         for line in LINES:
             assert re.search(line, printed, re.MULTILINE), printed
 
-    def test_asks_for_every_page_that_people_wait_for(self, tmp_path: Path) -> None:
-        printed = bench(tmp_path, "--pages", "100")
+    def test_times_every_page_and_reuses_a_kept_database(self, tmp_path: Path) -> None:
+        printed = bench(tmp_path, "--pages", "100", "--tiny", "--keep")
+        again = bench(tmp_path, "--pages", "100", "--tiny", "--keep", "--only", "^/orders/team")
 
-        pages = re.findall(PAGE, printed, re.MULTILINE)
-        assert pages == [*people.OFFICE, *people.PAGES]
+        one, many = (set(re.findall(PAGE, part)) for part in printed.split("merchants: 5\n"))
+        assert one > {*MERCHANT_PAGES, *STAFF_PAGES, "/orders/setup", "/orders/{order}", "/admin/"}
+        assert many == {page for page in one if page.startswith("/admin/")}
+        assert "reusing 100 purchases" in again
+        assert re.findall(PAGE, again)[0] == "/orders/team"

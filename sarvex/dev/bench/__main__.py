@@ -7,11 +7,15 @@ provider with the generator itself, so what counts is how the rows relate.
 from __future__ import annotations
 
 import argparse
+import re
 import signal
 import sys
 
+import psycopg
+
 from sarvex.dev import servers
 from sarvex.dev.bench import people, phases, table
+from sarvex.dev.bench.page_requests import MERCHANT
 from sarvex.dev.bench.sizes import FULL, QUICK, TINY, Size
 from sarvex.dev.bench.stack import Stack, stack
 from sarvex.dev.console import say, show
@@ -36,17 +40,24 @@ def main() -> None:
         "--pages", type=int, metavar="N", help="only people's pages, beside N seeded purchases"
     )
     parser.add_argument("--seeded", type=int, metavar="N", help="seed N purchases before measuring")
+    parser.add_argument(
+        "--keep", action="store_true", help="keep the seeded database, and reuse it for the same N"
+    )
+    parser.add_argument(
+        "--only", type=re.compile, default="", metavar="REGEX", help="only pages whose path matches"
+    )
     arguments = parser.parse_args()
+    if arguments.keep and not arguments.pages:
+        parser.error("--keep needs --pages")
     size = QUICK if arguments.quick else TINY if arguments.tiny else FULL
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     follow_parent(signal.SIGTERM)
     home = servers.default_home() / "bench"
     try:
-        say("starting the servers, and migrating an empty database")
-        with stack(home) as running:
+        say("starting the servers, and migrating the database")
+        with stack(home, keep_as=str(arguments.pages) if arguments.keep else "") as running:
             if purchases := arguments.pages or arguments.seeded:
-                say(f"seeding {purchases:,} purchases")
-                running.manage("seed_orders", str(purchases), "--yes")
+                _seed(running, purchases)
             figures = _measure(running, size, arguments)
     except Refused as refusal:
         sys.exit(f"sarvex: {refusal}")
@@ -57,9 +68,21 @@ def main() -> None:
         show(line)
 
 
+def _seed(running: Stack, purchases: int) -> None:
+    """Seed the purchases that a kept database lacks."""
+    with psycopg.connect(running.database_url) as database:
+        count = "SELECT count(*) FROM orders_checkoutsession WHERE merchant_id = %s"
+        [(seeded,)] = database.execute(count, [MERCHANT]).fetchall()
+    if seeded < purchases:
+        say(f"seeding {purchases - seeded:,} purchases")
+        running.manage("seed_orders", str(purchases - seeded), "--yes")
+    else:
+        say(f"reusing {seeded:,} purchases")
+
+
 def _measure(running: Stack, size: Size, arguments: argparse.Namespace) -> phases.Figures:
     if arguments.pages:
-        return phases.Figures(waits=people.measure(running))
+        return phases.Figures(waits=people.measure(running, size, only=arguments.only.pattern))
     parts = {
         "outbox": phases.measure_outbox,
         "webhooks": phases.measure_webhooks,

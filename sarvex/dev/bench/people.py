@@ -1,16 +1,18 @@
-"""How long people wait for their pages where a merchant has very many orders.
+"""Response times of the web UIs beside a large merchant.
 
-Every page is asked for over HTTP by somebody who is signed in, of another order each time, and the
-pages in turn, so that all meet the same conditions and none is asked twice for the same thing.
+Signed-in users request every page over HTTP. Pages take turns, so that all meet the same
+conditions, and each round is about another order.
 """
 
 from __future__ import annotations
 
+import json
 import re
 import secrets
 import time
-from collections.abc import Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 from statistics import median
 from typing import Any
 from urllib.parse import quote
@@ -19,41 +21,20 @@ import psycopg
 import requests
 from psycopg.rows import dict_row
 
+from sarvex.dev.bench import page_requests
+from sarvex.dev.bench.page_requests import MERCHANT, MERCHANT_PAGES, SHIPPING_PAGE, STAFF_PAGES
+from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.console import say
 from sarvex.dev.refusals import Refused
 
-MERCHANT = "seeded"
-ROUNDS = 25
-# The first rounds find the database's pages on disk and statements unprepared: they do not count.
-WARM_UP = 5
-PATIENCE = 60  # seconds for one page
+PURCHASES_PER_SMALL_MERCHANT = 4
+TIMEOUT = 120  # seconds for one page
 TOKEN = re.compile(r'name="csrfmiddlewaretoken" value="(\w+)"')
-# Any orders, with every name that they can be found by.
-SAMPLE = """
-SELECT orders.order_id AS order, orders.idempotency_key AS key, orders.checkout_id AS checkout,
-       orders.payment_reference AS payment, orders.buyer ->> 'email' AS address,
-       operations.id AS operation, operations.request_id AS request,
-       to_char(orders.amount_total / 100.0, 'FM999990.00') AS amount
-FROM (SELECT * FROM orders_order ORDER BY random() LIMIT %s) AS orders
-JOIN orders_operation AS operations
-  ON operations.order_id = orders.order_id AND operations.type = 'charge'
-"""
-IDS = ("order", "key", "checkout", "payment", "address", "operation", "request", "amount")
-OFFICE = {
-    "back office: front page": "/admin/",
-    "back office: list of orders": "/admin/purchases/",
-    "back office: list, by status": "/admin/purchases/?status=shipped",
-    "back office: purchase": "/admin/purchases/{order}/",
-    "back office: customer": "/admin/purchases/{order}/customer/",
-    **{f"back office: search by {name}": f"/admin/purchases/search/?q={{{name}}}" for name in IDS},
-}
-PAGES = {
-    "merchant: list of orders": "/orders/",
-    "merchant: list, searched by address": "/orders/?q={address}",
-    "merchant: order": "/orders/{order}",
-    "merchant: what happened?": "/orders/what-happened?q={key}",
-    "merchant: totals of 30 days": "/orders/totals",
-}
+STAFF_GROUPS = ("auditor", "finance")  # between them, they may open every page
+
+Database = psycopg.Connection[dict[str, Any]]
+Sample = dict[str, str]
 
 
 @dataclass
@@ -61,11 +42,11 @@ class Wait:
     """How long one page took, in seconds, each time."""
 
     name: str
+    merchants: int
     times: list[float] = field(default_factory=list)
 
     @property
     def median(self) -> float:
-        """What half of them did not exceed."""
         return median(self.times)
 
     @property
@@ -74,62 +55,113 @@ class Wait:
 
 
 class Reader:
-    """Somebody who is signed in and looks at pages."""
+    """A signed-in user."""
 
-    def __init__(self, web: Server, door: str, username: str, password: str) -> None:
+    def __init__(self, web: Server, sign_in_path: str, username: str, password: str) -> None:
         self._url, self._http = web.url, requests.Session()
-        form = self._http.get(self._url + door, timeout=PATIENCE)
-        token = TOKEN.search(form.text)
-        credentials = {"username": username, "password": password}
-        page = self._http.post(
-            self._url + door,
-            data={**credentials, "csrfmiddlewaretoken": token[1] if token else ""},
-            timeout=PATIENCE,
-        )
+        page = self.submit(sign_in_path, username=username, password=password)
         if "Sign out" not in page.text:
-            raise Refused(f"{username} cannot sign in at {door}")
+            raise Refused(f"{username} cannot sign in at {sign_in_path}")
 
-    def wait_for(self, address: str) -> float:
-        """Return how long a page took to be there whole."""
-        began = time.perf_counter()
-        page = self._http.get(self._url + address, timeout=PATIENCE)
-        took = time.perf_counter() - began
-        if page.status_code != 200:
-            raise Refused(f"{address} answered {page.status_code}")
-        return took
+    def get(self, path: str, sample: Sample) -> requests.Response:
+        return self._http.get(self._url + path.format_map(sample), timeout=TIMEOUT)
+
+    def submit(self, path: str, **fields: str) -> requests.Response:
+        """Open a form, send it, and follow its redirect."""
+        token = TOKEN.search(self.get(path, {}).text)
+        fields["csrfmiddlewaretoken"] = token[1] if token else ""
+        return self._http.post(self._url + path, data=fields, timeout=TIMEOUT)
+
+    def can_open(self, path: str, sample: Sample) -> bool:
+        """Whether a route is a page of its own for this user, and not a redirect or an action."""
+        response = self.get(path, sample)
+        if response.status_code >= 500:
+            raise Refused(f"{path} returned {response.status_code}")
+        # A form redirects to itself, with the id of a new intent.
+        stays = response.url.startswith(self._url + path.format_map(sample))
+        return response.status_code == 200 and stays
 
 
-def measure(stack: Stack) -> list[Wait]:
-    """Ask for every page of seeded orders."""
+Pages = dict[str, Callable[[Sample], requests.Response]]
+
+
+def measure(stack: Stack, size: Size, *, only: str = "") -> list[Wait]:
+    """Time every page whose path matches `only`; then the staff's again, with more merchants."""
     with (
         psycopg.connect(stack.database_url, autocommit=True, row_factory=dict_row) as database,
         stack.running("web", "web") as web,
     ):
         database.execute("VACUUM ANALYZE")
         web.wait("/readyz")
-        clerk, member = _sign_in(stack, web)
-        ways = [(clerk, Wait(name), page) for name, page in OFFICE.items()]
-        ways += [(member, Wait(name), page) for name, page in PAGES.items()]
-        for number, known in enumerate(_known_orders(database)):
-            for reader, wait, page in ways:
-                took = reader.wait_for(page.format_map(known))
-                if number >= WARM_UP:
-                    wait.times.append(took)
-    return [wait for _, wait, _ in ways]
+        pages = _pages(stack, web, database, _samples(database, 1)[0], only)
+        waits = _time(pages, database, size)
+        if (missing := size.merchants - _merchants(database)) > 0:
+            say(f"seeding {missing:,} small merchants")
+            count = str(missing * PURCHASES_PER_SMALL_MERCHANT)
+            stack.manage("seed_orders", count, f"--new-merchants={missing}", "--yes")
+            staff = {name: page for name, page in pages.items() if name.startswith("/admin/")}
+            waits += _time(staff, database, size)
+    return waits
 
 
-def _sign_in(stack: Stack, web: Server) -> tuple[Reader, Reader]:
-    """Have an auditor, who may see everything, and a merchant's viewer."""
-    password = secrets.token_urlsafe(16)
-    stack.manage("create_staff", "auditor", "--password", password, "--group", "auditor")
-    stack.manage("create_member", MERCHANT, "viewer", "--password", password, "--role", "viewer")
-    return (
-        Reader(web, "/admin/login/", "auditor", password),
-        Reader(web, "/orders/sign-in", "viewer", password),
-    )
+def _pages(stack: Stack, web: Server, database: Database, sample: Sample, only: str) -> Pages:
+    manager, staff = _sign_in(stack, web)
+    routes = json.loads(stack.python("-m", "sarvex.dev.bench.routes"))
+    listed = [*MERCHANT_PAGES, *STAFF_PAGES]
+    pages: Pages = {}
+    for path in sorted(path for path in {*routes, *listed} if re.search(only, path)):
+        readers = staff if path.startswith("/admin/") else [manager]
+        reader = next((each for each in readers if each.can_open(path, sample)), None)
+        if reader or path in listed:  # a search may redirect to its only result
+            pages[path] = partial((reader or readers[0]).get, path)
+    unshipped = database.execute(page_requests.UNSHIPPED, {"merchant": MERCHANT}).fetchall()
+    lines = [
+        f"{order['merchant_order_id']},AB{n:09}GB,Royal Mail" for n, order in enumerate(unshipped)
+    ]
+    text = "\n".join(["Order,Tracking number,Carrier", *lines])
+    if re.search(only, name := f"{SHIPPING_PAGE}, preview of {len(lines)} orders"):
+        pages[name] = lambda _: manager.submit(SHIPPING_PAGE, lines=text)
+    return pages
 
 
-def _known_orders(database: psycopg.Connection[dict[str, Any]]) -> Iterator[dict[str, str]]:
-    """Yield what is known of one order after the other, ready for an address."""
-    for order in database.execute(SAMPLE, [ROUNDS + WARM_UP]).fetchall():
-        yield {name: quote(str(value), safe="") for name, value in order.items()}
+def _time(pages: Pages, database: Database, size: Size) -> list[Wait]:
+    merchants = _merchants(database)
+    say(f"timing {len(pages)} pages with {merchants:,} merchant{'s' * (merchants > 1)}")
+    waits = [Wait(name, merchants) for name in pages]
+    for number, sample in enumerate(_samples(database, size.page_warm_up + size.page_rounds)):
+        for wait in waits:
+            began = time.perf_counter()
+            response = pages[wait.name](sample)
+            took = time.perf_counter() - began
+            # A form for an action that this order does not allow explains that with a 409.
+            if response.status_code not in {200, 409}:
+                raise Refused(f"{response.url} returned {response.status_code}")
+            if number >= size.page_warm_up:
+                wait.times.append(took)
+    return waits
+
+
+def _sign_in(stack: Stack, web: Server) -> tuple[Reader, list[Reader]]:
+    """Create a manager and staff. Their names are new, because the database may be reused."""
+    password, suffix = secrets.token_urlsafe(16), secrets.token_hex(3)
+    manager = f"manager-{suffix}"
+    stack.manage("create_member", MERCHANT, manager, f"--password={password}", "--role=manager")
+    staff = []
+    for group in STAFF_GROUPS:
+        name = f"{group}-{suffix}"
+        stack.manage("create_staff", name, f"--password={password}", f"--group={group}")
+        staff.append(Reader(web, "/admin/login/", name, password))
+    return Reader(web, "/orders/sign-in", manager, password), staff
+
+
+def _merchants(database: Database) -> int:
+    return int(database.execute("SELECT count(*) FROM orders_merchant").fetchall()[0]["count"])
+
+
+def _samples(database: Database, rounds: int) -> list[Sample]:
+    """Return the ids and names of random orders, quoted for URLs."""
+    rows = database.execute(page_requests.SAMPLE, {"merchant": MERCHANT, "rounds": rounds})
+    samples = [{name: quote(str(value), safe="") for name, value in row.items()} for row in rows]
+    if len(samples) < rounds:
+        raise Refused("too few purchases to measure: seed 100 or more")
+    return samples

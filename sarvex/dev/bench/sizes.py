@@ -22,6 +22,9 @@ class Size:
     reservations: int  # under the older mandate
     products: int  # in the smaller import; the larger has ten times as many
     stuck_orders: int  # waiting for the store that hangs
+    page_warm_up: int  # rounds that do not count: data is on disk, and statements unprepared
+    page_rounds: int
+    merchants: int  # for the second measurement of the staff's pages
 
 
 FULL = Size(
@@ -38,6 +41,9 @@ FULL = Size(
     reservations=100_000,
     products=10_000,
     stuck_orders=200,
+    page_warm_up=5,
+    page_rounds=25,
+    merchants=5_000,
 )
 QUICK = Size(
     rounds=1,
@@ -53,6 +59,9 @@ QUICK = Size(
     reservations=10_000,
     products=2_000,
     stuck_orders=50,
+    page_warm_up=1,
+    page_rounds=5,
+    merchants=5_000,
 )
 TINY = Size(
     rounds=1,
@@ -68,4 +77,7 @@ TINY = Size(
     reservations=100,
     products=100,
     stuck_orders=5,
+    page_warm_up=0,
+    page_rounds=1,
+    merchants=5,
 )

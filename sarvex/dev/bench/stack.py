@@ -8,7 +8,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit, urlunsplit
@@ -113,17 +113,23 @@ class Server(Process):
 
 
 @contextmanager
-def stack(home: Path) -> Iterator[Stack]:
-    """Start servers in this home, make a database anew, migrate it, and stop the servers again."""
+def stack(home: Path, *, keep_as: str = "") -> Iterator[Stack]:
+    """Start servers in this home, make a database anew, migrate it, and stop the servers again.
+
+    With `keep_as`, the database has that suffix and is reused if it exists.
+    """
+    name = f"{DATABASE}_{keep_as}" if keep_as else DATABASE
     for log in (places_of(home).logs).glob("*.log"):
         log.unlink()
     started = servers.start(home, kept=False)
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ.get('PATH', os.defpath)}"
     try:
         with psycopg.connect(started.database_url, autocommit=True) as connection:
-            connection.execute(f"DROP DATABASE IF EXISTS {DATABASE} WITH (FORCE)")
-            connection.execute(f"CREATE DATABASE {DATABASE}")
-        address = urlunsplit(urlsplit(started.database_url)._replace(path=f"/{DATABASE}"))
+            if not keep_as:
+                connection.execute(f"DROP DATABASE IF EXISTS {name} WITH (FORCE)")
+            with suppress(psycopg.errors.DuplicateDatabase):
+                connection.execute(f"CREATE DATABASE {name}")
+        address = urlunsplit(urlsplit(started.database_url)._replace(path=f"/{name}"))
         environment = {
             **os.environ,
             "SARVEX_HOME": str(home),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import groupby
 from statistics import median
 
 from sarvex.dev.bench import outbox, people, redis_away, spending, store_sync, webhooks
@@ -9,6 +10,7 @@ from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.phases import BURST, IDEMKIT, PROVIDER_MS, Burst, Figures, Memory, Row, Stores
 
 INSTALL_IDEMKIT = ".venv/bin/pip install -r requirements/bench.txt"
+PAGE_BUDGET = 0.3  # seconds
 MIB = 2**20
 
 
@@ -185,12 +187,16 @@ def _lag(lag: outbox.Lag | webhooks.Lag | store_sync.Lag) -> str:
 
 
 def _waits(waits: list[people.Wait]) -> list[str]:
-    """How long people waited for a whole page."""
-    if not waits:
-        return []
-    return [f"{'ms over HTTP':36}{'median':>8}{'worst':>8}"] + [
-        f"{wait.name:36}{wait.median * 1000:>8.0f}{wait.worst * 1000:>8.0f}" for wait in waits
-    ]
+    """Each page's response times, in one table for each number of merchants."""
+    table = []
+    for merchants, group in groupby(waits, lambda wait: wait.merchants):
+        table.append(f"{'median':>8}{'worst':>8}  ms over HTTP; merchants: {merchants:,}")
+        table += [f"{w.median * 1000:>8.0f}{w.worst * 1000:>8.0f}  {w.name}" for w in group]
+    if waits:
+        slow = [wait for wait in waits if wait.median >= PAGE_BUDGET]
+        table.append(f"{len(slow)} of {len(waits)} medians reach {PAGE_BUDGET * 1000:.0f} ms")
+        table += [f"  {wait.name} (merchants: {wait.merchants:,})" for wait in slow]
+    return table
 
 
 def _memory(looks: list[Memory]) -> list[str]:
