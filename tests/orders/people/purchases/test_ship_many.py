@@ -129,7 +129,7 @@ class TestABatch:
         page = manager.do(address)
 
         assert "1 of 2 shipped" in page
-        assert "Do not send the goods before it is decided." in page
+        assert "Do not ship the order until it is decided." in page
         assert acme.order(to_refund)["status"] == "confirmed"
 
     def test_is_shown_to_nobody_else_and_never_to_who_only_looks(
