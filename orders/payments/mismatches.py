@@ -55,7 +55,7 @@ def note_payment(operation: Operation, payment: ProviderPayment, *, now: datetim
     return _note(operation, charge, now=now)
 
 
-def refresh(operation_id: str) -> ErrorCharge | None:
+def refresh(operation_id: str, *, now: datetime | None = None) -> ErrorCharge | None:
     """Read an open charge's mismatched payment, record its refunds, and return what is known."""
     operations = Operation.objects.filter(id=operation_id, mismatch_amount__isnull=False)
     operation = operations.select_related("merchant").first()
@@ -64,15 +64,19 @@ def refresh(operation_id: str) -> ErrorCharge | None:
     handler = handler_for(operation.handler, operation.merchant)
     connection.close()
     payment = handler.read_payment(operation.reference)
-    return record_payment(operation_id, payment) if payment else error_charge_of(operation)
+    if payment is None:
+        return error_charge_of(operation)
+    return record_payment(operation_id, payment, now=now)
 
 
 @transaction.atomic(durable=True)
-def record_payment(operation_id: str, payment: ProviderPayment) -> ErrorCharge | None:
+def record_payment(
+    operation_id: str, payment: ProviderPayment, *, now: datetime | None = None
+) -> ErrorCharge | None:
     """Record a payment made in error for a charge that has not succeeded."""
     operation = locks.operation(operation_id)
     if operation.status != Operation.Status.SUCCEEDED:
-        write([operation, *note_payment(operation, payment, now=database_now())])
+        write([operation, *note_payment(operation, payment, now=now or database_now())])
     return error_charge_of(operation)
 
 

@@ -200,7 +200,7 @@ def _from_audit_log(
     order_of = {order.id: order for order in orders}
     operation_of = {operation.id: operation for operation in operations}
     shipments = shipping_details(lines, orders)
-    for line in lines:
+    for line in sorted(lines, key=lambda line: line.id):
         if line.phase == MutationAttempt.Phase.ATTEMPTED:
             continue  # the operation's own `submitted_at` says when it was sent
         if line.mutation_type == SEND_RECEIPT and line.local_status == "succeeded":

@@ -179,7 +179,7 @@ def _record_error_charge(
         return
     if not operation.is_of(outcome.amount, outcome.currency):
         settle(operation.id, outcome, actor=actor, now=now)  # stays unknown, with that amount
-    charge = mismatches.refresh(operation.id)
+    charge = mismatches.refresh(operation.id, now=now)
     if charge is not None and not charge.is_returned:
         raise ProviderSaysOtherwise(
             f"The refund of {charge.money} cannot be confirmed right now. Try again later.",

@@ -87,13 +87,13 @@ class TestSomebodyOfFinance:
         acme.let_time_pass(63)
         finance.enter(visitor)
         visitor.go(f"{OPERATIONS}/{operation}/")
-        visitor.follow("Settle by hand")
-        visitor.see("The provider was asked just now")
-        visitor.choose("Outcome", "No money moved")
+        visitor.follow("Resolve manually")
+        visitor.see("Current status at Stripe")
+        visitor.choose("Outcome", "Failed")
         visitor.fill("Evidence", "Nothing at the provider's dashboard on this day.")
 
-        visitor.press("Settle")
-        visitor.see("The operation is settled by your word: failed.")
+        visitor.press("Resolve")
+        visitor.see("The operation was marked as failed.")
 
         assert acme.operations(idempotency_key=key)[0]["status"] == "failed"
         line = acme.mutations(idempotency_key=key)[-1]

@@ -83,7 +83,7 @@ class TestAWrongAmount:
         assert headline(page)[0].startswith(f"{REFUNDED}.")
         assert answer(page)[1] == f"No. {REFUNDED}."
         assert status(acme, checkout).startswith(f"{REFUNDED}.")
-        assert REFUNDED in history.check()
+        assert history.check()[-2:] == [REFUNDED, "Payment of 88.00 USD marked as failed"]
 
         order = acme.complete(checkout, new_key()).json()["order_id"]
 
