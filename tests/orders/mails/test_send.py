@@ -154,7 +154,7 @@ class TestAMail:
         assert (len(mails.received), timeouts) == (1, {settings.EMAIL_TIMEOUT})
         title, detail = history(mail)
         assert title == "Receipt to b@example.com may have been sent"
-        assert "send another one" in detail
+        assert "send another receipt" in detail
 
     def test_that_may_have_been_taken_is_sent_again_by_a_person(
         self, acme: Shop, mails: MailServer

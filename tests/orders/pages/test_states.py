@@ -161,7 +161,7 @@ class TestAnOrderWhoseCaptureIsNotKnownToHaveHappened:
         step = staff_of("finance").see(f"/admin/purchases/{order_id}/capture/")
 
         assert "may have been captured since" in verdict
-        assert "It is being checked." in step
+        assert "Wait for its result." in step
         for answer in (refund, confirmed):
             assert (answer.status, answer.json()["code"]) == (409, "operation_in_progress")
         assert "Being checked: the authorised 35.00 USD may have been captured." in page

@@ -82,7 +82,7 @@ def test_disputed_goods_are_nowhere_said_to_be_sent(
     page = side.see(order_id)
     assert headline(page)[1].startswith("Do not ship the order.")
     assert 'class="button primary"' not in page  # shipping is not what comes next
-    word = "Dispute lost: do not ship" if status == "lost" else "Disputed: do not ship"
+    word = "Dispute lost: do not ship" if status == "lost" else "Under review: do not ship"
     assert word in side.listed()
     assert names(side.listed(queue="to_ship")) == []
     assert [row["state"] for row in lines(taken(side.exporter, acme))] == [word]
