@@ -82,6 +82,7 @@ class TestAWrongAmount:
         page = manager.see(f"/orders/{checkout}")
         assert headline(page)[0].startswith(f"{REFUNDED}.")
         assert answer(page)[1] == f"No. {REFUNDED}."
+        assert "No money was taken" not in page
         assert status(acme, checkout).startswith(f"{REFUNDED}.")
         assert history.check()[-2:] == [REFUNDED, "Payment of 88.00 USD marked as failed"]
 
