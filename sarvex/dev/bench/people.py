@@ -32,6 +32,8 @@ PURCHASES_PER_SMALL_MERCHANT = 4
 TIMEOUT = 120  # seconds for one page
 TOKEN = re.compile(r'name="csrfmiddlewaretoken" value="(\w+)"')
 STAFF_GROUPS = ("auditor", "finance")  # between them, they may open every page
+# A worker does this every five minutes. Until it has, pages search a whole week for duplicates.
+WATCH_ANOMALIES = "from orders.anomalies.watch_anomalies import watch_anomalies; watch_anomalies()"
 
 Database = psycopg.Connection[dict[str, Any]]
 Sample = dict[str, str]
@@ -92,6 +94,7 @@ def measure(stack: Stack, size: Size, *, only: str = "") -> list[Wait]:
         stack.running("web", "web") as web,
     ):
         database.execute("VACUUM ANALYZE")
+        stack.manage("shell", "-c", WATCH_ANOMALIES)
         web.wait("/readyz")
         pages = _pages(stack, web, database, _samples(database, 1)[0], only)
         waits = _time(pages, database, size)
@@ -99,6 +102,7 @@ def measure(stack: Stack, size: Size, *, only: str = "") -> list[Wait]:
             say(f"seeding {missing:,} small merchants")
             count = str(missing * PURCHASES_PER_SMALL_MERCHANT)
             stack.manage("seed_orders", count, f"--new-merchants={missing}", "--yes")
+            stack.manage("shell", "-c", WATCH_ANOMALIES)
             staff = {name: page for name, page in pages.items() if name.startswith("/admin/")}
             waits += _time(staff, database, size)
     return waits
