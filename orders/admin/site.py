@@ -35,7 +35,7 @@ from orders.people.viewer import SharedView
 
 Page = Callable[..., HttpResponseBase]
 # What stands in the menu itself; "More" has the rest.
-DAILY = ("Orders", "Refund requests", "Spending", "Totals", "Exports", "Audit log")
+DAILY = ("Dashboard", "Orders", "Refund requests", "Spending", "Totals", "Exports", "Audit log")
 
 
 class BackOffice(AdminSite):
@@ -162,6 +162,7 @@ class BackOffice(AdminSite):
         # The list of orders is that of all purchases.
         pages = []
         if request.user.has_perm("orders.view_order"):
+            pages.append(MenuItem("Dashboard", reverse("admin:dashboard"), section="dashboard"))
             pages.append(MenuItem("Orders", reverse("admin:purchases"), section="orders"))
             pages.append(MenuItem("Spending", reverse("admin:mandates"), section="spending"))
             pages.append(MenuItem("Totals", reverse("admin:totals"), section="totals"))

@@ -18,6 +18,7 @@ from orders.people.viewer import NO_COPY
 
 # The menu: the name of each address, and its words. Pages below it name it as their section.
 MENU = {
+    "dashboard": "Dashboard",
     "purchases": "Orders",
     "store": "Store",
     "mandates": "Spending",

@@ -9,6 +9,7 @@ from django.urls import URLPattern, path, register_converter
 from django.urls.converters import StringConverter
 
 from orders.models import Order
+from orders.people.dashboard.page import dashboard
 from orders.people.exports import exports
 from orders.people.forms.offline_refund_step import PaidAnotherWay
 from orders.people.forms.order_offers import ORDER_STEPS
@@ -62,6 +63,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (f"{PURCHASE}/comments", "comments", comments),
     (f"{PURCHASE}/comments/<comment-id:comment_id>/done", "follow-up", followed_up),
     ("search", "search", search_page),
+    ("dashboard", "dashboard", dashboard),
     ("totals", "totals", totals),
     ("exports", "exports", writes_on_get(exports)),
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),

@@ -1,0 +1,142 @@
+"""The dashboard's figures, and the orders behind its bars."""
+
+from __future__ import annotations
+
+import re
+from datetime import UTC, date, datetime, timedelta
+from html import unescape
+
+import pytest
+from django.utils import timezone
+
+from idempotency import arrivals
+from idempotency.models import Arrival
+from orders.models import Merchant, Operation, Order
+from orders.purchases import purchase_dates
+from orders.reconciliation.read_balances import read_balance
+from orders.reports import attempt_rollups
+from orders.reports.attempt_counts import Attempts, attempt_counts
+from tests.people import member_of, staff_of
+from tests.shop import new_key, open_shop
+
+CARD = re.compile(
+    r'<section class="card metric (\w+)".*?<strong>(.*?)</strong>(.*?)</section>', re.DOTALL
+)
+BAR = re.compile(r'<a href="([^"]+)" aria-label="([^"]+)"')
+DECLINE = "pm_card_chargeDeclined"
+
+
+def totals(page):
+    return {key: total for key, total, _ in CARD.findall(page)}
+
+
+def bars(page, metric):
+    [chart] = [rest for key, _, rest in CARD.findall(page) if key == metric]
+    return {label: unescape(url) for url, label in BAR.findall(chart)}
+
+
+def named(name):
+    return {"buyer": {"name": name, "email": f"{name}@example.com"}}
+
+
+def buyers(page):
+    return set(re.findall(r'class="of-buyer" title="(\w+)"', page))
+
+
+class TestDashboard:
+    def test_shows_each_figure_and_links_each_bar_to_its_purchases(self, acme, stripe):
+        acme.ask(acme.bought(**named("ann")), "refund", {"amount": 500})
+        retried, key = acme.checkout(**named("bob")), new_key()
+        for each in (key, key, key, new_key()):
+            acme.complete(retried, each)
+        paid_later = acme.checkout(**named("cy"))
+        acme.complete(paid_later, new_key(), DECLINE)
+        acme.complete(paid_later, new_key())
+        acme.bought(capture="manual", **named("di"))
+        acme.bought(currency="eur", **named("ed"))
+        acme.complete(acme.checkout(**named("flo")), new_key(), "pm_sandbox_rate_limited")
+        stripe.pay_out(acme.account)
+        read_balance(Merchant.objects.get(id=acme.id), at_most=timedelta(minutes=1))
+        arrivals.flush_and_wait()
+        manager = member_of(acme, "manager")
+
+        page = manager.see("/orders/dashboard")
+
+        assert totals(page) == {
+            "gross": "105.00 USD",
+            "net": "96.07 USD",
+            "refunds": "5.00 USD",
+            "fees": "3.93 USD",
+            "payouts": "96.07 USD",
+            "declines": "20.0%",
+            "retries": "3",
+        }
+        behind = {
+            metric: set().union(*(buyers(manager.see(url)) for url in bars(page, metric).values()))
+            for metric in ("gross", "net", "refunds", "declines", "retries")
+        }
+        paid = {"ann", "bob", "cy"}
+        assert behind == {
+            "gross": paid,
+            "net": paid,
+            "refunds": {"ann"},
+            "declines": {"cy"},
+            "retries": {"bob"},
+        }
+        assert totals(manager.see("/orders/dashboard?currency=eur"))["gross"] == "35.00 EUR"
+
+    @pytest.mark.parametrize("max_events", [0, 100])
+    def test_uses_the_merchants_days_also_for_staff(self, stripe, monkeypatch, max_events):
+        monkeypatch.setattr(purchase_dates, "MAX_EVENTS", max_events)
+        shop, staff = open_shop("kiwi", time_zone="Pacific/Auckland"), staff_of("support")
+        for name, hour in (("ann", 10), ("bob", 11)):  # midnight there is 11:00 UTC
+            captured_at = datetime(2024, 1, 10, hour, 30, tzinfo=UTC)
+            order = Order.objects.filter(id=shop.bought(**named(name)))
+            order.update(created_at=captured_at - timedelta(days=3), captured_at=captured_at)
+
+        page = staff.see(
+            f"/admin/purchases/dashboard/?merchant={shop.id}&since=2024-01-01&until=2024-01-31"
+        )
+
+        for metric in ("gross", "net"):
+            assert {label: buyers(staff.see(url)) for label, url in bars(page, metric).items()} == {
+                "10 Jan 2024: 35.00 USD": {"ann"},
+                "11 Jan 2024: 35.00 USD": {"bob"},
+            }
+        assert totals(page)["fees"] == "Not reported"
+
+    def test_explains_an_empty_page_and_a_bad_range(self, acme):
+        viewer = member_of(acme, "viewer")
+
+        assert "No payments yet" in viewer.see("/orders/dashboard")
+        bad = viewer.see("/orders/dashboard?since=2024-02-02&until=2024-02-01")
+        assert "The end date must be on or after the start date." in bad
+        assert 'value="2024-02-02"' in bad
+        acme.bought()
+        assert "No activity in this period" in viewer.see("/orders/dashboard?until=2020-01-01")
+
+
+class TestAttemptRollups:
+    def counts(self, shop, now):
+        merchant = Merchant.objects.get(id=shop.id)
+        counts = attempt_counts(merchant, first=date(2000, 1, 1), last=now.date(), now=now)
+        return sum(counts.days["usd"].values(), Attempts()), counts.retries_since
+
+    def test_keep_retries_beyond_retention_and_follow_late_outcomes(self, acme, stripe, settings):
+        checkout, key = acme.checkout(), new_key()
+        for _ in range(3):
+            acme.complete(checkout, key, DECLINE)
+        acme.complete(acme.checkout(), new_key(), "pm_sandbox_error_before")
+        arrivals.flush_and_wait()
+        soon = timezone.now() + timedelta(days=2)
+        much_later = soon + settings.SARVEX_AUDIT_RETENTION
+        assert self.counts(acme, soon) == (Attempts(0, 1, 2), None)
+        assert self.counts(acme, much_later)[1] == soon  # no worker counted them in time
+
+        for now in (soon, soon):
+            attempt_rollups.roll_up(Merchant.objects.get(id=acme.id), now=now)
+        Arrival.objects.filter(merchant=acme.id).delete()
+        unknown = Operation.objects.filter(merchant=acme.id, status="indeterminate")
+        unknown.update(status="failed", settled_at=soon, error_code="card_declined")
+
+        assert self.counts(acme, soon) == (Attempts(0, 2, 2), None)
