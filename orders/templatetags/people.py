@@ -9,6 +9,7 @@ from django import template
 
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
+from orders.people.forms.order_offers import edit_shipping_url
 from orders.people.spending import labels, links
 from orders.people.stores.sync_status import store_label
 from orders.people.viewer import Viewer
@@ -24,6 +25,7 @@ register.filter("card_name", labels.card_name)
 register.filter("spending_state", labels.state_of)
 register.filter("store_label", store_label)
 register.simple_tag(links.url_of, name="url_of")
+register.simple_tag(edit_shipping_url)
 
 
 @register.simple_tag

@@ -15,7 +15,7 @@ from orders.people.viewer import Viewer
 
 # The likeliest first.
 OFFERED: list[type[OrderStep]] = [Capture, Confirm, Ship, Refund, Void, SendReceipt]
-# The link to edit shipping is beside the address.
+# Editing shipping is a plain link after the buttons.
 ORDER_STEPS: list[type[OrderStep]] = [*OFFERED, EditShipping]
 
 # What brings an order to its buyer.
