@@ -112,6 +112,7 @@ ALIASES: dict[str, str] = {
     "orders.people.lost_purchase": "orders.people.purchases.lost_purchase",
     "orders.people.movements": "orders.people.purchases.movements",
     "orders.people.movements:BRANDS": "orders.core.operation_messages:BRANDS",
+    "orders.people.movements:CAME_BACK": "orders.people.purchases.movements:REFUND_FAILED",
     "orders.people.order_offers": "orders.people.forms.order_offers",
     "orders.people.order_steps": "orders.people.forms.order_steps",
     "orders.people.purchase_export": "orders.people.purchases.purchase_export",

@@ -9,13 +9,13 @@ from django.utils import timezone
 from orders.admin.lists import Column, Filters, PurchaseList, merchant_field, one_of
 from orders.admin.showing import moment, money, state
 from orders.models import CheckoutSession
-from orders.search.lookups import named_by, scope
+from orders.search.lookups import named_by
 
 
 class CheckoutFilters(Filters):
     merchant = merchant_field()
     status = one_of("Status", list(CheckoutSession.Status.values))
-    text = forms.CharField(label="Id or request", required=False, max_length=128)
+    text = forms.CharField(label="ID or request ID", required=False, max_length=128)
 
     def narrow(self, rows: QuerySet[CheckoutSession]) -> QuerySet[CheckoutSession]:
         """Return the checkouts that meet what was filled in."""
@@ -25,7 +25,9 @@ class CheckoutFilters(Filters):
         if said["status"]:
             rows = rows.filter(status=said["status"])
         if said["text"]:
-            known = named_by(said["text"], merchants=scope(said["merchant"] or None))
+            known = named_by(
+                said["text"], merchants=[said["merchant"]] if said["merchant"] else None
+            )
             rows = rows.filter(id__in=[one.id for one in known.checkouts])
         return rows
 

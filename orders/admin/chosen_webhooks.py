@@ -35,7 +35,7 @@ def redeliver_chosen(admin: Looking) -> Any:
                 actor=viewer_of(request).actor,
                 now=timezone.now(),
             )
-        messages.success(request, f"Events that are delivered again: {len(rows)}.")
+        messages.success(request, f"Events queued to be resent: {len(rows)}.")
         query = request.GET.urlencode()
         return HttpResponseRedirect(f"{reverse(f'admin:{admin.list_name}')}?{query}")
 

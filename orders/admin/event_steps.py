@@ -18,7 +18,7 @@ class Redeliver(RowStep[OutboxEvent]):
     """Make an event due again, now."""
 
     route, permission = "redeliver_event", "orders.redeliver_events"
-    title, button_words = "Deliver again", "Deliver again"
+    title, button_words = "Resend", "Resend"
 
     def facts(self) -> list[tuple[str, Any]]:
         """Return what it tells, and how its delivery stands."""
@@ -32,12 +32,7 @@ class Redeliver(RowStep[OutboxEvent]):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        return [
-            (
-                "A worker delivers it within moments. Its id stays the same, so that a receiver"
-                " which has it already knows it again."
-            )
-        ]
+        return [("The event is resent with the same ID, so receivers can recognise a duplicate.")]
 
     @property
     def merchant_id(self) -> str:
@@ -49,7 +44,7 @@ class Redeliver(RowStep[OutboxEvent]):
 
     def done(self, form_data: dict[str, Any]) -> str:
         """Say that it is due."""
-        return "The event is due again, and a worker will deliver it."
+        return "The event is queued to be resent."
 
 
 EVENT_STEPS = {"redeliver": Redeliver}

@@ -26,7 +26,7 @@ DELIVERY: dict[str, dict[str, Any]] = {
 
 class EventFilters(Filters):
     merchant = forms.CharField(label="Merchant", required=False, max_length=64)
-    subject = forms.CharField(label="About", required=False, max_length=64)
+    subject = forms.CharField(label="Subject", required=False, max_length=64)
     topic = forms.CharField(label="Topic", required=False, max_length=64)
     delivery = one_of("Delivery", list(DELIVERY))
 
@@ -61,7 +61,7 @@ class Events(Looking):
     created = column("Created", lambda row: moment(row.created_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
     due = column("Due", lambda row: moment(row.due_at))
-    subject_link = column("About", lambda row: link_to_subject(row.subject))
+    subject_link = column("Subject", lambda row: link_to_subject(row.subject))
     delivery = column("Delivery", wording.delivery)
 
     def steps(self, name: str) -> list[URLPattern]:

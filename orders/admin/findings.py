@@ -27,19 +27,19 @@ OPEN, CLOSED, ENDED = "open", "closed", "ended"
 class CloseForm(StepForm):
     """Why it needs nobody."""
 
-    reason = reason_field("Reason", "Why this needs nobody any more. It stands in the trail.")
+    reason = reason_field("Reason", "Why no action is needed. It is kept in the audit log.")
 
 
 class Close(RowStep[Finding]):
     """Say that a finding needs nobody."""
 
     route, permission = "close_finding", "orders.close_finding"
-    title, button_words, is_grave = "Close the finding", "Close it", True
+    title, button_words, is_grave = "Close the finding", "Close finding", True
     form_class = CloseForm
 
     def obstacles(self) -> list[str]:
         """Return why there is nothing to close."""
-        return [] if self.row.is_open else ["The finding has ended, or was closed before."]
+        return [] if self.row.is_open else ["The finding is already resolved or closed."]
 
     def facts(self) -> list[tuple[str, Any]]:
         """Return what was found."""
@@ -53,11 +53,11 @@ class Close(RowStep[Finding]):
     def sentences(self) -> list[str]:
         """Say what follows."""
         if self.row.kind == LIKELY_DUPLICATE:
-            return ["Both purchases were meant: they are no likely duplicates any more, for good."]
+            return ["The purchases are permanently marked as not duplicates."]
         return [
             (
-                "It is left out of the anomalies for as long as it says the same. This moves no"
-                " money and changes no order: put right first what can be."
+                "The anomaly is hidden unless its details change. Closing it moves no money and"
+                " changes no order, so correct what you can first."
             )
         ]
 
@@ -80,7 +80,7 @@ class FindingFilters(Filters):
     merchant = merchant_field()
     kind = one_of("Kind", list(KINDS))
     state = one_of("State", [OPEN, CLOSED, ENDED])
-    subject = forms.CharField(label="About", required=False, max_length=255)
+    subject = forms.CharField(label="Subject", required=False, max_length=255)
 
     def narrow(self, rows: QuerySet[Finding]) -> QuerySet[Finding]:
         """Return the findings that meet what was filled in."""
@@ -113,7 +113,7 @@ class Findings(Looking):
     columns = ("kind_words", "first_seen", "merchant", "detail", "state_word")
     filters = FindingFilters
     joined = ("merchant",)
-    explanation = "What the anomalies and the comparisons with providers have shown, since when."
+    explanation = "The history of anomalies and reconciliation discrepancies."
     facts = (
         "kind_words",
         "merchant",
@@ -135,7 +135,7 @@ class Findings(Looking):
 
     column = Column[Finding]
     kind_words = column("Kind", lambda row: kind_in_words(row.kind))
-    occurred = column("Came about", lambda row: moment(row.occurred_at))
+    occurred = column("Occurred", lambda row: moment(row.occurred_at))
     first_seen = column("First seen", lambda row: moment(row.first_seen_at))
     last_seen = column("Last seen", lambda row: moment(row.last_seen_at))
     ended = column("Ended", lambda row: moment(row.ended_at))

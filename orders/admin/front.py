@@ -38,7 +38,7 @@ from orders.people.merchant_choice import MerchantField, suggested_merchants
 from orders.people.purchases.purchase_tabs import tabs_of
 from orders.purchases.purchase_lists import PurchaseFilters
 
-LATE_WORKER = "No worker takes them: see whether one runs."
+LATE_WORKER = "Check that a worker is running."
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +75,7 @@ def front_page(site: BackOffice) -> Any:
             "admin/front.html",
             {
                 **site.each_context(request),
-                "title": "What needs you",
+                "title": "Needs attention",
                 "viewer": viewer,
                 "tabs": tabs,
                 "form": form,
@@ -103,7 +103,7 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             "operations of unknown outcome",
             found.indeterminate,
             f"{operations}?status=indeterminate&outcome=unknown",
-            "They may have moved money. They are looked up by themselves, ever more seldom.",
+            "They may have moved money. Sarvex keeps checking with the provider.",
             now,
             Paragraph.OUTCOME_UNKNOWN,
         ),
@@ -116,21 +116,21 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             Paragraph.MISCONFIGURED,
         ),
         _concern(
-            "refunds that wait for a second person",
+            "refunds awaiting approval",
             waiting,
             f"{requests}?status=waiting",
-            "Somebody of finance decides; not the one who asked.",
+            "A member of finance other than the requester must decide.",
             now,
         ),
         _concern(
             "approved refunds that were not sent",
             unsent,
             f"{requests}?status={NOT_SENT}",
-            "Approve each again: it is sent once. If its order has changed since, ask anew.",
+            "Approve each one again to send it. If its order has changed, request a new refund.",
             now,
         ),
         _concern(
-            "accepted operations that nobody has sent",
+            "accepted operations that have not been sent",
             found.accepted,
             f"{operations}?status=accepted",
             LATE_WORKER,
@@ -138,10 +138,10 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             Paragraph.OUTBOX_STUCK,
         ),
         _concern(
-            "notifications that were given up",
+            "notifications that failed",
             found.parked,
             f"{events}?delivery=parked",
-            "Each says why. When the cause is gone, have them delivered again.",
+            "Each one shows the cause. Correct it, then resend them.",
             now,
             Paragraph.OUTBOX_STUCK,
         ),
@@ -154,15 +154,15 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             Paragraph.OUTBOX_STUCK,
         ),
         _concern(
-            "webhook endpoints that were disabled, as they took nothing",
+            "webhook endpoints disabled after failures",
             queue_of(WebhookEndpoint.disabled_by_failures().filter(**of), "disabled_at"),
             f"{reverse('admin:orders_webhookendpoint_changelist')}?state=disabled",
-            "These shops are not told of their orders. Their people see it on their pages.",
+            "These merchants receive no events. Their pages show a warning.",
             now,
             Paragraph.WEBHOOK_ENDPOINT_DEAD,
         ),
         _concern(
-            "merchants whose payments are not compared with the provider's",
+            "merchants whose provider reconciliation is overdue",
             found.uncompared,
             merchants,
             _furthest_behind(merchant_id, now=now) if found.uncompared.count else "",

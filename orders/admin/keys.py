@@ -24,7 +24,7 @@ from orders.core import wording
 class KeyFilters(Filters):
     merchant = forms.CharField(label="Merchant", required=False, max_length=64)
     key = forms.CharField(label="Key", required=False, max_length=255)
-    subject = forms.CharField(label="About", required=False, max_length=64)
+    subject = forms.CharField(label="Subject", required=False, max_length=64)
     state = forms.ChoiceField(
         label="State", required=False, choices=[("", "any"), *IdempotencyRecord.State.choices]
     )
@@ -59,14 +59,14 @@ class Keys(Looking):
     column = Column[IdempotencyRecord]
     first_seen = column("First seen", lambda row: moment(row.first_seen_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
-    route_words = column("Asked for", lambda row: wording.route(row.route))
+    route_words = column("Action", lambda row: wording.route(row.route))
     state_word = column("State", lambda row: state(row.state))
-    subject_link = column("About", lambda row: link_to_subject(row.subject))
+    subject_link = column("Subject", lambda row: link_to_subject(row.subject))
     operation = column("Operation", lambda row: by_id("orders_operation", row.operation_id))
     request = column("Request", lambda row: code(row.request_id))
     fingerprint_code = column("Fingerprint", lambda row: code(row.fingerprint))
-    answered = column("Answered", lambda row: moment(row.answered_at))
-    expires = column("May be forgotten after", lambda row: moment(row.expires_at))
+    answered = column("Responded", lambda row: moment(row.answered_at))
+    expires = column("Expires", lambda row: moment(row.expires_at))
 
     def context_of(self, request: HttpRequest, row: IdempotencyRecord) -> dict[str, Any]:
         """Return every request that arrived for the key."""
@@ -87,7 +87,7 @@ class Keys(Looking):
 class ArrivalFilters(Filters):
     merchant = forms.CharField(label="Merchant", required=False, max_length=64)
     key = forms.CharField(label="Key", required=False, max_length=255)
-    subject = forms.CharField(label="About", required=False, max_length=64)
+    subject = forms.CharField(label="Subject", required=False, max_length=64)
     request_id = forms.CharField(label="Request", required=False, max_length=128)
     outcome = forms.CharField(label="Outcome", required=False, max_length=40)
 
@@ -97,13 +97,13 @@ class Arrivals(Looking):
 
     columns = ("id", "arrived", "merchant_page", "key_link", "actor", "words")
     filters = ArrivalFilters
-    called = ("repeated request", "repeated requests")
+    called = ("retried request", "retried requests")
     facts = ("arrived", "merchant_page", "key_link", "subject_link", "actor", "request", "words")
 
     column = Column[Arrival]
-    arrived = column("Arrived", lambda row: moment(row.arrived_at))
+    arrived = column("Received", lambda row: moment(row.arrived_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
     key_link = column("Key", lambda row: link_to_key(row.key))
-    subject_link = column("About", lambda row: link_to_subject(row.subject))
+    subject_link = column("Subject", lambda row: link_to_subject(row.subject))
     request = column("Request", lambda row: code(row.request_id))
     words = column("Outcome", lambda row: wording.outcome(row.outcome))

@@ -30,7 +30,7 @@ from orders.admin.steps import offers, step_paths
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.handlers.registry import label_of
 from orders.models import Operation
-from orders.search.lookups import named_by, scope
+from orders.search.lookups import named_by
 
 STEPS = {**OPERATION_STEPS, "repeat": RepeatPayout}
 CONDITIONS = {"unknown": IS_UNKNOWN, "waiting": IS_WAITING, "misconfigured": Q(misconfigured=True)}
@@ -42,9 +42,9 @@ class OperationFilters(Filters):
     merchant = merchant_field()
     status = one_of("Status", list(Operation.Status.values))
     outcome = one_of("Outcome", list(CONDITIONS))
-    type = one_of("What", list(Operation.Type.values))
+    type = one_of("Type", list(Operation.Type.values))
     contradicted = forms.BooleanField(label="Contradicted by the provider", required=False)
-    text = forms.CharField(label="Id, key or provider's id", required=False, max_length=255)
+    text = forms.CharField(label="ID, key or provider ID", required=False, max_length=255)
 
     def narrow(self, rows: QuerySet[Operation]) -> QuerySet[Operation]:
         """Return the operations that meet what was filled in."""
@@ -56,7 +56,9 @@ class OperationFilters(Filters):
         if said["contradicted"]:
             rows = rows.exclude(contradicted_by="")
         if said["text"]:
-            known = named_by(said["text"], merchants=scope(said["merchant"] or None))
+            known = named_by(
+                said["text"], merchants=[said["merchant"]] if said["merchant"] else None
+            )
             rows = rows.filter(id__in=[one.id for one in known.operations])
         return rows
 
@@ -129,19 +131,19 @@ class OperationAdmin(Looking):
     outcome = column("Status", end_of)
     waits = column("For", _open_for)
     order_link = column("Order", lambda row: by_id("orders_order", row.order_id or ""))
-    subject_link = column("About", _subject_of)
+    subject_link = column("Subject", _subject_of)
     checkout_link = column("Checkout", lambda row: by_id("orders_checkoutsession", row.checkout_id))
     key_link = column("Idempotency key", lambda row: link_to_key(row.idempotency_key))
     provider = column("Provider", lambda row: label_of(row.handler))
-    provider_key = column("Provider's key", lambda row: code(row.handler_key))
-    provider_id = column("Provider's id", lambda row: code(row.reference))
+    provider_key = column("Provider idempotency key", lambda row: code(row.handler_key))
+    provider_id = column("Provider ID", lambda row: code(row.reference))
     request = column("Request", lambda row: code(row.request_id))
     sent = column("Sent", lambda row: moment(row.submitted_at))
     settled = column("Settled", lambda row: moment(row.settled_at))
     buyer_deadline = column("Buyer's deadline", lambda row: moment(row.action_expires_at))
-    next_look = column("Next look", lambda row: moment(row.next_look_at))
+    next_look = column("Next look-up", lambda row: moment(row.next_look_at))
     last_answer = column(
-        "Last told", lambda row: ": ".join(filter(None, (row.error_code, row.error_message)))
+        "Last result", lambda row: ": ".join(filter(None, (row.error_code, row.error_message)))
     )
 
     def name_of(self, row: Operation) -> str:

@@ -32,7 +32,7 @@ class OrphanStep(RowStep[OrphanCharge]):
         """Return what the provider has."""
         return [
             ("Merchant", self.row.merchant_id),
-            ("Provider's id", self.row.reference),
+            ("Provider ID", self.row.reference),
             ("Amount", money(self.row.amount, self.row.currency)),
             ("Charged", moment(self.row.made_at)),
             ("Checkout", by_id("orders_checkoutsession", self.row.checkout_session_id)),
@@ -43,7 +43,7 @@ class MakeOrder(OrphanStep):
     """Make the order that the charge has paid for."""
 
     route = "take_up_orphan"
-    title, button_words, is_grave = "Make its order", "Make the order", True
+    title, button_words, is_grave = "Create its order", "Create the order", True
 
     def obstacles(self) -> list[str]:
         """Return also that nobody knows what was bought."""
@@ -54,20 +54,25 @@ class MakeOrder(OrphanStep):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        return ["The provider is asked for the payment, and its order is made. Nothing is charged."]
+        return [
+            (
+                "Sarvex reads the payment from the provider and creates its order. Nothing is"
+                " charged."
+            )
+        ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return take_up_orphan(orphan_id=self.row.id, claim=claim, now=timezone.now())
 
     def done(self, form_data: dict[str, Any]) -> str:
         """Say that it is there."""
-        return "The order was made."
+        return "The order was created."
 
 
 class ReleaseForm(StepForm):
     """What became of the money."""
 
-    reason = reason_field("Reason", "What became of the money. It stands in the trail for good.")
+    reason = reason_field("Reason", "What happened to the money. It is kept in the audit log.")
 
 
 class Release(OrphanStep):
@@ -81,8 +86,8 @@ class Release(OrphanStep):
         """Say what has to be done first."""
         return [
             (
-                "The checkout can be paid for again. This moves no money: send it back at the"
-                " provider first, or the buyer may be charged twice."
+                "The checkout can then be paid again. This moves no money: refund the charge at"
+                " the provider first, or the buyer may be charged twice."
             )
         ]
 
@@ -119,7 +124,7 @@ class OrphanCharges(Looking):
     filters = OrphanFilters
     joined = ("merchant",)
     called = ("lost purchase", "lost purchases")
-    explanation = "Charges that a provider has, and whose purchase the database has lost."
+    explanation = "Charges at a provider whose purchases are missing from the database."
     facts = (
         "reference",
         "merchant",

@@ -31,17 +31,17 @@ class RequestStep(RowStep[RefundRequest]):
         """Return what was asked, by whom and why, and where the order's money is."""
         order = self.row.order
         return [
-            ("Asked by", self.row.asked_by.removeprefix("staff:")),
-            ("Asked at", moment(self.row.asked_at)),
+            ("Requested by", self.row.asked_by.removeprefix("staff:")),
+            ("Requested", moment(self.row.asked_at)),
             ("Amount", money(self.row.amount, self.row.currency)),
             ("Reason", self.row.reason),
             ("Order", order_number(order)),
             ("Buyer", buyer_of(order)),
             ("Merchant", self.row.merchant_id),
-            ("Order's status", status_of(order)),
+            ("Order status", status_of(order)),
             ("Captured", money(order.amount_captured, order.currency)),
             ("Refunded", money(order.amount_refunded, order.currency)),
-            ("Held by refunds under way", money(order.amount_refund_pending, order.currency)),
+            ("Pending refunds", money(order.amount_refund_pending, order.currency)),
             ("Still refundable", money(order.amount_refundable, order.currency)),
         ]
 
@@ -77,9 +77,14 @@ class Approve(RequestStep):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        sentences = ["The buyer gets it back the way it was paid, and you stand for it by name."]
+        sentences = [
+            (
+                "The refund goes to the original payment method. Your name is recorded as the"
+                " approver."
+            )
+        ]
         if self.row.order.status == Order.Status.SHIPPED:
-            sentences.append("The goods have been sent: see whether they come back.")
+            sentences.append("The order has shipped. Check whether the goods are being returned.")
         return sentences
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
@@ -88,7 +93,7 @@ class Approve(RequestStep):
         self.row.refresh_from_db()
         if answer.replayed and self.row.decided_by != claim.actor:
             who = self.row.decided_by.removeprefix("staff:")
-            end = "the refund was sent once" if answer.status == 200 else "the provider refused it"
+            end = "the refund was sent once" if answer.status == 200 else "the provider declined it"
             return f"{who} had approved it before you; {end}."
         return answer
 
@@ -111,14 +116,14 @@ class Approve(RequestStep):
 class RefuseForm(StepForm):
     """Why not."""
 
-    note = reason_field("Why not", "Who asked for it will read this.")
+    note = reason_field("Reason", "The requester will see this.")
 
 
 class Refuse(RequestStep):
     """Answer a request with no; who asked may take it back."""
 
     route, permission = "refuse_refund", "orders.decide_refundrequest"
-    title, button_words = "Refuse", "Refuse the request"
+    title, button_words = "Reject", "Reject the request"
     form_class = RefuseForm
 
     def may(self) -> bool:
@@ -133,7 +138,7 @@ class Refuse(RequestStep):
         refuse_refund(
             request_id=self.row.id, claim=claim, note=form_data["note"], now=timezone.now()
         )
-        return "The request is refused. Nothing was sent."
+        return "The request was rejected. No refund was sent."
 
 
 REQUEST_STEPS: dict[str, type[RequestStep]] = {"approve": Approve, "refuse": Refuse}

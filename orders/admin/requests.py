@@ -59,7 +59,7 @@ class RefundRequests(Looking):
     filters = RequestFilters
     joined = ("merchant", "order")
     row_template = "admin/request.html"
-    explanation = "Refunds above what support may send alone. Nobody approves their own."
+    explanation = "Refunds above the support limit. Nobody can approve their own request."
     facts = (
         "status_word",
         "amount_text",
@@ -76,9 +76,9 @@ class RefundRequests(Looking):
     )
 
     column = Column[RefundRequest]
-    asked_on = column("Asked at", lambda row: moment(row.asked_at))
+    asked_on = column("Requested", lambda row: moment(row.asked_at))
     amount_text = column("Amount", lambda row: money(row.amount, row.currency))
-    who = column("Asked by", lambda row: row.asked_by.removeprefix("staff:"))
+    who = column("Requested by", lambda row: row.asked_by.removeprefix("staff:"))
     status_word = column("Status", lambda row: state(row.status))
     order_link = column("Order", lambda row: order_number(row.order))
     buyer = column("Buyer", lambda row: buyer_of(row.order))

@@ -41,7 +41,7 @@ WARN |= {"waiting_for_buyer", "waiting_for_provider"}
 BAD = {"indeterminate", "failed", "parked", "lost", "contradicted", "refused", "disputed"}
 DO_NOT_SHIP = "disputed: do not ship"
 GOING_BACK = "being refunded: do not ship"
-DIFFERS = "otherwise at the provider"
+DIFFERS = "differs at the provider"
 BAD |= {"disabled", "failing"}
 BAD |= {DO_NOT_SHIP, GOING_BACK, DIFFERS}
 

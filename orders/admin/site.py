@@ -35,7 +35,16 @@ from orders.people.viewer import SharedView
 
 Page = Callable[..., HttpResponseBase]
 # What stands in the menu itself; "More" has the rest.
-DAILY = ("Dashboard", "Orders", "Refund requests", "Spending", "Totals", "Exports", "Audit log")
+DAILY = (
+    "Dashboard",
+    "Orders",
+    "Refund requests",
+    "Spending",
+    "Totals",
+    "Exports",
+    "Audit log",
+    "Merchants",
+)
 
 
 class BackOffice(AdminSite):

@@ -81,11 +81,11 @@ class Trail(Looking):
     attempted = column("Attempted", lambda row: moment(row.attempted_at))
     merchant = column("Merchant", lambda row: merchant_link(row.merchant_id))
     completed = column("Completed", lambda row: moment(row.completed_at))
-    recorded = column("Written down", lambda row: moment(row.recorded_at))
+    recorded = column("Recorded", lambda row: moment(row.recorded_at))
     outcome = column("Outcome", outcome_of)
     order_link = column("Order", lambda row: by_id("orders_order", row.order_id))
     subject_link = column(
-        "About", lambda row: brief_link(row.order_id or next(iter(_spending_ids(row)), ""))
+        "Subject", lambda row: brief_link(row.order_id or next(iter(_spending_ids(row)), ""))
     )
     spending_links = column(
         "Spending", lambda row: lines([link_to_subject(pk) for pk in _spending_ids(row)])

@@ -81,7 +81,7 @@ class WebhookEndpoints(Looking):
     state = column("State", lambda row: state(of_endpoint(row).word.lower()))
     why = column("Why", lambda row: _why_disabled(row))
     since = column("Since", lambda row: moment(row.disabled_at or row.failing_since))
-    wanted = column("Gets", lambda row: ", ".join(row.event_types) or "all events")
+    wanted = column("Events", lambda row: ", ".join(row.event_types) or "all events")
     created = column("Created", lambda row: moment(row.created_at))
     secret_until = column("Previous secret until", lambda row: moment(row.previous_secret_until))
     deliveries = column(
@@ -90,7 +90,7 @@ class WebhookEndpoints(Looking):
             reverse("admin:orders_webhookdelivery_changelist"),
             "endpoint",
             row.id,
-            text="what was sent to it",
+            text="its deliveries",
         ),
     )
 
@@ -156,9 +156,9 @@ class WebhookDeliveries(Looking):
     short_url = column("Endpoint", lambda row: url_of(row.endpoint))
     endpoint_link = column("Endpoint", lambda row: link_to(row.endpoint))
     status_word = column("Status", lambda row: state(row.status))
-    tries = column("Tries", lambda row: row.attempts)
+    tries = column("Attempts", lambda row: row.attempts)
     due = column(
-        "Next try",
+        "Next attempt",
         lambda row: moment(row.due_at) if row.status == "pending" else "",
     )
     delivered = column("Delivered", lambda row: moment(row.delivered_at))
@@ -179,7 +179,7 @@ class WebhookDeliveries(Looking):
         """Offer to send the chosen ones again."""
         if not request.user.has_perm(RedeliverWebhook.permission):
             return None
-        return "Deliver the chosen again", reverse("admin:orders_webhookdelivery_chosen")
+        return "Resend selected", reverse("admin:orders_webhookdelivery_chosen")
 
     def context_of(self, request: HttpRequest, row: WebhookDelivery) -> dict[str, Any]:
         """Return the request, each answer to it, and whether it may be sent again."""

@@ -13,13 +13,13 @@ from orders.handlers.registry import label_of
 from orders.models import Operation, Order, RefundRequest, WebhookDelivery
 
 OUTCOMES = {
-    "fresh": "The first one with its key.",
-    "sent_again": "The one before had come to nothing, so it was sent once more.",
-    "taken_up": "The provider had made the one before after all; nothing was sent again.",
-    "replayed": "Same as before: it got the same answer, and nothing was done again.",
-    "waited": "Same as one under way: it waited for that one's answer.",
-    "mismatch": "Refused: another request had used its key.",
-    "in_progress": "An equal request was still under way: it was asked to try again later.",
+    "fresh": "The first request with its key.",
+    "sent_again": "The earlier attempt had no effect, so it was sent once more.",
+    "taken_up": "The provider had completed the earlier attempt; nothing was sent again.",
+    "replayed": "A retry: it got the same response, and nothing was done again.",
+    "waited": "A concurrent retry: it waited for the first request's response.",
+    "mismatch": "Rejected: a different request had used its key.",
+    "in_progress": "The first request was still in progress, so it was told to retry later.",
     "indeterminate": "The outcome of the first one was not known yet; nothing was sent again.",
 }
 ROUTES = {
@@ -40,10 +40,7 @@ OPERATION_NAMES = {
     "close": "card closure",
     "card_spend": "card payment",
 }
-BEING_REFUNDED = (
-    "All of its money is on its way back to the buyer, or may be. Do not send the goods unless that"
-    " comes to nothing."
-)
+BEING_REFUNDED = "A full refund is in progress. Do not ship unless it fails."
 
 # The parts of an address in the order of an envelope; JSON objects come back in no order.
 ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
@@ -71,8 +68,8 @@ def address_lines(address: dict[str, Any] | None) -> list[str]:
 def difference(order: Order) -> str:
     """Return how the provider has an order's payment, which is otherwise than we have it."""
     return (
-        f"The payment provider has this payment otherwise than the order: {order.provider_differs}."
-        " Look at it there before anything else is done."
+        f"The provider's record differs from the order: {order.provider_differs}. Check"
+        " the payment there before you continue."
     )
 
 
@@ -82,16 +79,13 @@ def refund_that_waits(order: Order) -> str:
     if request is None or order.status not in Order.UNSHIPPED:
         return ""
     money = format_amount(request.amount, request.currency)
-    return (
-        f"A refund of {money} waits for a second person to approve it. Do not send the goods before"
-        " that is decided."
-    )
+    return f"A refund of {money} is awaiting approval. Do not ship before it is decided."
 
 
 def outcome(code: str) -> str:
     """Return the outcome of a request that arrived."""
     if code.startswith("refused:"):
-        return f"Refused ({code.removeprefix('refused:')}): nothing was begun."
+        return f"Rejected ({code.removeprefix('refused:')}): nothing was started."
     return OUTCOMES.get(code, code)
 
 
@@ -112,13 +106,13 @@ def delivery(event: OutboxEvent) -> str:
         is_public = event.topic in FOR_MERCHANTS
         return "Added to the merchant's events." if is_public else "Delivered."
     if event.parked_at is not None:
-        return f"Given up after {event.attempts} tries: {event.last_error}"
+        return f"Failed after {event.attempts} attempts: {event.last_error}"
     if event.attempts:
         return f"Tried {event.attempts} times, and will be tried again."
-    return "Waits for its delivery."
+    return "Queued for delivery."
 
 
 def webhooks(deliveries: Sequence[WebhookDelivery]) -> str:
     """Return how many of a merchant's endpoints have taken an event."""
     taken = sum(one.status == WebhookDelivery.Status.DELIVERED for one in deliveries)
-    return f"{taken} of {len(deliveries)} webhook endpoints have taken it."
+    return f"Delivered to {taken} of {len(deliveries)} webhook endpoints."

@@ -20,8 +20,6 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import timedelta
-from http import HTTPStatus
-from http.client import HTTPResponse
 from typing import Any
 
 import urllib3
@@ -34,6 +32,8 @@ from requests.utils import (
 )
 from urllib3.connection import HTTPConnection, HTTPSConnection
 from urllib3.connectionpool import HTTPConnectionPool, HTTPSConnectionPool
+
+from orders.base.http_responses import FinalResponse
 
 # The gateways of the large clouds forget a connection that was idle for 240 s and more.
 FRESH = 30.0  # seconds
@@ -129,7 +129,7 @@ class _ReadUntil(io.RawIOBase):
         super().close()
 
 
-class _PunctualResponse(HTTPResponse):
+class _PunctualResponse(FinalResponse):
     """A response whose status, headers and body all arrive before the thread's deadline."""
 
     def __init__(self, sock: Any, *args: Any, **kwargs: Any) -> None:
@@ -139,12 +139,6 @@ class _PunctualResponse(HTTPResponse):
             most = _of_thread.response_most
             raw = _ReadUntil(self.fp.detach(), sock, until=until, most=most)
             self.fp = io.BufferedReader(raw)
-
-    def _read_status(self) -> tuple[str, int, str]:
-        """Skip every interim response, such as 103 (RFC 9110, 15.2); Python skips only 100."""
-        version, status, reason = super()._read_status()  # type: ignore[misc]
-        is_interim = HTTPStatus.SWITCHING_PROTOCOLS < status < HTTPStatus.OK
-        return version, HTTPStatus.CONTINUE if is_interim else status, reason
 
 
 class _PunctualHttp(HTTPConnection):

@@ -12,13 +12,11 @@ from orders.errors import REFUSALS
 from orders.pages.rendering import error_page
 
 WHAT_HAPPENED = "/orders/what-happened"
-CUT_SHORT = "An id that was cut short when it was copied leads here too: copy the whole of it"
-NOT_YOURS = (
-    f"No page and no order of yours has this address. {CUT_SHORT}, or search for the buyer's name."
-)
+CUT_SHORT = "If you pasted an ID, check that it is complete"
+NOT_YOURS = f"There is no page or order at this URL. {CUT_SHORT}, or search for the buyer's name."
 NOT_IN_OFFICE = (
-    f"Nothing in the back office has this address. {CUT_SHORT}. Of an order's id the search there"
-    " needs no more than the first eight characters."
+    f"There is no page at this URL. {CUT_SHORT}, or search for the first eight"
+    " characters of the order ID."
 )
 PATHS = ("/orders/", "/admin/")
 ORDERS = {"Go to your orders": "/orders/"}
@@ -32,8 +30,8 @@ def is_for_people(request: HttpRequest) -> bool:
 def bad_request(request: HttpRequest) -> HttpResponse:
     return error_page(
         400,
-        "This request cannot be read",
-        ["The address or the form holds something that no page of ours sends. Nothing was done."],
+        "Invalid request",
+        ["The URL or form contains invalid data. Nothing was changed."],
         request_id=_id_of(request),
         links=_ways_on(request),
     )
@@ -53,7 +51,7 @@ def forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
     """Return the 403, which names who may where the exception's text is a permission."""
     return error_page(
         403,
-        "This is not allowed",
+        "Permission denied",
         [f"{_who_may(request, permission=str(exception))} Nothing was done."],
         request_id=_id_of(request),
         links=_ways_on(request),
@@ -63,24 +61,24 @@ def forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
 def _who_may(request: HttpRequest, *, permission: str) -> str:
     app, _, codename = permission.partition(".")
     if codename and not _is_in_office(request):
-        return "This is for managers, and you are a viewer."
+        return "Only managers can do this. You are a viewer."
     who = Permission.objects.filter(content_type__app_label=app, codename=codename)
     if groups := Group.objects.filter(permissions__in=who).order_by("name"):
         return f"This is for staff of the group {' or '.join(group.name for group in groups)}."
-    return "Your sign-in does not allow this."
+    return "Your account does not have this permission."
 
 
 def csrf_failed(request: HttpRequest, reason: str = "") -> HttpResponse:
     """Return the 403 of a form that did not come from a page of ours; Django looks for this."""
     return error_page(
         403,
-        "This form is too old",
+        "This form has expired",
         [
             (
-                "The form that you sent does not belong to your present sign-in. That happens when"
-                " you have signed out, or signed in again, in another window."
+                "You signed out or signed in again, perhaps in another window, after you opened"
+                " this form."
             ),
-            "Nothing was done. Go back to the order, and begin again.",
+            "Nothing was done. Go back, reload the page and try again.",
         ],
         request_id=_id_of(request),
         links=_ways_on(request),
@@ -91,7 +89,7 @@ def not_found(request: HttpRequest) -> HttpResponse:
     """Return the 404, in the same words for what is not there and for what is somebody else's."""
     return error_page(
         404,
-        "There is nothing here",
+        "Page not found",
         [NOT_IN_OFFICE if _is_in_office(request) else NOT_YOURS],
         request_id=_id_of(request),
         links=_ways_on(request, ORDERS | {"What happened to my request?": WHAT_HAPPENED}),
@@ -104,12 +102,12 @@ def failed(request: HttpRequest) -> HttpResponse:
     if isinstance(error, OperationalError | InterfaceError):
         page = error_page(
             503,
-            "The service cannot work at the moment",
+            "Service unavailable",
             [
-                "The database is out of reach. Try again in a minute.",
+                "The database is unavailable. Try again in a minute.",
                 (
-                    "If you had just sent something: it was written down completely or not at all,"
-                    " and sending the same form again does nothing twice."
+                    "If you had just submitted a form, it was saved completely or not at all. You can"
+                    " safely submit the same form again."
                 ),
             ],
             request_id=_id_of(request),
@@ -122,8 +120,8 @@ def failed(request: HttpRequest) -> HttpResponse:
         "Something went wrong on our side",
         [
             (
-                "We could not show this page. If you had just sent something, look at the order"
-                " before you try again; sending the same form again does nothing twice."
+                "We could not show this page. If you had just submitted a form, check the order"
+                " first. You can safely submit the same form again."
             ),
         ],
         request_id=_id_of(request),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
-from typing import Any
+from typing import Any, cast
 
 from django.contrib.auth.views import redirect_to_login
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
@@ -58,7 +58,7 @@ def for_members(view: View) -> View:
     @wraps(view)
     def signed_in(request: HttpRequest, **named: Any) -> HttpResponseBase:
         members = Member.objects.select_related("merchant", "user")
-        member = members.filter(user_id=request.user.pk).first()
+        member = members.filter(user_id=cast("int", request.user.pk)).first()
         if member is None:
             return _without_merchant(request)
         try:

@@ -24,10 +24,11 @@ MENU = {
     "mandates": "Spending",
     "totals": "Totals",
     "exports": "Exports",
-    "what-happened": "What happened?",
+    "what-happened": "Request look-up",
     "keys": "API keys",
     "webhooks": "Webhooks",
     "team": "Team",
+    "setup": "Setup",
     "settings": "Settings",
 }
 SECTIONS = {"purchases": "orders", "mandates": "spending"}
@@ -100,6 +101,7 @@ def error_page(
             "heading": title,
             "sentences": sentences,
             "request_id": request_id,
+            "referrer_policy": "strict-origin",  # the URL may hold an invitation's token
             "links": links if links is not None else {"Go to your orders": "/orders/"},
         },
     )

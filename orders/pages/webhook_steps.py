@@ -67,7 +67,7 @@ def enable(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespon
         actor=actor_of(member),
         now=timezone.now(),
     )
-    messages.success(request, "The endpoint is enabled. It is sent what it has missed.")
+    messages.success(request, "The endpoint is enabled. Missed events are being sent.")
     return redirect("pages:webhook", endpoint_id=endpoint_id)
 
 
@@ -107,6 +107,6 @@ def rotate(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespon
     )
     until = endpoint.previous_secret_until
     if until is None or now - (until - BOTH_SIGN) > SHOWN_AGAIN_FOR:
-        messages.info(request, "That form is too old: the secret was changed since. Begin again.")
+        messages.info(request, "The secret has changed since you opened that form. Try again.")
         return redirect("pages:webhook", endpoint_id=endpoint_id)
     return secret_page(request, member, endpoint, secret)

@@ -40,14 +40,14 @@ class EndpointForm(forms.Form):
         label="URL",
         max_length=2000,
         widget=forms.URLInput(attrs={"placeholder": "https://shop.example/webhooks"}),
-        help_text="Where your shop takes webhooks. It begins with https://.",
+        help_text="The URL that receives events. It must start with https://.",
     )
     events = forms.MultipleChoiceField(
         label="Events",
         choices=[(name, words) for name, words in EVENT_TYPES.items()],
         initial=list(FOR_MERCHANTS),
         widget=forms.CheckboxSelectMultiple,
-        error_messages={"required": "Choose one at the least."},
+        error_messages={"required": "Select at least one event."},
     )
     endpoint_id = forms.RegexField("^we_[0-9a-f]{32}$", widget=forms.HiddenInput)
 
@@ -101,7 +101,7 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
             form.add_error("url", problem)
         return _listed(request, member, form, status=400)
     if now - endpoint.created_at > SHOWN_AGAIN_FOR:
-        messages.info(request, f"That form had been sent before. It made {endpoint.url}.")
+        messages.info(request, f"That form was already submitted. It created {endpoint.url}.")
         return redirect("pages:webhooks")
     return secret_page(request, member, endpoint, secret)
 

@@ -21,19 +21,19 @@ from orders.purchases.verdicts import checkout_verdict, key_verdict
 from orders.search.lookups import checkouts_of_buyer, named_by
 from orders.search.spending import Spending, spending_matches
 
-NOT_FOUND = "Nothing here has this key, id or address."
+NOT_FOUND = "No results for this key, ID or email."
 IF_IT_IS_A_KEY = (
     "If this is an idempotency key, no request with it has been processed: the same request can be"
     " sent again with the same key."
 )
 LOOK_FURTHER = (
-    "If it is anything else, money may have moved under another name. Look for the purchase by"
-    " another id, or by its buyer, before anybody pays again."
+    "Otherwise, money may have moved under a different ID. Search by another ID or by"
+    " the buyer before anyone pays again."
 )
 MOST = 20  # purchases of one id or address that are judged
 NOT_ALL = (
-    f"More than {MOST} purchases have this. Only so many were looked at, those in doubt and the"
-    " newest first: ask for any other by an id of its own."
+    f"More than {MOST} purchases match. Only {MOST} were checked, starting with"
+    " unresolved and recent ones. Search for any other by its own ID."
 )
 
 
@@ -174,7 +174,7 @@ def _of_lost(charge: OrphanCharge) -> RequestStatus:
     verdict, sentence = with_lost_charge(NO_MONEY, "", charge)
     if charge.released_at is None:
         return RequestStatus(is_known=True, headline=sentence, verdict=verdict)
-    given_up = "The merchant has given that purchase up. A new one needs a new key."
+    given_up = "The merchant has abandoned that purchase. A new purchase needs a new key."
     return RequestStatus(is_known=True, headline=sentence, verdict=verdict, sentences=[given_up])
 
 

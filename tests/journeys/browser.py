@@ -19,6 +19,8 @@ import pytest
 from axe_playwright_python.base import AXE_SCRIPT
 from playwright.sync_api import Browser, FloatRect, Locator, Page, Playwright, Request, ViewportSize
 
+from tests import patience
+
 DESKTOP = ViewportSize(width=1280, height=860)
 PHONE = ViewportSize(width=390, height=844)
 # Where a tour examines every page. At a phone's width the rules are the same, but for the layout.
@@ -40,7 +42,7 @@ FLAGS = [
 # Chromium reports every answer of 400 and above here as well; journeys look at those themselves.
 ANSWERED = "Failed to load resource: the server responded with a status of"
 HIGHEST = 1_400  # pixels of a page that a picture holds
-PATIENCE = 600_000  # milliseconds that something may take to appear on a busy machine
+PATIENCE = patience.PATIENCE * 1000  # milliseconds that something may take to appear
 COLOURS = ["color-contrast"]
 RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
 

@@ -24,7 +24,7 @@ def find(someone: Visitor, text: str) -> None:
     """Look for something from the front page."""
     someone.go("/admin/")
     someone.page.get_by_role("searchbox").fill(text)
-    someone.press("Find")
+    someone.press("Search")
 
 
 def sent_by(someone: Visitor, path: str) -> int:
@@ -73,7 +73,7 @@ class TestSomebodyOfFinance:
         assert stripe.summary(acme.account).amount_refunded == 1000
         assert stripe.summary(acme.account).refunds == 1
         visitor.page.go_back()
-        visitor.see("This form was sent before, and it is answered.")
+        visitor.see("This form was already submitted.")
         assert visitor.page.locator("main button").count() == 0
         visitor.follow("See the result")
         visitor.see("No. 35.00 USD was charged once, and 10.00 USD of it was refunded.")

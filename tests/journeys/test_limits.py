@@ -33,7 +33,7 @@ class TestAViewer:
                 headers={"Referer": viewer.url, "Origin": viewer.url},
             )
             assert response.status == 403
-            assert "This is for managers" in response.text()
+            assert "Only managers can do this" in response.text()
             assert viewer.go(f"/orders/{order.id}/{address}") == 403
         assert acme.order(order.id)["status"] == "confirmed"
         assert stripe.summary(acme.account).refunds == 0
@@ -47,7 +47,7 @@ class TestAnotherShop:
         key = "_".join(rival.keys["merchant"].split("_")[:3])
         for address in (theirs.id, f"{theirs.id}/refund", f"keys/{key}/revoke"):
             assert manager.go(f"/orders/{address}") == 404
-            manager.see("There is nothing here")
+            manager.see("Page not found")
 
     def test_is_found_by_no_search(self, acme: Shop, rival: Shop, manager: Visitor) -> None:
         theirs = buy(rival, buyer={"name": "Åsa Lindqvist", "email": "asa@example.com"})
@@ -55,5 +55,5 @@ class TestAnotherShop:
             manager.go(f"/orders/?q={text}")
             manager.see("No results")
             manager.go(f"/orders/what-happened?q={text}")
-            manager.see("Nothing here has this key, id or address.")
+            manager.see("No results for this key, ID or email.")
             assert "35.00" not in manager.text

@@ -30,7 +30,7 @@ class TestFinding:
         ):
             manager.go("/orders/")
             manager.fill("Find a purchase", text)
-            manager.press("Find")
+            manager.press("Search")
             manager.page.wait_for_url(f"**/orders/{order.id}")
 
     def test_narrows_the_list_down(self, acme: Shop, order: Bought, manager: Visitor) -> None:
@@ -87,15 +87,15 @@ class TestAnswering:
     """What happened to my request?"""
 
     def test_leads_to_the_purchase(self, order: Bought, viewer: Visitor) -> None:
-        viewer.follow("What happened?")
-        viewer.fill("Key, id or e-mail address", order.key)
+        viewer.follow("Request look-up")
+        viewer.fill("Key, ID or email", order.key)
         viewer.press("Show")
         viewer.page.wait_for_url(f"**/orders/{order.id}")
         viewer.see("No. 35.00 USD was charged once.")
 
     def test_says_when_there_is_nothing(self, acme: Shop, viewer: Visitor) -> None:
         viewer.go("/orders/what-happened?q=never-seen")
-        viewer.see("Nothing here has this key, id or address.")
+        viewer.see("No results for this key, ID or email.")
 
 
 class TestExporting:

@@ -105,7 +105,7 @@ class TestRefunding:
         manager.press("Refund 12.50 USD")
         manager.see("12.50 USD refunded.")
         manager.page.go_back()
-        manager.see("This form was sent before, and it is answered.")
+        manager.see("This form was already submitted.")
         assert manager.page.locator("main button").count() == 0
         assert refunds(stripe, acme) == 1
 

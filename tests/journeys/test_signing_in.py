@@ -38,7 +38,7 @@ class TestSigningIn:
     def test_leads_staff_to_the_back_office(self, visitor: Visitor) -> None:
         finance = staff_of("finance")
         visitor.sign_in("/admin/", finance.username, finance.password)
-        visitor.see("What needs you")
+        visitor.see("Needs attention")
 
     def test_tells_staff_where_they_belong(self, visitor: Visitor) -> None:
         support = staff_of("support")
@@ -69,7 +69,7 @@ class TestAPageThatIsNotThere:
     def test_says_so_to_people(self, acme: Shop, visitor: Visitor) -> None:
         member_of(acme, "viewer").enter(visitor)
         assert visitor.go("/orders/nothing-of-this-name") == 404
-        visitor.see("There is nothing here")
+        visitor.see("Page not found")
         visitor.examine()
 
 

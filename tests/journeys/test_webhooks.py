@@ -17,11 +17,11 @@ class TestAManager:
             secret = manager.page.locator(".secret").inner_text()
             manager.follow("I have copied it")
             manager.press("Send test event")
-            manager.see("Not taken: 500")
+            manager.see("Failed: 500")
             manager.see("unknown type")
             shop.status = 200
-            manager.press("Send again")
-            manager.see("Taken: 200")
+            manager.press("Resend")
+            manager.see("Delivered: 200")
 
         first, second = shop.received
         assert first.headers["webhook-id"] == second.headers["webhook-id"]

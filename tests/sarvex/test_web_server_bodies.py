@@ -181,7 +181,7 @@ class TestABodyThatBreaksOff:
             for how in BROKEN_OFF:
                 response = broken_off(shop, path, how, **signed_in)
                 assert response.status == 400, how
-                assert "This request cannot be read" in response.content.decode(), how
+                assert "Invalid request" in response.content.decode(), how
 
 
 @pytest.mark.parametrize(

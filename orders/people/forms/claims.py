@@ -15,7 +15,7 @@ from idempotency.fingerprints import fingerprint
 from orders.people.viewer import Viewer
 
 INTENT = r"[0-9a-f]{32}"
-IS_INTENT = RegexValidator(rf"^{INTENT}\Z", "This form is not one of ours.")
+IS_INTENT = RegexValidator(rf"^{INTENT}\Z", "This form is invalid. Reload the page and try again.")
 
 
 def new_intent() -> str:

@@ -13,11 +13,8 @@ from orders.purchases.history_words import after_settlement
 
 OK, CREATED, ACCEPTED, CONFLICT = 200, 201, 202, 409
 NOT_SENT = {502, 503}
-TWICE = "This form had been sent before: nothing was done a second time."
-UNDER_WAY = (
-    "This form was sent before, and is still being worked on. Press the button again in a moment:"
-    " the same form cannot do it twice."
-)
+TWICE = "This form was already submitted. Nothing was done twice."
+UNDER_WAY = "This form is still being processed. You can safely submit it again in a moment."
 
 
 class Result(NamedTuple):
@@ -41,7 +38,7 @@ def result_of(answer: Answer, *, done: str, on_its_way: str, unknown: str) -> Re
         if is_taken_on:
             return Result(levels.SUCCESS, on_its_way)
         return Result(levels.WARNING, unknown)
-    sentence = f"The payment provider refused it: {members.get('detail') or 'it gave no reason.'}"
+    sentence = f"The payment provider declined it: {members.get('detail') or 'it gave no reason.'}"
     return Result(levels.ERROR, f"{sentence} {TWICE}" if answer.replayed else sentence)
 
 

@@ -24,8 +24,8 @@ Reason, Status = WebhookEndpoint.DisabledReason, WebhookDelivery.Status
 
 EVENT_TYPES = {
     ORDER_CREATED: "A new order",
-    ORDER_UPDATED: "A change of an order, such as confirmed, shipped or refunded",
-    REFUND_UPDATED: "A refund that went through, or did not",
+    ORDER_UPDATED: "An order update, such as confirmed, shipped or refunded",
+    REFUND_UPDATED: "A refund that succeeded or failed",
     OPERATION_INDETERMINATE: "A payment or refund whose outcome is not known yet",
     OPERATION_UPDATED: "A failed payment, capture or void, or a pending payment or refund",
     MANDATE_UPDATED: "A mandate that was created, suspended, resumed or revoked",
@@ -34,17 +34,19 @@ EVENT_TYPES = {
     PAYOUT_UPDATED: "A new payout, a change of its status, or returned money",
 }
 WHY_DISABLED = {
-    Reason.GONE: "It answered 410 Gone: nobody listens at this URL any more.",
-    Reason.FAILING: "It has taken no event for days, although each was tried ten times.",
-    Reason.MERCHANT: "Somebody of the merchant's disabled it.",
-    Reason.STAFF: "The people who run Sarvex disabled it. Ask them why before you enable it.",
+    Reason.GONE: "It returned 410 Gone.",
+    Reason.FAILING: "Every delivery has failed for days, after ten attempts.",
+    Reason.MERCHANT: "A member of the merchant's team disabled it.",
+    Reason.STAFF: "Sarvex staff disabled it. Ask them why before you enable it.",
 }
 WHAT_TO_DO = {
-    Reason.GONE: "If the URL is right, let your shop answer with 200 there, then press Enable. If"
-    " it has moved, create an endpoint for the new URL, and delete this one.",
-    Reason.FAILING: "See below what it answered. Put that right, then press Enable.",
-    Reason.MERCHANT: "Press Enable when your shop is to get events again.",
-    Reason.STAFF: "Press Enable when that is settled.",
+    Reason.GONE: (
+        "If the URL is correct, make it return a 2xx status, then select Enable. If it"
+        " has moved, create an endpoint for the new URL and delete this one."
+    ),
+    Reason.FAILING: "Check its responses below, correct the cause, then select Enable.",
+    Reason.MERCHANT: "Select Enable to resume deliveries.",
+    Reason.STAFF: "Select Enable once that is resolved.",
 }
 
 ENABLED = State("Enabled", "good", "check")
@@ -53,12 +55,12 @@ DISABLED = State("Disabled", "bad", "cross")
 DELETED = State("Deleted", "idle", "cross")
 DELIVERY = {
     Status.DELIVERED: State("Delivered", "good", "check"),
-    Status.PARKED: State("Given up", "bad", "cross"),
+    Status.PARKED: State("Failed", "bad", "cross"),
 }
 NOT_SENT = State("Not sent", "idle", "cross")
-SENDING = State("Being sent", "busy", "ring")
-RETRYING = State("Not taken yet", "warn", "half")
-HELD = State("Waiting", "idle", "ring")
+SENDING = State("Sending", "busy", "ring")
+RETRYING = State("Retrying", "warn", "half")
+HELD = State("Pending", "idle", "ring")
 
 
 def of_endpoint(endpoint: WebhookEndpoint) -> State:

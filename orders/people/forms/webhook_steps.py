@@ -18,7 +18,7 @@ from orders.people.forms.webhook_states import of_delivery
 from orders.webhooks.send_webhook import events_since, redeliver, redeliver_since
 from orders.webhooks.webhook_endpoints import delete_endpoint, disable_endpoint, enable_endpoint
 
-DELETED = "Its merchant has deleted this endpoint."
+DELETED = "The merchant has deleted this endpoint."
 
 
 class EndpointStep(Step[WebhookEndpoint]):
@@ -59,8 +59,8 @@ class Disable(EndpointStep):
         """Say what follows."""
         return [
             (
-                "It is sent nothing until somebody enables it. Its events wait for 30 days. The"
-                " merchant sees on every page that staff disabled it."
+                "Deliveries stop until it is enabled again. Its events are kept for 30 days. The"
+                " merchant's pages show that staff disabled it."
             )
         ]
 
@@ -86,7 +86,7 @@ class Enable(EndpointStep):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
-        return ["It is sent what it has missed in the last 30 days, and everything from now on."]
+        return ["Deliveries resume, starting with the events missed in the last 30 days."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         enable_endpoint(
@@ -95,7 +95,7 @@ class Enable(EndpointStep):
             actor=claim.actor,
             now=timezone.now(),
         )
-        return "The endpoint is enabled, and is sent what it has missed."
+        return "The endpoint is enabled. Missed events are being sent."
 
 
 class Delete(EndpointStep):
@@ -112,8 +112,8 @@ class Delete(EndpointStep):
     def sentences(self) -> list[str]:
         """Say what follows."""
         return [
-            "It is sent nothing any more, and its secret is gone.",
-            "To stop for a while, disable it instead: then its events wait.",
+            "Deliveries stop permanently, and its signing secret can no longer be used.",
+            "To pause deliveries and keep the events, disable it instead.",
         ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
@@ -126,9 +126,9 @@ class Delete(EndpointStep):
                 now=timezone.now(),
             )
         except NotFound:
-            return "The endpoint had been deleted before."
+            return "The endpoint was already deleted."
         self.row.refresh_from_db()
-        return "The endpoint is deleted, and is sent nothing any more."
+        return "The endpoint is deleted."
 
 
 class SinceForm(StepForm):
@@ -138,8 +138,8 @@ class SinceForm(StepForm):
         input_formats=["%Y-%m-%dT%H:%M", "%Y-%m-%dT%H:%M:%S"],
         widget=forms.DateTimeInput({"type": "datetime-local"}, format="%Y-%m-%dT%H:%M"),
         error_messages={
-            "invalid": "Enter a day and a time.",
-            "required": "Enter a day and a time.",
+            "invalid": "Enter a date and time.",
+            "required": "Enter a date and time.",
         },
     )
 
@@ -161,15 +161,15 @@ class RedeliverSince(EndpointStep):
     """Send an endpoint all events again since a time, having said how many they are."""
 
     route, permission = "redeliver_webhooks", "orders.redeliver_events"
-    title, button_words = "Send again since…", "Count the events"
+    title, button_words = "Resend events…", "Count the events"
     form_class = SinceForm
 
     def sentences(self) -> list[str]:
         """Say what follows."""
         return [
             (
-                "Sends every event since that time, of the types that the endpoint gets, also those"
-                " that it has taken. It knows them by their webhook-id, which stays the same."
+                "Resends every subscribed event since that time, including delivered ones. Each"
+                " keeps its webhook-id, so the receiver can recognise duplicates."
             )
         ]
 
@@ -181,7 +181,7 @@ class RedeliverSince(EndpointStep):
         number = events_since(self.row, since).count()
         local = since.astimezone(self.viewer.clock.zone)
         return Button(
-            words=f"Send all since {local:%Y-%m-%d %H:%M} again",
+            words=f"Resend all since {local:%Y-%m-%d %H:%M}",
             explanation=f"That is {_events(number)} now.",
         )
 
@@ -194,14 +194,14 @@ class RedeliverSince(EndpointStep):
             actor=claim.actor,
             now=timezone.now(),
         )
-        return f"Sarvex sends {_events(redelivered)} again."
+        return f"Sarvex is resending {_events(redelivered)}."
 
 
 class RedeliverWebhook(Step[WebhookDelivery]):
     """Send one event to its endpoint again."""
 
     route, permission = "redeliver_webhook", "orders.redeliver_events"
-    title, button_words = "Send again", "Send the event again"
+    title, button_words = "Resend", "Resend the event"
 
     @property
     def back(self) -> str:

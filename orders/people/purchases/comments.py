@@ -22,7 +22,9 @@ from orders.purchases.comment import comment, follow_up
 from orders.purchases.comments import comments_on
 
 COMMENT = "orders.add_comment"
-IS_COMMENT_ID = RegexValidator(r"\Acom_[0-9a-f]{32}\Z", "This form is not one of ours.")
+IS_COMMENT_ID = RegexValidator(
+    r"\Acom_[0-9a-f]{32}\Z", "This form is invalid. Reload the page and try again."
+)
 
 
 class CommentForm(forms.Form):
@@ -36,7 +38,7 @@ class CommentForm(forms.Form):
         label="Follow up on",
         required=False,
         widget=forms.DateInput(attrs={"type": "date"}),
-        help_text="Optional: when somebody is to look at this again.",
+        help_text="Optional. The date on which to review this again.",
     )
 
     def __init__(self, *args: Any, viewer: Viewer, **named: Any) -> None:
@@ -49,7 +51,7 @@ class CommentForm(forms.Form):
         if day is None:
             return None
         if day < timezone.localdate(timezone=self._zone):
-            raise ValidationError("Choose today or a later day.")
+            raise ValidationError("Choose today or a later date.")
         return datetime.combine(day, time(), tzinfo=self._zone)
 
 

@@ -60,7 +60,7 @@ class TestTheFrontPage:
     def test_does_not_take_it_for_calm_that_nobody_has_looked_at_the_provider(
         self, acme: Shop, finance: Person
     ) -> None:
-        told = "Merchants whose payments are not compared"
+        told = "Merchants whose provider reconciliation is overdue"
         long_ago = timezone.now() - timedelta(days=3)
         comparison = ProviderComparison.objects.create(
             merchant_id=acme.id, handler="stripe", compared_until=long_ago, due_at=timezone.now()
@@ -96,7 +96,7 @@ class TestTheSearch:
         missing = finance.see(f"/admin/orders/order/{order_id[:-1]}/", status=404)
 
         assert "of yours" not in missing
-        assert "no more than the first eight characters" in missing
+        assert "search for the first eight characters" in missing
         assert (
             order_id
             in finance.client.get(f"/admin/purchases/search/?q={order_id[:8]}", follow=True).text

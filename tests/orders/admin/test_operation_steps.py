@@ -53,7 +53,7 @@ class TestAnOperation:
 
         assert "The operation was marked as failed." in first.text
         assert second.status_code == 200
-        assert "nothing was done a second time" in second.text
+        assert "Nothing was done twice" in second.text
         assert (acme.orders()[0]["amount_refund_pending"], acme.orders()[0]["amount_refunded"]) == (
             0,
             0,

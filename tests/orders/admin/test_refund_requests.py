@@ -32,7 +32,7 @@ class TestARefundAboveTheLimit:
         limit(acme, 1000)
         request = asked_by(support, order_of(acme))
         assert stripe.summary(acme.account).refunds == 0
-        assert "Refunds that wait for a second person" in finance.see("/admin/")
+        assert "Refunds awaiting approval" in finance.see("/admin/")
 
         page_text = finance.do(step(request, "approve"))
 
@@ -93,7 +93,7 @@ class TestARefundAboveTheLimit:
 
         assert response.status_code == 403
         assert stripe.summary(acme.account).refunds == 0
-        assert "Somebody else of finance decides" in support.see(
+        assert "another member of finance must approve it" in support.see(
             f"/admin/orders/refundrequest/{request.id}/"
         )
 

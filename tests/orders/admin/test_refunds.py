@@ -67,8 +67,8 @@ class TestARefund:
         answers = [finance.send(page(order_id, "refund"), form) for _ in range(3)]
 
         assert stripe.summary(acme.account).refunds == 1
-        assert "nothing was done a second time" not in answers[0].text
-        assert all("nothing was done a second time" in one.text for one in answers[1:])
+        assert "Nothing was done twice" not in answers[0].text
+        assert all("Nothing was done twice" in one.text for one in answers[1:])
         assert acme.orders()[0]["amount_refunded"] == 1000
 
     def test_is_made_once_however_late_its_form_is_sent_again(
@@ -81,7 +81,7 @@ class TestARefund:
 
         again = finance.send(page(order_id, "refund"), form)
 
-        assert "nothing was done a second time" in again.text
+        assert "Nothing was done twice" in again.text
         assert stripe.summary(acme.account).refunds == 1
 
     def test_is_made_once_by_a_double_click(

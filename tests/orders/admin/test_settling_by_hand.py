@@ -277,7 +277,7 @@ class TestAVerdict:
         pages = [finance.send(path, form).text for _ in range(2)]
 
         assert all("was marked as succeeded" in page for page in pages)
-        assert "nothing was done a second time" in pages[1]
+        assert "Nothing was done twice" in pages[1]
         [order] = acme.orders(checkout_session_id=checkout)
         assert (order["payment"]["reference"], order["amount_captured"]) == (made, 3500)
         assert stripe.summary(acme.account).charges == 1

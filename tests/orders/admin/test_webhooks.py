@@ -68,7 +68,7 @@ class TestStaff:
     ) -> None:
         merchant, now = Merchant.objects.get(id=acme.id), timezone.now()
         an_endpoint(merchant=merchant, disabled_at=now, disabled_reason="merchant")
-        words = "Webhook endpoints that were disabled"
+        words = "Webhook endpoints disabled after failures"
         before = support.see("/admin/")
         gone = an_endpoint(merchant=merchant, disabled_at=now, disabled_reason="gone")
         after = support.see("/admin/")

@@ -182,7 +182,7 @@ class TestEveryPage:
             )
             if name in MANAGERS:
                 assert response.status_code == 403, name
-                refusal = b"You may look, and not act|This is for managers"
+                refusal = b"You may look, and not act|Only managers can do this"
                 assert re.search(refusal, response.content), name
             elif name not in OWN:
                 assert response.status_code == 405, name
@@ -249,7 +249,7 @@ class TestEveryPage:
         strict.cookies = client.cookies
         response = strict.post("/orders/keys/new", {"role": "merchant", "intent": "c" * 32})
         assert response.status_code == 403
-        assert b"This form is too old" in response.content
+        assert b"This form has expired" in response.content
 
 
 def pattern_of(name: str) -> str:
@@ -303,7 +303,7 @@ class TestAnError:
             404,
             "text/html; charset=utf-8",
         )
-        assert b"There is nothing here" in response.content
+        assert b"Page not found" in response.content
         assert b"copy the whole of it, or search for the buyer" in response.content
         assert response.headers["Request-Id"].encode() in response.content
 
@@ -315,7 +315,7 @@ class TestAnError:
         for cursor in ("x", "AAAA", "MjAyNi0xMi0wMSBh", "%00", "\u0000"):
             response = manager.get("/orders/", {"after": cursor})
             assert response.status_code == 400
-            assert b"This request cannot be read" in response.content
+            assert b"Invalid request" in response.content
 
     @pytest.mark.parametrize(
         ("error", "status", "words"),

@@ -32,7 +32,7 @@ class TestARefund:
     def test_is_for_managers(self, acme: Shop, stripe: SandboxControl) -> None:
         viewer, path = member_of(acme, "viewer"), f"/orders/{acme.bought()}/refund"
 
-        assert "This is for managers" in viewer.see(path, status=403)
+        assert "Only managers can do this" in viewer.see(path, status=403)
         assert viewer.send(path, {"intent": "0" * 32, "amount": "5"}).status_code == 403
         assert stripe.summary(acme.account).refunds == 0
 

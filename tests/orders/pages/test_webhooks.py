@@ -69,14 +69,14 @@ class TestANewEndpoint:
 
         page = post(manager, "/new", **form)
 
-        assert "That form had been sent before." in page
+        assert "That form was already submitted." in page
         assert not SECRET.search(page)
         assert endpoints.count() == 1
 
     def test_gets_the_events_that_were_chosen(self, acme: Shop, manager: Client) -> None:
         form = {"url": "https://shop.invalid/a", "endpoint_id": new_endpoint_id()}
 
-        assert "Choose one at the least." in post(manager, "/new", **form)
+        assert "Select at least one event." in post(manager, "/new", **form)
         post(manager, "/new", events=ALL[:1], **form)
 
         assert WebhookEndpoint.objects.get(merchant=acme.id).event_types == ALL[:1]
@@ -101,14 +101,14 @@ class TestAnEndpoint:
             page = post(manager, f"/{endpoint.id}/test")
 
         [received] = shop.received
-        assert "Not taken: 500" in page
+        assert "Failed: 500" in page
         assert "&lt;b&gt;no such table&lt;/b&gt;" in page
         for name in ("webhook-id", "webhook-timestamp", "webhook-signature"):
             assert received.headers[name] in page
         assert received.body.decode().replace('"', "&quot;") in page
-        assert "Next try" in page
+        assert "Next attempt" in page
         log = manager.get(f"/orders/webhooks/{endpoint.id}").text
-        assert "Your shop has taken no event here since" in log
+        assert "Deliveries have been failing since" in log
         assert log.count("500<div") > 1
 
     def test_has_a_log_of_many_pages(self, acme: Shop, manager: Client) -> None:
@@ -138,7 +138,7 @@ class TestAnEndpoint:
 
         first, second = shop.received
         assert first.headers["webhook-id"] == second.headers["webhook-id"]
-        assert page.count("Taken: 204") == 2
+        assert page.count("Delivered: 204") == 2
         [line] = acme.mutations(mutation_type="redeliver_webhooks")
         assert line["actor"].endswith("@pages")
 
@@ -187,7 +187,7 @@ class TestAnEndpoint:
         form = member_of(acme, "manager").opens(f"/orders/webhooks/{endpoint.id}/delete")
 
         assert "The endpoint is deleted" in form.send().text
-        assert "had been deleted before" in form.send().text
+        assert "was already deleted" in form.send().text
         assert manager.get(f"/orders/webhooks/{endpoint.id}").status_code == 404
 
 
@@ -213,7 +213,7 @@ class TestRotating:
 
         page = post(manager, f"/{endpoint.id}/secret", replaces="0" * 32)
 
-        assert "That form is too old" in page
+        assert "The secret has changed since you opened that form" in page
         assert not SECRET.search(page)
         assert len(WebhookEndpoint.objects.get(id=endpoint.id).secrets_at(timezone.now())) == 1
 
@@ -225,21 +225,21 @@ class TestADisabledEndpoint:
             endpoint = endpoint_of(acme, url=shop.url)
             post(manager, f"/{endpoint.id}/test")
         for client in (manager, viewer):
-            assert "Your shop gets no events at" in client.get("/orders/").text
+            assert "No events are being sent to" in client.get("/orders/").text
         page = manager.get(f"/orders/webhooks/{endpoint.id}").text
-        assert "It answered 410 Gone" in page
-        assert "then press Enable" in page
+        assert "It returned 410 Gone" in page
+        assert "then select Enable" in page
         assert "A manager can enable it." in viewer.get(f"/orders/webhooks/{endpoint.id}").text
 
         enabled = post(manager, f"/{endpoint.id}/enable")
 
         assert "The endpoint is enabled." in enabled
-        assert "Your shop gets no events at" not in manager.get("/orders/").text
+        assert "No events are being sent to" not in manager.get("/orders/").text
 
     def test_by_a_manager_is_told_on_its_own_page_only(self, acme: Shop, manager: Client) -> None:
         endpoint = endpoint_of(acme)
 
         page = post(manager, f"/{endpoint.id}/disable")
 
-        assert "Somebody of the merchant&#x27;s disabled it." in page
-        assert "Your shop gets no events at" not in manager.get("/orders/").text
+        assert "A member of the merchant&#x27;s team disabled it." in page
+        assert "No events are being sent to" not in manager.get("/orders/").text

@@ -154,7 +154,7 @@ class TestALostPurchaseThatNobodyAsksForAgain:
         assert page in finance.see("/admin/anomalies/?kind=orphan_charge")
         assert "Charged without an order: 35.00" in finance.see(f"/admin/purchases/{checkout}/")
 
-        assert "The order was made." in finance.do(f"{page}order/")
+        assert "The order was created." in finance.do(f"{page}order/")
 
         [made] = acme.orders(checkout_session_id=checkout)
         assert made["order_id"] == order["order_id"]

@@ -73,6 +73,6 @@ class TestWhatHappened:
         purchase = what_happened(text, merchant_id=acme.id)
 
         assert not purchase.is_known
-        assert "money may have moved under another name" in purchase.sentences[-1]
+        assert "money may have moved under a different ID" in purchase.sentences[-1]
         is_a_key = text == "never-seen"
         assert is_a_key == any("idempotency key" in sentence for sentence in purchase.sentences)

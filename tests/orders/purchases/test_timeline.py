@@ -57,7 +57,7 @@ class TestATimeline:
         assert "Stripe reported payment_intent.succeeded" in titles
         assert "Event sync.order.created" in titles
         again = next(one for one in entries if one.title == "Request repeated")
-        assert (again.detail[:15], again.reference) == ("Same as before:", key)
+        assert (again.detail[:15], again.reference) == ("A retry:", key)
         reply = next(one for one in entries if one.title == "35.00 USD paid")
         assert reply.data["handler_response"]["reference"] == order.payment_reference
         assert reply.request_id

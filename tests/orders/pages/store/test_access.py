@@ -34,7 +34,7 @@ def test_a_viewer_reads_every_list_and_changes_nothing(acme):
         assert not [url for url in forms if f'"{url}"' in page]
         assert viewer.send(f"{BASE}/{tab}", FORM).status_code == 405
     for url in forms:
-        assert "This is for managers" in viewer.see(url, status=403)
+        assert "Only managers can do this" in viewer.see(url, status=403)
         assert viewer.send(url, FORM).status_code == 403
     assert audit_entries(acme) == before
 

@@ -15,7 +15,7 @@ from tests.threads import at_once
 
 REFUNDS = "/v1/refunds"
 OFFERED = re.compile(r">([^<>]+)</(?:a|span)>")
-TWICE = "nothing was done a second time"
+TWICE = "Nothing was done twice"
 
 
 class TestARefund:
@@ -131,7 +131,7 @@ class TestARefund:
 
         page = desk.person.do(desk.path(order_id, "refund"), reason="Late")
 
-        assert "The payment provider refused it:" in page
+        assert "The payment provider declined it:" in page
         assert acme.order(order_id)["amount_refund_pending"] == 0
 
     def test_names_who_asked_and_why(self, acme: Shop, stripe: SandboxControl, desk: Desk) -> None:

@@ -65,7 +65,7 @@ class TestAComment:
         response = person.send(path, form)
 
         assert response.status_code == 422
-        assert "Choose today or a later day." in response.text
+        assert "Choose today or a later date." in response.text
         assert "Ask the bank</textarea>" in response.text
 
     def test_is_not_shown_to_the_other_side(self, acme: Shop, face: Face) -> None:

@@ -75,7 +75,7 @@ def test_a_viewer_sees_every_page_and_cannot_act(acme):
     before = audit_entries(acme)
     for name, url in pages.items():
         if name in ACTIONS:
-            assert "This is for managers" in viewer.see(url, status=403)
+            assert "Only managers can do this" in viewer.see(url, status=403)
             assert viewer.send(url, FORM).status_code == 403, name
         else:
             page = viewer.see(url)

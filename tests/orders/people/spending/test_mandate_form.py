@@ -71,7 +71,7 @@ class TestCreate:
         assert mandate["created_by"] == manager.actor
         assert first.request["PATH_INFO"] == f"{BASE}/mandates/{mandate['id']}"
         assert "Expires 10 Jul 2097, 09:00:00 CEST" in text(first.text)
-        assert "nothing was done a second time" in second.text
+        assert "Nothing was done twice" in second.text
 
     @pytest.mark.parametrize(
         ("currency", "typed", "amount"), [("jpy", "2500", 2500), ("kwd", "12.345", 12345)]

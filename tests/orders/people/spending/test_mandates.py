@@ -129,7 +129,7 @@ class TestStop:
 
         assert read_mandate(acme, mandate)["status"] == status
         assert f"The mandate is {status}." in first.text
-        assert "nothing was done a second time" in second.text
+        assert "Nothing was done twice" in second.text
         for page in (first.text, second.text):
             for name, pattern in {
                 "cancelled": "Cancelled: 1 .*Queued .* Cancelled 33.00 USD",
