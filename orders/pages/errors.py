@@ -106,8 +106,8 @@ def failed(request: HttpRequest) -> HttpResponse:
             [
                 "The database is unavailable. Try again in a minute.",
                 (
-                    "If you had just submitted a form, it was saved completely or not at all. You can"
-                    " safely submit the same form again."
+                    "If you had just submitted a form, it was saved completely or not at all."
+                    " You can safely submit the same form again."
                 ),
             ],
             request_id=_id_of(request),
