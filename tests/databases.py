@@ -19,6 +19,7 @@ from django.db.backends.postgresql.base import DatabaseWrapper
 from psycopg import sql
 
 from idempotency import timeline
+from orders.search import similar_names
 from sarvex.dev.servers import CHECKOUT
 
 TEMPLATE = "sarvex_template"
@@ -77,10 +78,12 @@ def own_database(name: str) -> Iterator[str]:
     """Let this process work in a new migrated database until the block ends; yield its URL."""
     copy_database(name)
     before = django_connection.settings_dict["NAME"]
+    _forget_names()
     _connect_to(name)
     try:
         yield database_url_of(name)
     finally:
+        _forget_names()
         _connect_to(str(before))
         drop_database(name)
 
@@ -137,6 +140,12 @@ def take_over() -> None:
         connection.execute(path.format(sql.Identifier(name)))
     _connect_to(name)
     timeline.forget()
+
+
+def _forget_names() -> None:
+    """This process remembers which names it has indexed, but the next database lacks them."""
+    similar_names._note_name.cache_clear()
+    similar_names._note_word.cache_clear()
 
 
 def _connect_to(name: str) -> None:

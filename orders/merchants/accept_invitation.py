@@ -10,7 +10,7 @@ from django.db import IntegrityError, transaction
 from django.utils.text import slugify
 
 from orders.merchants.accounts import accounts_using, actor_for
-from orders.merchants.invitations import audit
+from orders.merchants.invitations import audit, revoke_pending
 from orders.merchants.lookup import find_merchant
 from orders.merchants.users import is_valid_username
 from orders.models import Invitation, Member
@@ -53,3 +53,7 @@ def accept_invitation(invitation: Invitation, user: User, *, now: datetime) -> N
     invitation.status = Invitation.Status.ACCEPTED
     invitation.save(update_fields=["status"])
     audit(invitation, "accept_invitation", actor=actor_for(user), now=now)
+    if invitation.role == Member.Role.MANAGER:
+        # From now on only managers add people, so staff's other links must stop working.
+        spare = invitation.merchant.invitations.filter(invited_by__startswith="staff:")
+        revoke_pending(spare, actor=actor_for(user), now=now)

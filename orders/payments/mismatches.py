@@ -75,9 +75,18 @@ def record_payment(
 ) -> ErrorCharge | None:
     """Record a payment made in error for a charge that has not succeeded."""
     operation = locks.operation(operation_id)
-    if operation.status != Operation.Status.SUCCEEDED:
+    if operation.status != Operation.Status.SUCCEEDED and not _hides_another(operation, payment):
         write([operation, *note_payment(operation, payment, now=now or database_now())])
     return error_charge_of(operation)
+
+
+def _hides_another(operation: Operation, payment: ProviderPayment) -> bool:
+    """Whether the charge has a different payment in error that the buyer still has to get back."""
+    if operation.contradicted_by and operation.contradiction_ended_at is None:
+        return payment.reference != operation.contradicted_by
+    charge = error_charge_of(operation)
+    is_owed = charge is not None and not charge.is_returned
+    return is_owed and payment.reference != (operation.reference or payment.reference)
 
 
 def _note(operation: Operation, charge: ErrorCharge, *, now: datetime) -> Rows:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from orders.clock import database_now
 from orders.core.dashboards import dashboard_name
+from orders.core.error_charges import error_charge_of
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.handlers.base import NO_SUCH_ID, PROVIDER, Outcome, Result
@@ -73,6 +74,13 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
         return ProviderSaysOtherwise(
             f"The provider has this payout as {operation.reference}, and it cannot be read right"
             " now. Try again later.",
+            violations=["The outcome at the provider is not known."],
+        )
+    charge = error_charge_of(operation)
+    if verdict == FAILED and is_unread and charge is not None and not charge.is_returned:
+        return ProviderSaysOtherwise(
+            f"{charge.summary} when it was last read, and the provider cannot be reached now."
+            " Try again later.",
             violations=["The outcome at the provider is not known."],
         )
     if reason := _why_to_wait(operation, verdict, outcome):

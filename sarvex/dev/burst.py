@@ -106,7 +106,7 @@ class Api:
         """Send a request that has an idempotency key, and repeat it while Sarvex is busy."""
         answer = self.ask("POST", path, body, headers)
         for _ in range(RETRIES):
-            if answer.code not in BUSY:
+            if answer.status and answer.code not in BUSY:
                 break
             time.sleep(1)
             answer = self.ask("POST", path, body, headers)

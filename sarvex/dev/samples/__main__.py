@@ -11,6 +11,7 @@ from pathlib import Path
 import django
 
 from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.world import Settings
 from sarvex.dev import demo
 from sarvex.dev.burst import Api, Failed
 from sarvex.dev.console import say
@@ -39,10 +40,13 @@ def main() -> None:
     )
     say(f"seeding {len(STORIES)} sample purchases through the API")
     try:
+        clients.sandbox.settings(refund_settles_after_ms=None)  # one sample stays pending
         _seed(clients, home, known)
     except (Failed, SandboxRefused) as failure:
         say(f"skipping the remaining sample purchases: {failure}")
         return
+    finally:
+        clients.sandbox.settings(refund_settles_after_ms=Settings().refund_settles_after_ms)
     known.has_samples = True
     demo.write(home, known)
     say(f"seeded {len(STORIES)} sample purchases in {time.monotonic() - began:.1f} s")

@@ -19,6 +19,8 @@ from tests.orders.merchants.test_set_merchant import told
 from tests.people import member_of
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.usefixtures("alone")
+
 BUYER = {"email": "bo@example.com", "name": "Bo"}
 NUMBER = {"merchant_order_id": "W-1047"}
 

@@ -103,6 +103,24 @@ def stranger():
 
 
 class TestANewMerchant:
+    def test_staffs_other_invitations_end_when_a_manager_joins(self, acme):
+        mistyped, right = (
+            invitations.invite(
+                merchant_id=acme.id,
+                invitee=invitations.Invitee(email=an_email(), role="manager", intent=intent()),
+                actor="staff:fin",
+                now=timezone.now(),
+            )
+            for _ in range(2)
+        )
+
+        for issued in (right, mistyped):
+            Client().post(link_in(issued.url), CHOSEN)
+
+        assert [member.user.email for member in active_managers(acme.id)] == [
+            right.invitation.email
+        ]
+
     def test_is_created_once_and_its_manager_joins_by_email(self, mails):  # noqa: F811
         support, form = staff_of("support"), merchant_form()
         support.see(NEW_MERCHANT)

@@ -12,8 +12,9 @@ from django.db.migrations.loader import MigrationLoader
 
 from orders.clock import database_now
 from orders.core.error_charges import ErrorCharge
+from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import mismatches, reconcile
 from orders.payments.settle import settle
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_settling_by_hand import FINDING, settle_page
@@ -128,12 +129,30 @@ class TestAWrongAmount:
         outage = stripe.fault(
             "error_before", account=acme.account, method="GET", status=500, times=None
         )
+        assert "the provider cannot be reached now" in staff_of("finance").see(
+            settle_page(operation)
+        )
+        assert Operation.objects.get(id=operation["id"]).status == "indeterminate"
+        # An earlier release did not record the amount, so nothing stops staff.
+        Operation.objects.filter(id=operation["id"]).update(
+            mismatch_amount=None, mismatch_currency="", mismatch_status="", mismatch_refunded=0
+        )
         mark_failed(operation)
         stripe.clear_faults(outage)
 
         acme.hear_all(stripe, "charge.refunded")
 
         assert status(acme, checkout).startswith(f"{REFUNDED}.")
+
+    def test_is_not_hidden_by_the_refund_of_another_payment(self, acme, stripe):
+        checkout, operation = overcharged(acme)
+        _, other = overcharged(acme)
+        stripe.dashboard_refund(other["reference"], account=acme.account)
+        handler = handler_for("stripe", Operation.objects.get(id=other["id"]).merchant)
+
+        mismatches.record_payment(operation["id"], handler.read_payment(other["reference"]))
+
+        assert status(acme, checkout).startswith("Charged 89.00 USD in error, not refunded yet.")
 
     def test_of_an_earlier_release_is_backfilled(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, operation = overcharged(acme)

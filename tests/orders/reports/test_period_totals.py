@@ -142,7 +142,8 @@ class TestTheReconciliation:
     def test_agrees_with_the_export_and_names_pending_sums(self, acme, stripe):
         bounced, outside, disputed, won, asked = (acme.bought() for _ in range(5))
         acme.ask(acme.bought(capture="manual"), "capture", {"amount": 2000})
-        acme.ask(acme.bought("pm_card_pendingRefund"), "refund", {"amount": 300})
+        pending = acme.ask(acme.bought("pm_card_pendingRefund"), "refund", {"amount": 300})
+        stripe.end_refund(pending.json()["reference"], "pending")  # stops the simulator's timer
         acme.bought(capture="manual")
         stripe.end_refund(acme.ask(bounced, "refund").json()["reference"], "failed")
         stripe.dashboard_refund(payment_of(acme, outside), 500, account=acme.account)

@@ -11,6 +11,7 @@ from orders.sandbox.client import SandboxControl
 from orders.search.labels import spoken_amounts, without_id_label, without_titles
 from orders.search.phones import split_phone
 from orders.search.search import matching, search
+from orders.search.similar_names import write_names
 from orders.search_words import vector
 from tests.orders.search.test_search import found
 from tests.shop import Shop, new_key
@@ -116,6 +117,7 @@ def test_finds_an_order_by_what_its_buyer_says(
         trace_reference="AB654321",
     )
     order = Order.objects.get(id=order_id)
+    write_names()
 
     for text in (
         *("07700 900123", "tel: 07700900123", "Smith 07700 900123", "Mrs Smith", "Mrs Smtih"),
