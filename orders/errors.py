@@ -120,6 +120,12 @@ class ProblemDocument(Document):
     expected_amount_refunded: Annotated[int, "For `amount_changed`: the expected amount."] = (
         OPTIONAL
     )
+    amount_refunded_offline: Annotated[
+        int, "For `amount_changed`: the actual amount paid another way."
+    ] = OPTIONAL
+    expected_amount_refunded_offline: Annotated[
+        int, "For `amount_changed`: the expected amount paid another way."
+    ] = OPTIONAL
 
 
 class Refusal(Exception):

@@ -329,6 +329,7 @@ class RefundInput(Members):
     currency = Currency(required=False)
     reason = Text(required=False, most=500)
     expected_amount_refunded = Amount(required=False)
+    expected_amount_refunded_offline = Amount(required=False)
 
 
 class WebhookEndpointInput(Members):

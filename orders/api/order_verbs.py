@@ -182,6 +182,7 @@ class RefundOrder(OrderVerb):
             amount=fields.get("amount"),
             reason=fields.get("reason", ""),
             expected_amount_refunded=fields.get("expected_amount_refunded"),
+            expected_amount_refunded_offline=fields.get("expected_amount_refunded_offline"),
             respond_async=request.respond_async,
             now=request.now,
         )

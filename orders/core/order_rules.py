@@ -209,6 +209,25 @@ def refuse_other_refunded(
     )
 
 
+def refuse_other_refunded_offline(order: Order, expected: int) -> None:
+    """Raise `AmountRefundedChanged` when the caller has seen another amount paid another way."""
+    actual = order.amount_refunded_offline
+    if expected == actual:
+        return
+    money, other = (format_amount(amount, order.currency) for amount in (actual, expected))
+    violation = f"{money} has been paid to the buyer another way, not {other}."
+    raise AmountRefundedChanged(
+        f"{violation} Nothing was refunded by this request. If more is owed, send the current"
+        " amount as expected_amount_refunded_offline.",
+        order=order,
+        preconditions=[{"name": "amount_as_expected", "passed": False}],
+        violations=[violation],
+        amount_refunded=order.amount_refunded,
+        amount_refunded_offline=actual,
+        expected_amount_refunded_offline=expected,
+    )
+
+
 def _refuse_while_unknown(order: Order) -> None:
     operation = _under_way(order, Operation.Type.REFUND)
     money = format_amount(order.amount_refund_pending, order.currency)

@@ -115,5 +115,6 @@ class PurchaseFacts:
     is_under_review: bool = False  # its dispute awaits no response from the merchant
     refund_failure: str = ""  # why the latest failed refund failed, as a sentence
     amount_refunded_offline: int = 0
+    has_refund_after_offline: bool = False  # a late or dashboard refund followed that payment
     release: Release = Release.VOIDED
     has_unconfirmed_refund: bool = False  # staff released one that may still complete

@@ -18,7 +18,7 @@ from zoneinfo import ZoneInfo
 
 from orders.core import purchase_words as words
 from orders.core.purchase_signs import NOTHING_TAKEN, PurchaseFacts, Sign
-from orders.core.purchase_warnings import warnings_of
+from orders.core.purchase_warnings import may_be_paid_twice, warnings_of
 from orders.core.purchase_words import Words
 
 UTC = ZoneInfo("UTC")
@@ -119,6 +119,8 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         text = text._replace(headline=f"{facts.duplicate} {text.headline}", advice=advice)
     elif facts.duplicate:
         text = text._replace(advice=f"{text.advice} {facts.duplicate}".strip())
+    if may_be_paid_twice(facts):
+        telling = telling._replace(tone="bad")
     return PurchaseState(
         code=sign.value,
         word=text.word,

@@ -46,9 +46,22 @@ def top_up(provider: str, money: str) -> str:
     return f"Top up your {provider} balance: the refund of {money} is held until it is covered."
 
 
+def may_be_paid_twice(facts: PurchaseFacts) -> bool:
+    """Whether a refund may have repeated what the buyer was paid another way."""
+    offline = facts.amount_refunded_offline
+    returned = facts.amount_refunded + facts.amount_refund_pending + offline
+    return offline > 0 and (facts.has_refund_after_offline or returned > facts.amount_captured)
+
+
 def warnings_of(facts: PurchaseFacts) -> list[str]:
     """Return the warnings that precede the advice of a purchase's state."""
     warnings = []
+    if may_be_paid_twice(facts):
+        money = format_amount(facts.amount_refunded_offline, facts.currency)
+        warnings.append(
+            f"The buyer may have been paid twice: {money} was paid another way, and"
+            f" {facts.provider} also reports a refund. Compare them in the order's history."
+        )
     if facts.amount_unfunded:
         money = format_amount(facts.amount_unfunded, facts.currency)
         warnings.append(top_up(facts.provider, money))

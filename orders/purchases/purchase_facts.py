@@ -17,7 +17,7 @@ from typing import Any, TypeVar
 from zoneinfo import ZoneInfo
 
 from django.db import connection
-from django.db.models import BooleanField, Case, ExpressionWrapper, Q, Sum, When
+from django.db.models import BooleanField, Case, ExpressionWrapper, F, Q, Sum, When
 
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.core.dashboards import dashboard_name
@@ -121,6 +121,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     unfunded = amounts_unfunded(
         [row.id for row in rows if row.amount_refund_pending or row.amount_refunded_externally]
     )
+    repeated = _refunded_after_offline([row.id for row in rows if row.amount_refunded_offline])
     facts = {}
     for row in rows:
         charges = [each for each in strays[row.checkout_id] if each.contradicted_by]
@@ -142,6 +143,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
             is_under_review=dispute is not None and dispute.is_under_review,
             refund_failure=failures.get(row.id, ""),
             amount_refunded_offline=row.amount_refunded_offline,
+            has_refund_after_offline=row.id in repeated,
             release=_release(operations[row.id]),
             dashboard=dashboard_name(row.payment_handler),
             capture_due_at=authorised.get(row.id),
@@ -315,6 +317,20 @@ def _requests(order_ids: list[str]) -> dict[str, int]:
         return {}
     rows = RefundRequest.objects.filter(order__in=order_ids, status=RefundRequest.Status.WAITING)
     return dict(rows.values_list("order_id", "amount"))
+
+
+def _refunded_after_offline(order_ids: list[str]) -> set[str]:
+    """Return the orders with a late or dashboard refund found after a payment made another way."""
+    if not order_ids:
+        return set()
+    refunds = ExternalMovement.objects.filter(
+        order__in=order_ids,
+        kind=ExternalMovement.Kind.REFUND,
+        status__in=ExternalMovement.COUNTED,
+        amount__gt=0,
+        order__offline_refunds__created_at__lte=F("created_at"),
+    )
+    return set(refunds.values_list("order_id", flat=True))
 
 
 def _pending_elsewhere(order_ids: list[str]) -> dict[str, int]:

@@ -11,6 +11,7 @@ from orders.core.order_rules import (
     InvalidTransition,
     amount_to_refund,
     refuse_other_refunded,
+    refuse_other_refunded_offline,
 )
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order
@@ -29,6 +30,7 @@ def refund_order(
     reason: str,
     expected_amount_refunded: int | None,
     expected_amount_refund_pending: int | None = None,
+    expected_amount_refunded_offline: int | None = None,
     respond_async: bool = False,
     now: datetime,
 ) -> Answer:
@@ -38,7 +40,8 @@ def refund_order(
     amount is held from the moment it is accepted until its outcome is known, so that refunds that
     are under way can never come to more than was captured. `reason` is free text, or one of the
     provider's codes, and empty for none. The expected amounts are what the caller has seen sent
-    back, and held by refunds that had not ended; None where it does not mind.
+    back, and held by refunds that had not ended; None where it does not mind. A caller that
+    expects either of them, and states no amount paid another way, expects that to be zero.
 
     Raises:
         InvalidTransition: nothing was captured.
@@ -47,12 +50,16 @@ def refund_order(
         OperationInProgress: all that is left is held by a refund that is under way.
         NotFound, KeyReused, RequestInProgress
     """
+    expected_offline = expected_amount_refunded_offline
+    if expected_amount_refunded is not None or expected_amount_refund_pending is not None:
+        expected_offline = expected_offline or 0
     refund = Refund(
         hold=partial(
             hold_refund,
             amount=amount,
             expected=expected_amount_refunded,
             expected_pending=expected_amount_refund_pending,
+            expected_offline=expected_offline,
             now=now,
         ),
         request={"reason": reason} if reason else {},
@@ -69,6 +76,7 @@ def hold_refund(
     amount: int | None,
     expected: int | None,
     expected_pending: int | None = None,
+    expected_offline: int | None = None,
     now: datetime,
 ) -> tuple[int, Rows]:
     """Hold what is to be sent back of the locked order; return it, and what else is to be written.
@@ -90,6 +98,8 @@ def hold_refund(
         if earlier:
             _refuse_if_made_elsewhere(order, earlier)
         refuse_other_refunded(order, expected, expected_pending=expected_pending)
+        if expected_offline is not None:
+            refuse_other_refunded_offline(order, expected_offline)
         # The same request to the provider on every try: "all that is left" is what it first was.
         held_amount = amount_to_refund(order, earlier.amount if earlier else amount)
     order.amount_refund_pending += held_amount

@@ -46,6 +46,7 @@ ORDER_COLUMNS = {
     "item_skus": "item_skus",
     "item_quantity": "item_quantity",
     "created_at_local": "created_at",
+    "amount_refunded_offline": "amount_refunded_offline",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",

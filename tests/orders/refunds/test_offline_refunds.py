@@ -6,6 +6,7 @@ from orders.models import OfflineRefund
 from orders.sandbox.client import SandboxControl
 from tests.orders.people.purchases.test_refunds_owed import assert_owes, fail, refund
 from tests.orders.people.states import is_listed, purchase
+from tests.orders.people.test_exports import lines
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 
@@ -85,3 +86,48 @@ class TestPaidAnotherWay:
 
         assert acme.ask(order_id, "refund", {"amount": 1000}, key=key).status == 409
         assert stripe.summary(acme.account).refunds == 0
+
+
+def paid_another_way(shop: Shop, stripe: SandboxControl) -> str:
+    """Return an order of 35.00 USD whose failed refund of 10.00 USD was paid by transfer."""
+    order_id = shop.bought()
+    fail(shop, stripe, refund(shop, order_id, 1000))
+    member_of(shop, "manager").do(path_of(order_id), note=NOTE)
+    return order_id
+
+
+class TestAfterPayingAnotherWay:
+    def test_a_guarded_refund_must_expect_the_payment(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
+        order_id = paid_another_way(acme, stripe)
+        body = {"amount": 1000, "expected_amount_refunded": 0}
+
+        for stale in (body, {"amount": 1000, "expected_amount_refunded_offline": 0}):
+            response = acme.ask(order_id, "refund", stale)
+            assert response.status == 409
+            assert response.json()["amount_refunded_offline"] == 1000
+            assert response.json()["expected_amount_refunded_offline"] == 0
+        assert acme.order(order_id)["amount_refunded"] == 0
+
+        current = {**body, "expected_amount_refunded_offline": 1000}
+        assert acme.ask(order_id, "refund", current).status == 200
+        member_of(acme, "manager").do(f"/orders/{order_id}/refund", amount="5.00")
+        assert acme.order(order_id)["amount_refunded"] == 1500
+        assert "paid twice" not in purchase(acme, order_id)["status_advice"]
+
+    def test_a_dashboard_refund_brings_a_warning(self, acme: Shop, stripe: SandboxControl) -> None:
+        order_id = paid_another_way(acme, stripe)
+
+        acme.refund_at_the_desk(stripe, order_id, 1000)
+        acme.hear_all(stripe, "refund.created")
+
+        page = member_of(acme, "manager").see(f"/orders/{order_id}")
+        assert "The buyer may have been paid twice: 10.00 USD was paid another way" in page
+
+    def test_the_orders_export_ends_with_it(self, acme: Shop, stripe: SandboxControl) -> None:
+        paid_another_way(acme, stripe)
+
+        [row] = lines(member_of(acme, "manager").client.post("/orders/export"))
+
+        assert list(row.items())[-1] == ("amount_refunded_offline", "10.00")
