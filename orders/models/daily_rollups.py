@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from django.db import models
+from django.db import connection, models, transaction
 
 from orders.models.merchants import Merchant
 
@@ -53,5 +53,22 @@ class DailyRollup(models.Model):
 
     @classmethod
     def invalidate(cls, merchant_id: str, source: str, since: datetime) -> None:
-        """Delete the sums that a row added or changed at `since` makes stale."""
-        cls.objects.filter(merchant=merchant_id, source=source, ends_at__gt=since).delete()
+        """Delete the sums that a row added or changed at `since` makes stale.
+
+        The lock is shared, so this waits only for one batch of sums, which locks no order.
+        """
+        with transaction.atomic(savepoint=False):
+            _lock("pg_advisory_xact_lock_shared", merchant_id, source)
+            cls.objects.filter(merchant=merchant_id, source=source, ends_at__gt=since).delete()
+
+    @classmethod
+    def try_lock(cls, merchant_id: str, source: str) -> bool:
+        """Keep other writers out until the transaction ends; False if one is at work."""
+        return _lock("pg_try_advisory_xact_lock", merchant_id, source)
+
+
+def _lock(function: str, merchant_id: str, source: str) -> bool:
+    with connection.cursor() as cursor:
+        name = f"rollups:{merchant_id}:{source}"
+        cursor.execute(f"SELECT {function}(hashtextextended(%s, 0))", [name])
+        return bool(cursor.fetchone()[0])

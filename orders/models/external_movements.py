@@ -70,6 +70,8 @@ class ExternalMovement(models.Model):
     answer_due_at = models.DateTimeField(null=True)
     # When a refund was made, by the provider's clock; `created_at` is when Sarvex learnt of it.
     made_at = models.DateTimeField(null=True)
+    # When Sarvex first saw that a dispute had taken the money.
+    withdrawn_at = models.DateTimeField(null=True)
     # The provider's code or text for a failed refund.
     failure_reason = models.CharField(max_length=100, blank=True, default="", db_default="")
     # An undecided dispute awaits no response from the merchant.

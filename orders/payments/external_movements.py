@@ -19,6 +19,7 @@ from orders.payments import balance
 
 log = structlog.get_logger(__name__)
 MOVED_NOTHING = (Operation.Status.FAILED, Operation.Status.CANCELLED)
+WITHDRAWN = (ExternalMovement.Status.OPEN, ExternalMovement.Status.LOST)
 DETAILS = (
     "trace_reference",
     "answer_due_at",
@@ -62,6 +63,7 @@ def apply_external(
     counted_before = bool(from_status) and movement.counts
     if is_let_go:
         movement.operation = None
+    _note_withdrawal(movement, from_status, reversal.status, now=origin.now)
     movement.amount, movement.currency = reversal.amount, reversal.currency
     movement.status, movement.updated_at = reversal.status, origin.now
     if is_first_seen_failed:
@@ -95,6 +97,15 @@ def apply_dispute_terms(order: Order, reversals: Iterable[Reversal], *, origin: 
         return []
     order.dispute_allows_refund = allows_refund
     return events.order_updated(order, origin=origin)
+
+
+def _note_withdrawal(movement: ExternalMovement, before: str, after: str, *, now: datetime) -> None:
+    if movement.withdrawn_at is not None:
+        return
+    if before in WITHDRAWN:  # written by the previous release
+        movement.withdrawn_at = movement.updated_at
+    elif after in WITHDRAWN:
+        movement.withdrawn_at = now
 
 
 def _first_event_at(movement: ExternalMovement) -> datetime | None:

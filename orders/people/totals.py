@@ -159,7 +159,8 @@ def _currency_totals(
         rows=[
             (_date(day), amounts.payments, _cells(amounts, currency))
             for day, amounts in reversed(sums.days.items())
-            if replace(amounts, authorised=0, pending_payments=0, pending_refunds=0) != Amounts()
+            if replace(amounts, authorised=0, pending_payments=0, pending_refunds=0)
+            != Amounts(fees_complete=amounts.fees_complete)
         ],
         fees_complete=total.fees_complete,
         pending=[
@@ -178,11 +179,13 @@ def _currency_totals(
 def _cells(amounts: Amounts, currency: str) -> list[str]:
     """Return the text under each of `COLUMNS`."""
     are_payouts_known = amounts.fees is not None or amounts.payouts
+    payouts = format_amount(amounts.payouts, currency)
+    payouts += "" if amounts.fees_complete else " so far"
     return [
         *(format_amount(getattr(amounts, name), currency) for name in MEASURES),
         fees_text(amounts, currency),
         format_amount(amounts.net, currency),
-        format_amount(amounts.payouts, currency) if are_payouts_known else NOT_REPORTED,
+        payouts if are_payouts_known else NOT_REPORTED,
     ]
 
 

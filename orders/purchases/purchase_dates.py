@@ -93,6 +93,7 @@ class DateFilter:
 
 def dated_disputes() -> QuerySet[ExternalMovement]:
     """Return the disputes that took money, with when they did as `at`. An inquiry takes none."""
+    # The audit log is pruned. It dates only rows that the previous release wrote after migrating.
     withdrawals = MutationAttempt.objects.filter(
         order_id=OuterRef("order_id"),
         mutation_type="external_dispute",
@@ -102,7 +103,7 @@ def dated_disputes() -> QuerySet[ExternalMovement]:
     first = own.filter(dispute=OuterRef("reference")).order_by("attempted_at")
     disputes = ExternalMovement.objects.filter(
         kind=ExternalMovement.Kind.DISPUTE, amount__gt=0
-    ).annotate(opened_at=Subquery(first.values("attempted_at")[:1]))
+    ).annotate(opened_at=Coalesce("withdrawn_at", Subquery(first.values("attempted_at")[:1])))
     took_money = Q(status__in=[External.OPEN, External.LOST]) | Q(opened_at__isnull=False)
     return disputes.filter(took_money).annotate(at=Coalesce("opened_at", "created_at"))
 

@@ -12,11 +12,9 @@ from datetime import date, datetime, timedelta
 from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
-from django.db.models import Count, F, Max, OuterRef, Q, QuerySet, Subquery, Sum, Value
-from django.db.models.fields.json import KT
+from django.db.models import Count, F, Max, Q, QuerySet, Sum, Value
 from django.db.models.functions import Coalesce, TruncDate
 
-from audit.models import MutationAttempt
 from orders.base.inline import Inline
 from orders.models import (
     BalanceTransaction,
@@ -27,6 +25,7 @@ from orders.models import (
     Order,
 )
 from orders.models.orders import CAPTURE_FAILED
+from orders.purchases.purchase_dates import dated_disputes
 from orders.reports.totals import start_of_day
 
 Status, External = Operation.Status, ExternalMovement.Status
@@ -105,19 +104,7 @@ def external_refunds(merchant_id: str) -> QuerySet[Any]:
 
 
 def _disputes(merchant_id: str) -> QuerySet[ExternalMovement]:
-    """Return the disputes that took money, with when they did. An inquiry takes none."""
-    withdrawals = MutationAttempt.objects.filter(
-        order_id=OuterRef("order_id"),
-        mutation_type="external_dispute",
-        to_status__in=[External.OPEN, External.LOST],
-    ).exclude(order_id=Inline(""))
-    own = withdrawals.annotate(dispute=KT("handler_response__reference"))
-    first = own.filter(dispute=OuterRef("reference")).order_by("attempted_at")
-    disputes = ExternalMovement.objects.filter(
-        merchant=merchant_id, kind=ExternalMovement.Kind.DISPUTE, amount__gt=0
-    ).annotate(opened_at=Subquery(first.values("attempted_at")[:1]))
-    took_money = Q(status__in=[External.OPEN, External.LOST]) | Q(opened_at__isnull=False)
-    return disputes.filter(took_money).annotate(at=Coalesce("opened_at", "created_at"))
+    return dated_disputes().filter(merchant=merchant_id)
 
 
 CHARGE, REFUND, DISPUTE = Value("charge"), Value("refund"), Value("dispute")

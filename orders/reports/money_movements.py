@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 from copy import copy
-from datetime import datetime
+from datetime import datetime, timedelta
 
 from django.conf import settings
 from django.db.models import F, Min, Q, QuerySet
@@ -16,7 +16,12 @@ from django.utils.module_loading import import_string
 
 from orders.handlers.balance import PAYOUT_REVERSAL
 from orders.handlers.defaults import implements
-from orders.handlers.registry import for_configured_handler, label_of, merchants_using
+from orders.handlers.registry import (
+    configured_handlers,
+    for_configured_handler,
+    label_of,
+    merchants_using,
+)
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, Order
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
 from orders.reports.exports import Spelling, portions
@@ -24,6 +29,8 @@ from orders.reports.sales_tax import tax_by_transaction
 
 OLDEST_FIRST = ("made_at", "id")
 PAYOUT = BalanceTransaction.Kind.PAYOUT
+# Balances are read every six hours.
+OVERDUE_AFTER = timedelta(hours=7)
 
 
 def movements(
@@ -62,6 +69,25 @@ def read_until_by_handler(merchant_id: str) -> dict[str, datetime]:
     readings = BalanceReading.objects.filter(merchant=merchant_id)
     readings = readings.exclude(handler__in=_handlers(reporting=False))
     return dict(readings.values_list("handler", "read_until"))
+
+
+def overdue_balances(
+    merchant_id: str, *, begin: datetime, end: datetime, now: datetime
+) -> dict[str, datetime | None]:
+    """Return the handlers that should have reported more of a period, and how far each was read.
+
+    None means never. A disconnected provider counts only if it was read into the period.
+    """
+    reporting = _handlers(reporting=True)
+    read: dict[str, datetime | None] = {
+        name: None for name in configured_handlers(merchant_id) if name in reporting
+    }
+    readings = BalanceReading.objects.filter(merchant=merchant_id, handler__in=reporting)
+    for name, since, until in readings.values_list("handler", "begins_at", "read_until"):
+        if until > since and (name in read or until > begin):
+            read[name] = until
+    due = min(end, now - OVERDUE_AFTER)
+    return {name: until for name, until in read.items() if until is None or until < due}
 
 
 def reports_movements(handler: str) -> bool:

@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
+from django.utils import timezone
+
 from audit.snapshot import one_moment
 from orders.models import BalanceTransaction, Merchant
 from orders.reports.ledger import BALANCE, PENDING, RECORDS, Entry, entries
-from orders.reports.money_movements import read_until_by_handler
+from orders.reports.money_movements import overdue_balances, read_until_by_handler
 from orders.reports.totals import start_of_day
 
 Kind = BalanceTransaction.Kind
@@ -21,8 +23,8 @@ class Amounts:
     """Minor units of one currency.
 
     `refunds` and `disputes` are positive where money left, and less what came back. `fees` is None
-    where money moved and the provider has reported nothing; unless `fees_complete`, more may
-    follow. `payouts` went to the merchant's bank. The last three have not moved yet.
+    where money moved and the provider has reported nothing; unless `fees_complete`, more fees
+    and payouts may follow. `payouts` went to the merchant's bank. The last three have not moved.
     """
 
     payments: int = 0
@@ -56,6 +58,7 @@ class Period:
     """A merchant's ledger from `begin` to before `end`.
 
     `read_until` says, by handler, up to when `reported` has the provider's balance transactions.
+    `overdue` has the handlers for which that is too early, with None for one never read.
     """
 
     merchant: Merchant
@@ -65,6 +68,12 @@ class Period:
     reported: list[Entry]
     pending: list[Entry]
     read_until: dict[str, datetime]
+    overdue: dict[str, datetime | None]
+
+    def is_overdue(self, day: date) -> bool:
+        """Whether an overdue balance may hold more fees or payouts for a day."""
+        zone = ZoneInfo(self.merchant.time_zone)
+        return any(at is None or at.astimezone(zone).date() <= day for at in self.overdue.values())
 
     def is_read(self, entry: Entry) -> bool:
         """Whether the provider's balance was read past a recorded entry."""
@@ -89,6 +98,7 @@ def read_period(merchant: Merchant, *, first: date, last: date) -> Period:
             reported=list(entries(merchant, BALANCE, begin=begin, end=end)),
             pending=list(entries(merchant, *PENDING, begin=begin, end=end)),
             read_until=read_until_by_handler(merchant.id),
+            overdue=overdue_balances(merchant.id, begin=begin, end=end, now=timezone.now()),
         )
 
 
@@ -111,23 +121,25 @@ def totals_of(period: Period) -> list[CurrencyTotals]:
         sums[entry.currency][entry.day][entry.kind] += entry.amount
     own = period.merchant.currency.lower()
     return [
-        _currency_totals(currency, sums[currency])
+        _currency_totals(period, currency, sums[currency])
         for currency in sorted(sums, key=lambda currency: (currency != own, currency))
     ]
 
 
-def _currency_totals(currency: str, days: dict[date, Counter[str]]) -> CurrencyTotals:
+def _currency_totals(
+    period: Period, currency: str, days: dict[date, Counter[str]]
+) -> CurrencyTotals:
     total: Counter[str] = Counter()
     for sums in days.values():
         total.update(sums)
     return CurrencyTotals(
         currency=currency,
-        total=_amounts(total),
-        days={day: _amounts(days[day]) for day in sorted(days)},
+        total=_amounts(total, is_overdue=bool(period.overdue)),
+        days={day: _amounts(days[day], is_overdue=period.is_overdue(day)) for day in sorted(days)},
     )
 
 
-def _amounts(sums: Counter[str]) -> Amounts:
+def _amounts(sums: Counter[str], *, is_overdue: bool) -> Amounts:
     is_unknown = bool(sums["recorded"]) and not sums["reported"] and not sums["fees"]
     return Amounts(
         payments=sums["payments"],
@@ -135,7 +147,7 @@ def _amounts(sums: Counter[str]) -> Amounts:
         refunds=-sums[Kind.REFUND],
         disputes=-sums[Kind.DISPUTE],
         fees=None if is_unknown else sums["fees"],
-        fees_complete=not is_unknown and not sums["unread"],
+        fees_complete=not (is_unknown or is_overdue or sums["unread"]),
         payouts=sums["payouts"],
         authorised=sums["authorised"],
         pending_payments=sums["pending_payments"],

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from zoneinfo import ZoneInfo
 
 from django.db import transaction
@@ -17,7 +17,10 @@ from orders.reports.totals import start_of_day
 CLOSED_AFTER = timedelta(days=1)
 # Recent days are summed again on every run, which repairs a write that raced the last run.
 REDONE = timedelta(days=7)
-BATCH = timedelta(days=31)
+# Short, because an invalidation waits for the batch while it holds an order's lock.
+BATCH = timedelta(days=7)
+# After this many interruptions, the rest is left to the next run.
+MAX_ATTEMPTS = 3
 
 
 def roll_up(merchant: Merchant, *, now: datetime) -> None:
@@ -31,16 +34,20 @@ def roll_up(merchant: Merchant, *, now: datetime) -> None:
     }
     for source in (*RECORDS, BALANCE):
         if source.rollup and (since := open_since.get(source.rollup, now)):
-            _extend(merchant, source, closed_before=min(since, now) - CLOSED_AFTER)
+            for _ in range(MAX_ATTEMPTS):
+                if _extend(merchant, source, closed_before=min(since, now) - CLOSED_AFTER):
+                    break
 
 
 def rebuild(merchant_id: str, *, now: datetime) -> None:
     """Sum all of a merchant's days again, after rows were written with dates in the past."""
-    DailyRollup.objects.filter(merchant=merchant_id).delete()
+    for source in DailyRollup.Source.values:
+        DailyRollup.invalidate(merchant_id, source, since=datetime.fromtimestamp(0, UTC))
     roll_up(Merchant.objects.get(id=merchant_id), now=now)
 
 
-def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> None:
+def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> bool:
+    """Sum the source's days in batches. Return False if another writer interrupted that."""
     zone = ZoneInfo(merchant.time_zone)
 
     def midnight(moment: datetime) -> datetime:
@@ -56,6 +63,14 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> N
     while begin < until:
         end = min(midnight(begin + BATCH), until)
         with transaction.atomic():
+            if not DailyRollup.try_lock(merchant.id, source.rollup):
+                return False
+            # An invalidation since the last batch can have left earlier rows without a sum.
+            skipped = source.rows(merchant.id).filter(**{f"{source.at}__lt": begin})
+            if done_until := rollups.aggregate(at=Max("ends_at"))["at"]:
+                skipped = skipped.filter(**{f"{source.at}__gte": done_until})
+            if skipped.aggregate(at=Min(source.at))["at"]:
+                return False
             rollups.filter(ends_at__gt=begin, ends_at__lte=end).delete()
             DailyRollup.objects.bulk_create(
                 (
@@ -71,3 +86,4 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> N
                 ignore_conflicts=True,
             )
         begin = end
+    return True

@@ -19,6 +19,7 @@ from orders.people.dashboard.periods import PRESETS, Period, PeriodForm
 from orders.people.dashboard.report import Report
 from orders.people.merchant_choice import MerchantField, suggested_merchants
 from orders.people.viewer import Viewer
+from orders.reports.money_movements import reading_errors
 from orders.reports.totals import start_of_day
 
 
@@ -69,6 +70,8 @@ def _of_merchant(
     context |= {
         "dates": PeriodForm(today=today, initial=period.query),
         "period": period,
+        "overdue": report.overdue,
+        "sync_errors": reading_errors([merchant.id]),
         "totals_query": urlencode(scope | period.query),
         "retries_since": report.retries_since and report.retries_since.astimezone(zone).date(),
     }

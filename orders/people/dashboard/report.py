@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from urllib.parse import urlencode
+from zoneinfo import ZoneInfo
 
 from orders.base.inline import planned_for_a_page
+from orders.handlers.registry import label_of
 from orders.models import Merchant
 from orders.people.dashboard.charts import Chart, Point, bar_chart
 from orders.people.dashboard.metrics import METRICS, Figures, Metric, Reading, sum_amounts
 from orders.people.dashboard.periods import Period
 from orders.people.viewer import Viewer
 from orders.reports.attempt_counts import Attempts, attempt_counts
-from orders.reports.period_totals import Amounts, period_totals
+from orders.reports.period_totals import Amounts, read_period, totals_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,9 +38,9 @@ class Report:
         self.merchant, self.period, self.is_staff = merchant, period, viewer.is_staff
         self._orders_url, self._totals_url = viewer.address("purchases"), viewer.address("totals")
         with planned_for_a_page():
-            totals = period_totals(merchant, first=period.first, last=period.last)
+            self._ledger = read_period(merchant, first=period.first, last=period.last)
         counts = attempt_counts(merchant, first=period.first, last=period.last, now=now)
-        self._money = {each.currency: each for each in totals}
+        self._money = {each.currency: each for each in totals_of(self._ledger)}
         self._attempts, self.retries_since = counts.days, counts.retries_since
 
     @property
@@ -47,9 +49,18 @@ class Report:
         codes = {*self._money, *self._attempts}
         return sorted(codes, key=lambda code: (code != self.merchant.currency, code))
 
+    @property
+    def overdue(self) -> list[tuple[str, str]]:
+        """Each provider whose balance is overdue, and the local time it was read up to, if any."""
+        zone = ZoneInfo(self.merchant.time_zone)
+        return [
+            (label_of(name), f"{at.astimezone(zone):%-d %b %Y, %H:%M %Z}" if at else "")
+            for name, at in self._ledger.overdue.items()
+        ]
+
     def total(self, currency: str) -> Figures:
         money, attempts = self._money.get(currency), self._attempts.get(currency, {})
-        amounts = money.total if money else Amounts()
+        amounts = money.total if money else Amounts(fees_complete=not self._ledger.overdue)
         return Figures(currency, amounts, sum(attempts.values(), Attempts()))
 
     def cards(self, currency: str) -> list[Card]:
@@ -72,9 +83,12 @@ class Report:
     def _figures(self, currency: str, bucket: Period) -> Figures:
         money = self._money[currency].days if currency in self._money else {}
         attempts, days = self._attempts.get(currency, {}), bucket.days
+        amounts = sum_amounts(money[day] for day in days if day in money)
+        if self._ledger.is_overdue(bucket.last):
+            amounts = replace(amounts, fees=amounts.fees or None, fees_complete=False)
         return Figures(
             currency,
-            sum_amounts(money[day] for day in days if day in money),
+            amounts,
             sum((attempts[day] for day in days if day in attempts), Attempts()),
         )
 

@@ -7,20 +7,30 @@ from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from importlib import import_module
 
-from django.db import connection
+import pytest
+from django.db import connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
-from orders.models import BalanceReading, DailyRollup, Merchant, Operation, Order
+from orders.models import BalanceReading, DailyRollup, ExternalMovement, Merchant, Operation, Order
 from orders.reconciliation.read_balances import read_balance
 from orders.reports import reconcile_totals
+from orders.reports.money_movements import overdue_balances
 from orders.reports.period_totals import period_totals, read_period, totals_of
 from orders.reports.rollups import roll_up
 from tests.orders.api.payments import payment_of, stripe_client
 from tests.orders.models.balances import a_balance_transaction
-from tests.orders.models.rows import a_checkout, a_merchant, an_operation, an_order, brought_to
+from tests.orders.models.rows import (
+    a_checkout,
+    a_merchant,
+    an_external_movement,
+    an_operation,
+    an_order,
+    brought_to,
+)
 from tests.orders.reconciliation.test_balances import exported
 from tests.patience import PATIENCE
+from tests.threads import Threads
 
 JUNE = {"first": date(2025, 6, 1), "last": date(2025, 6, 30)}
 JULY = datetime(2025, 7, 20, tzinfo=UTC)
@@ -103,7 +113,85 @@ def test_the_migration_dates_earlier_captures(acme, stripe):
     assert set(orders.exclude(captured_at=None).values_list("id", flat=True)) == {ours, theirs}
 
 
+class TestAWonDispute:
+    def test_keeps_its_days_without_an_audit_log(self):
+        order = sold(a_merchant(), june(1))
+        won = {"kind": "dispute", "status": "won", "created_at": june(2), "updated_at": june(9)}
+        an_external_movement(order=order, withdrawn_at=june(4), **won)
+        an_external_movement(order=order, **won)  # a closed inquiry
+
+        [usd] = period_totals(order.merchant, **JUNE)
+
+        days = {day.day: sums.disputes for day, sums in usd.days.items()}
+        assert days == {1: 0, 4: 1000, 9: -1000}
+
+    def test_is_dated_alike_by_the_event_and_the_migration(self, acme, stripe):
+        dispute = stripe.dispute(payment_of(acme, acme.bought()), account=acme.account)
+        acme.hear_all(stripe)
+        stripe.move_dispute(dispute["id"], "won")
+        acme.hear_all(stripe)
+        rows = ExternalMovement.objects.filter(merchant=acme.id)
+        won = rows.get()
+        assert (won.status, won.withdrawn_at) == ("won", won.created_at)
+        rows.update(withdrawn_at=None)
+
+        migration = import_module("orders.migrations.0116_date_dispute_withdrawals")
+        with connection.cursor() as cursor:
+            cursor.execute(migration.DATE_WITHDRAWALS, [[won.id]])
+
+        assert rows.get().withdrawn_at == won.created_at
+
+
+def test_an_overdue_balance_leaves_fees_and_payouts_incomplete():
+    merchant = a_merchant()
+    sold(merchant, june(2))
+    a_balance_transaction(merchant=merchant, made_at=june(2))
+    read_until(merchant, june(10))
+    BalanceReading.objects.filter(merchant=merchant).update(begins_at=june(1))
+
+    [usd] = period_totals(merchant, **JUNE)
+
+    assert (usd.total.fees_complete, usd.days[date(2025, 6, 2)].fees_complete) == (False, True)
+    for end, now, overdue in [
+        (JULY, june(10, 18), {}),
+        (JULY, june(11), {"stripe": june(10)}),
+        (june(10, 13), JULY, {"stripe": june(10)}),
+        (june(9), JULY, {}),
+    ]:
+        assert overdue_balances(merchant.id, begin=june(1), end=end, now=now) == overdue
+
+
 class TestRollups:
+    @pytest.mark.parametrize("day", [2, 5])  # a day with a rollup, and one without
+    def test_leave_no_gap_when_invalidated_between_batches(self, monkeypatch, day):
+        merchant = a_merchant()
+        for each in (1, 2, 20):
+            sold(merchant, june(each))
+        try_lock, batches = DailyRollup.try_lock, []
+
+        def interrupted(merchant_id, source):
+            batches.append(source)
+            if batches == ["payments", "payments"]:
+                sold(merchant, june(day))
+                DailyRollup.invalidate(merchant_id, source, since=june(day))
+            return try_lock(merchant_id, source)
+
+        monkeypatch.setattr(DailyRollup, "try_lock", interrupted)
+        roll_up(merchant, now=JULY)
+
+        rollups = DailyRollup.objects.filter(merchant=merchant)
+        assert sum(rollups.values_list("count", flat=True)) == 4
+
+    def test_give_way_to_an_uncommitted_invalidation(self):
+        merchant = a_merchant()
+        sold(merchant, june(1))
+
+        with Threads(1) as threads, transaction.atomic():
+            DailyRollup.invalidate(merchant.id, "payments", since=june(1))
+            threads.submit(roll_up, merchant, now=JULY).result(PATIENCE)
+
+        assert not DailyRollup.objects.filter(merchant=merchant).exists()
+
     def test_change_no_total_as_days_are_added_and_the_time_zone_changes(self):
         merchant = a_merchant(time_zone="America/New_York")
         for day in (1, 2, 2, 20, 30):

@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from idempotency import arrivals
 from idempotency.models import Arrival
-from orders.models import Merchant, Operation, Order
+from orders.models import BalanceReading, Merchant, Operation, Order
 from orders.purchases import purchase_dates
 from orders.reconciliation.read_balances import read_balance
 from orders.reports import attempt_rollups
@@ -104,6 +104,25 @@ class TestDashboard:
                 "11 Jan 2024: 35.00 USD": {"bob"},
             }
         assert totals(page)["fees"] == "Not reported"
+
+    def test_says_how_far_an_overdue_balance_was_synced(self, acme):
+        acme.bought()
+        viewer, at = member_of(acme, "viewer"), datetime(2024, 1, 10, 12, tzinfo=UTC)
+        assert "Stripe balance has not been synced yet" in viewer.see("/orders/dashboard")
+        BalanceReading.objects.create(
+            merchant_id=acme.id,
+            handler="stripe",
+            begins_at=at - timedelta(days=1),
+            read_until=at,
+            due_at=timezone.now() + timedelta(days=1),
+            error="The key was revoked.",
+        )
+
+        page = viewer.see("/orders/dashboard")
+
+        BalanceReading.objects.filter(merchant=acme.id).delete()
+        assert "synced only up to 10 Jan 2024" in page
+        assert "The key was revoked." in page
 
     def test_explains_an_empty_page_and_a_bad_range(self, acme):
         viewer = member_of(acme, "viewer")
