@@ -109,7 +109,7 @@ def totals(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         values |= {"since": f"{first}", "until": f"{last}"}  # the form shows the defaults
         context |= {
             "shop": merchant,
-            "currencies": _currencies(merchant, first, last),
+            **_figures(merchant, first, last),
             "first": _date(first),
             "last": _date(last),
             "list_query": urlencode({name: values[name] for name in form.fields}),
@@ -129,14 +129,23 @@ def fees_text(amounts: Amounts, currency: str) -> str:
     return format_amount(amounts.fees, currency) + ("" if amounts.fees_complete else " so far")
 
 
-def _currencies(merchant: Merchant, first: date, last: date) -> list[CurrencyTotals]:
+def _figures(merchant: Merchant, first: date, last: date) -> dict[str, Any]:
     with one_moment():
         period = period_totals.read_period(merchant, first=first, last=last)
         currencies = period_totals.totals_of(period)
         reconciliations = reconcile(period, currencies)
+        offline = period_totals.offline_refunds_of(period)
     length = (last - first).days + 1
     days = [first + timedelta(days=n) for n in range(length if length <= MAX_CHART_DAYS else 0)]
-    return [_currency_totals(each, reconciliations[each.currency], days) for each in currencies]
+    return {
+        "currencies": [
+            _currency_totals(each, reconciliations[each.currency], days) for each in currencies
+        ],
+        "offline_refunds": [
+            (currency.upper(), format_amount(offline[currency], currency))
+            for currency in sorted(offline)
+        ],
+    }
 
 
 def _currency_totals(

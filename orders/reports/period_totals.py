@@ -7,10 +7,11 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from zoneinfo import ZoneInfo
 
+from django.db.models import Sum
 from django.utils import timezone
 
 from audit.snapshot import one_moment
-from orders.models import BalanceTransaction, Merchant
+from orders.models import BalanceTransaction, Merchant, OfflineRefund
 from orders.reports.ledger import BALANCE, PENDING, RECORDS, Entry, entries
 from orders.reports.money_movements import overdue_balances, read_until_by_handler
 from orders.reports.totals import start_of_day
@@ -100,6 +101,14 @@ def read_period(merchant: Merchant, *, first: date, last: date) -> Period:
             read_until=read_until_by_handler(merchant.id),
             overdue=overdue_balances(merchant.id, begin=begin, end=end, now=timezone.now()),
         )
+
+
+def offline_refunds_of(period: Period) -> dict[str, int]:
+    """Sum by currency the refunds recorded as paid another way. They are not in the ledger."""
+    refunds = OfflineRefund.objects.filter(
+        order__merchant=period.merchant, created_at__gte=period.begin, created_at__lt=period.end
+    )
+    return dict(refunds.order_by().values_list("order__currency").annotate(Sum("amount")))
 
 
 def totals_of(period: Period) -> list[CurrencyTotals]:

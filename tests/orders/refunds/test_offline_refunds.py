@@ -7,6 +7,7 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.people.purchases.test_refunds_owed import assert_owes, fail, refund
 from tests.orders.people.states import is_listed, purchase
 from tests.orders.people.test_exports import lines
+from tests.orders.people.test_totals import FIGURE
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 
@@ -131,3 +132,12 @@ class TestAfterPayingAnotherWay:
         [row] = lines(member_of(acme, "manager").client.post("/orders/export"))
 
         assert list(row.items())[-1] == ("amount_refunded_offline", "10.00")
+
+    def test_totals_show_it_apart_from_net(self, acme: Shop, stripe: SandboxControl) -> None:
+        paid_another_way(acme, stripe)
+        manager = member_of(acme, "manager")
+
+        figures = dict(FIGURE.findall(manager.see("/orders/totals")))
+
+        assert (figures["USD"], figures["Net"]) == ("10.00 USD", "35.00 USD")
+        assert "paid another way" not in manager.see("/orders/totals?until=2020-01-01")
