@@ -335,7 +335,7 @@ class TestAnError:
         def fails(*_: Any, **__: Any) -> None:
             raise error
 
-        monkeypatch.setattr("orders.people.totals.daily_totals", fails)
+        monkeypatch.setattr("orders.people.totals.reconcile", fails)
         manager.raise_request_exception = False
         response = manager.get("/orders/totals")
         assert response.status_code == status
