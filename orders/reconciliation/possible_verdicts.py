@@ -70,17 +70,9 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
             violations=["The outcome at the provider is not final."],
         )
     is_unread = outcome.result is Result.UNKNOWN and outcome.code != NO_SUCH_ID
-    if verdict == FAILED and is_unread and operation.payout_id and operation.reference:
+    if verdict == FAILED and is_unread and (known := _money_at_provider(operation)):
         return ProviderSaysOtherwise(
-            f"The provider has this payout as {operation.reference}, and it cannot be read right"
-            " now. Try again later.",
-            violations=["The outcome at the provider is not known."],
-        )
-    charge = error_charge_of(operation)
-    if verdict == FAILED and is_unread and charge is not None and not charge.is_returned:
-        return ProviderSaysOtherwise(
-            f"{charge.summary} when it was last read, and the provider cannot be reached now."
-            " Try again later.",
+            f"{known}, and it cannot be read right now. Try again later.",
             violations=["The outcome at the provider is not known."],
         )
     if reason := _why_to_wait(operation, verdict, outcome):
@@ -116,6 +108,16 @@ def why_not(operation: Operation, verdict: str, outcome: Outcome) -> ProviderSay
             violations=[f"The provider reports that it {state}."],
         )
     return None
+
+
+def _money_at_provider(operation: Operation) -> str:
+    """Describe money that the provider is known to have moved, which silence cannot rule out."""
+    if operation.payout_id and operation.reference:
+        return f"The provider has this payout as {operation.reference}"
+    charge = error_charge_of(operation)
+    if charge is not None and not charge.is_returned:
+        return f"The provider last reported {charge.money} as not returned"
+    return ""
 
 
 def _why_to_wait(operation: Operation, verdict: str, outcome: Outcome) -> str:

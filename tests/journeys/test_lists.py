@@ -21,8 +21,8 @@ SMALL_SCREEN = ViewportSize(width=1280, height=800)
 def busy(acme: Shop) -> Shop:
     """Have a shop with thirty orders to ship."""
     merchant = Merchant.objects.get(id=acme.id)
-    for _ in range(30):
-        buyer = {"name": "Maximiliane von Hohenlohe-Waldenburg", "email": "m@example.de"}
+    for number in range(30):
+        buyer = {"name": "Maximiliane von Hohenlohe-Waldenburg", "email": f"m{number}@example.de"}
         an_order(checkout=a_checkout(merchant=merchant), status="confirmed", buyer=buyer)
     return acme
 

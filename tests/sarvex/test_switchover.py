@@ -148,7 +148,7 @@ class TestAfterASwitchover:
         refused, signed_in = client.post(door, form), client.post(door, form)
 
         assert (refused.status_code, refused.headers["Retry-After"]) == (503, "2")
-        assert b"The database is out of reach" in refused.content
+        assert b"The database is unavailable" in refused.content
         assert signed_in.status_code < 500
 
     def test_nobody_is_signed_out(self, acme: Shop) -> None:

@@ -12,7 +12,7 @@ def test_refund_requests_show_the_buyer_and_order_number(acme, support, finance)
 
     listed = f"/admin/orders/refundrequest/?merchant={acme.id}"
     for path in (listed, step(request, "change"), step(request, "approve")):
-        shown = finance.get(path).text
+        shown = finance.see(path)
         assert "Ada &lt;b&gt;Byron" in shown
         assert "ada@example.com" in shown
         assert ">A-1001</a>" in shown

@@ -43,7 +43,7 @@ def test_no_group_may_redirect_money(acme, rival):
 def test_first_credentials_are_checked_and_saved():
     shop, staff = shop_without_provider(), provider_admin()
     member = member_of(shop, "viewer")
-    assert "None yet" in member.see("/orders/settings")
+    assert "None connected" in member.see("/orders/settings")
     assert "This field is required" in staff.do(form_path(shop))
     assert "Stripe does not recognise" in staff.do(form_path(shop), secret_key="sk_test_invalid")
     assert configured_handlers(shop.id) == []

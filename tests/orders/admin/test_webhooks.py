@@ -75,7 +75,7 @@ class TestStaff:
         WebhookEndpoint.objects.filter(id=gone.id).update(deleted_at=now)
 
         assert words not in before
-        assert f'{words}, as they took nothing: <strong class="concern-count">1' in after
+        assert f'{words}: <strong class="concern-count">1' in after
         assert words not in support.see("/admin/")
 
     def test_send_events_again_one_chosen_or_all_since_a_time(
@@ -102,7 +102,7 @@ class TestStaff:
             send_due()
 
         assert [len(ids_sent) for ids_sent in sent] == [1, len(ids)]
-        assert "Events that are delivered again: 2." in page.text
+        assert "Events queued to be resent: 2." in page.text
         assert f'value="{acme.id}"' in page.text
         assert len(shop.received) == 2
 

@@ -304,7 +304,7 @@ class TestAnError:
             "text/html; charset=utf-8",
         )
         assert b"Page not found" in response.content
-        assert b"copy the whole of it, or search for the buyer" in response.content
+        assert b"check that it is complete, or search for the buyer" in response.content
         assert response.headers["Request-Id"].encode() in response.content
 
     def test_is_a_problem_document_for_programs(self) -> None:
@@ -320,7 +320,7 @@ class TestAnError:
     @pytest.mark.parametrize(
         ("error", "status", "words"),
         [
-            (OperationalError("gone"), 503, b"The database is out of reach"),
+            (OperationalError("gone"), 503, b"The database is unavailable"),
             (ZeroDivisionError(), 500, b"Something went wrong on our side"),
         ],
     )

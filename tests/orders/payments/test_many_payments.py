@@ -39,7 +39,7 @@ class TestAMerchantThatTakesManyPayments:
             verdicts = (checkout_verdict(checkout), key_verdict(shop.id, order["idempotency_key"]))
             for verdict in verdicts:
                 assert verdict.verdict == "more_than_once"
-                assert f"the provider took {' and '.join(payments)} for" in verdict.sentence
+                assert f"has the payments {' and '.join(payments)}." in verdict.sentence
 
     def test_is_told_of_both_while_the_buyers_bank_disputes_one(
         self, stripe: SandboxControl

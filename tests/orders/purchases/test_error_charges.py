@@ -129,9 +129,7 @@ class TestAWrongAmount:
         outage = stripe.fault(
             "error_before", account=acme.account, method="GET", status=500, times=None
         )
-        assert "the provider cannot be reached now" in staff_of("finance").see(
-            settle_page(operation)
-        )
+        assert "89.00 USD as not returned" in staff_of("finance").see(settle_page(operation))
         assert Operation.objects.get(id=operation["id"]).status == "indeterminate"
         # An earlier release did not record the amount, so nothing stops staff.
         Operation.objects.filter(id=operation["id"]).update(

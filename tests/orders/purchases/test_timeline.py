@@ -57,7 +57,7 @@ class TestATimeline:
         assert "Stripe reported payment_intent.succeeded" in titles
         assert "Event sync.order.created" in titles
         again = next(one for one in entries if one.title == "Request repeated")
-        assert (again.detail[:15], again.reference) == ("A retry:", key)
+        assert (again.detail[:12], again.reference) == ("A retry that", key)
         reply = next(one for one in entries if one.title == "35.00 USD paid")
         assert reply.data["handler_response"]["reference"] == order.payment_reference
         assert reply.request_id
@@ -72,7 +72,7 @@ class TestATimeline:
         repeats = [one for one in story(order_of(acme, checkout)) if "repeated" in one.title]
 
         assert [one.title for one in repeats] == ["Request repeated 3 times"]
-        assert repeats[0].detail.startswith("Each of them: same as before")
+        assert repeats[0].detail.startswith("Each of them: a retry that got the same response")
         assert len(set(repeats[0].data["requests"])) == 3
 
     def test_tells_what_was_tried_before_and_what_came_after(

@@ -209,7 +209,7 @@ class TestAnotherUrl:
     def test_can_be_declared_a_move_afterwards(self, acme, store):
         first, options = store.connect(acme), store.options | {"url": f"{store.url}/v2"}
         unsynced_order(acme)
-        assert "then the new one with --moved" in run(acme.id, "http", options)
+        assert "then for the new one with --moved" in run(acme.id, "http", options)
 
         run(acme.id, "http", store.options, "--no-check")
         run(acme.id, "http", options, "--moved")
