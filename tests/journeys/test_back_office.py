@@ -109,7 +109,7 @@ class TestSomebodyOfFinance:
         asker.fill("Amount in USD", "35.00")
         asker.fill("Reason", "Never arrived")
         asker.press("Ask finance to refund 35.00 USD")
-        asker.see("waits for a second person")
+        asker.see("is awaiting approval")
         assert stripe.summary(acme.account).refunds == 0
 
         finance.enter(decider)

@@ -97,7 +97,7 @@ class TestEveryPageOfTheOffice:
         asker.go(f"/admin/purchases/{sold['to ship'].id}/refund/")
         asker.fill("Reason", "Never arrived")
         asker.press("Ask finance to refund 23.90 USD")
-        asker.see("waits for a second person")
+        asker.see("is awaiting approval")
         request = RefundRequest.objects.get(order_id=sold["to ship"].id)
         staff_of("finance").enter(someone)
         pages = addresses(sold, shop.id)
