@@ -19,7 +19,6 @@ from django.db.backends.postgresql.base import DatabaseWrapper
 from psycopg import sql
 
 from idempotency import timeline
-from orders.search import similar_names
 from sarvex.dev.servers import CHECKOUT
 
 TEMPLATE = "sarvex_template"
@@ -144,6 +143,8 @@ def take_over() -> None:
 
 def _forget_names() -> None:
     """This process remembers which names it has indexed, but the next database lacks them."""
+    from orders.search import similar_names  # this module loads before Django
+
     similar_names._note_name.cache_clear()
     similar_names._note_word.cache_clear()
 

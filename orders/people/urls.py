@@ -13,7 +13,7 @@ from orders.people.dashboard.page import dashboard
 from orders.people.exports import exports
 from orders.people.forms.offline_refund_step import PaidAnotherWay
 from orders.people.forms.order_offers import ORDER_STEPS
-from orders.people.forms.steps import StepView
+from orders.people.forms.steps import Step, StepView
 from orders.people.purchases import purchase_export, purchase_list, saved_views, ship_many
 from orders.people.purchases.comments import comments, followed_up
 from orders.people.purchases.customer_page import customer
@@ -55,6 +55,7 @@ def _order(viewer: Viewer, order_id: str) -> Order:
     return viewer.order(order_id)
 
 
+STEPS: list[type[Step[Order]]] = [*ORDER_STEPS, PaidAnotherWay]
 PURCHASE = "<checkout-id:checkout_id>"
 # Address, name and view of each page.
 SHARED: list[tuple[str, str, SharedView[...]]] = [
@@ -67,10 +68,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     ("totals", "totals", totals),
     ("exports", "exports", writes_on_get(exports)),
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
-    *(
-        (f"<order-id:order_id>/{step.verb}", step.verb, StepView(step, _order))
-        for step in (*ORDER_STEPS, PaidAnotherWay)
-    ),
+    *((f"<order-id:order_id>/{step.verb}", step.verb, StepView(step, _order)) for step in STEPS),
     ("<order-id:order_id>/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
     ("", "purchases", purchase_list.purchases),
     ("export", "export", writes_on_get(purchase_export.export)),

@@ -110,6 +110,11 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(old, tod
         before, after = csv_rows(response), csv_rows(exports[request])
         if "money-movements" in request:  # read from the provider, where other tests add more
             del after[len(before) :]
+            # A corrected result: the release left the tax of a partial refund blank.
+            kind, tax = before[0].index("type"), before[0].index("sales_tax")
+            for old_row in before:
+                if old_row[kind] == "refund" and not old_row[tax]:
+                    old_row[tax] = "0.00"  # the scenario's orders have no tax
         assert [row[: len(before[0])] for row in after] == before, request
 
 

@@ -98,6 +98,14 @@ class Purchase:
     is_mistaken: bool
 
     @property
+    def name(self) -> str:
+        return self.buyer.name
+
+    @property
+    def email(self) -> str:
+        return self.buyer.email
+
+    @property
     def subtotal(self) -> int:
         """What the goods cost."""
         return self.quantity * self.goods[2]

@@ -11,7 +11,7 @@ def test_refund_requests_show_the_buyer_and_order_number(acme, support, finance)
     request = asked_by(support, acme.bought(buyer=buyer, metadata={"merchant_order_id": "A-1001"}))
 
     listed = f"/admin/orders/refundrequest/?merchant={acme.id}"
-    for path in (listed, step(request, "change"), step(request, "approve")):
+    for path in (listed, f"/admin/orders/refundrequest/{request.id}/", step(request, "approve")):
         shown = finance.see(path)
         assert "Ada &lt;b&gt;Byron" in shown
         assert "ada@example.com" in shown

@@ -77,7 +77,7 @@ class TestARefundAboveTheLimit:
         merchants = member_of(acme, "manager").see(f"/orders/{order_id}")
         ours = finance.see(page(order_id, "ship"))
 
-        words = "A refund of 35.00 USD waits for a second person to approve it. Do not send the"
+        words = "A refund of 35.00 USD is awaiting approval. Do not ship before it is decided."
         assert "A refund of 35.00 USD is awaiting approval." in merchants
         assert "Do not ship the order until it is decided." in merchants
         assert words in ours

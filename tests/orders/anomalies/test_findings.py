@@ -186,7 +186,9 @@ class TestClosingAFinding:
         close(finance, finding, " ")
         assert findings(acme)[0].is_open
         close(finance, finding)
-        assert "was closed before" in finance.see(f"/admin/orders/finding/{finding.id}/close/")
+        assert "already resolved or closed" in finance.see(
+            f"/admin/orders/finding/{finding.id}/close/"
+        )
 
 
 class TestAComparison:

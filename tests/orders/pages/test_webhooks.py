@@ -172,13 +172,13 @@ class TestAnEndpoint:
             nothing = person.do(f"/orders/webhooks{path}", since=later, **count)
             form = person.opens(f"/orders/webhooks{path}", since=earlier, **count)
             question = form.send().text
-            form.fields["says"] = f"Send all since {earlier.replace('T', ' ')} again"
+            form.fields["says"] = f"Resend all since {earlier.replace('T', ' ')}"
             response = form.send().text
             send_due()
 
         assert "That is 0 events now." in nothing
         assert f"That is {number} events now." in question
-        assert f"Sarvex sends {number} events again." in response
+        assert f"Sarvex is resending {number} events." in response
         assert number > 0
         assert len(shop.received) == 2 * number
 

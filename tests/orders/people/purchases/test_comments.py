@@ -84,8 +84,8 @@ class TestAComment:
         form = {"comment_id": f"com_{'0' * 32}", "text": "Hello"}
         response = reader.send(path, form)
         assert response.status_code == 403
-        who_may = "staff of the group finance or support" if face.is_staff else "managers"
-        assert f"This is for {who_may}" in response.text
+        who_may = "staff of the group finance or support" if face.is_staff else "Only managers"
+        assert who_may in response.text
 
 
 def test_merchants_comment_on_their_own_purchases_only(acme: Shop, rival: Shop) -> None:

@@ -50,7 +50,7 @@ def test_the_rest_of_a_partly_lost_dispute_is_refunded(acme, stripe, desk):
     acme.hear_all(stripe)
 
     page = desk.person.do(desk.path(order_id, "refund"), reason="Returned")
-    assert headline(page)[0].endswith("30.00 USD back to the buyer. Refunded: 70.00 USD.")
+    assert headline(page)[0].endswith("returned 30.00 USD to the buyer. Refunded: 70.00 USD.")
 
     stripe.end_refund(acme.operations()[0]["reference"], "failed")
     acme.hear_all(stripe, "refund.failed")

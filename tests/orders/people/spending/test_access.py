@@ -138,7 +138,8 @@ class TestLists:
         def count(url):
             with CaptureQueriesContext(connection) as queries:
                 manager.see(url)
-            return len(queries)
+            # Not counted: opening and closing the page's snapshot.
+            return sum(not query["sql"].startswith(("BEGIN", "SET", "COMMIT")) for query in queries)
 
         manager.see(pages["mandates"])
         before = {name: count(url) for name, url in pages.items()}

@@ -25,7 +25,7 @@ class TestCreate:
         assert IssuedCard(acme, card.id, mandate).statuses == ("active", "active")
         assert len(issuing_of(acme).cards(cardholder=cardholder)) == 1
         assert f"Visa •••• {card.last4} Active" in text(page.text)
-        assert "The card is created. This form had been sent before" in page.text
+        assert "The card is created. This form was already submitted" in page.text
         assert manager.form(CREATE)["cardholder"] == cardholder
 
     def test_offers_only_mandates_that_allow_cards(self, acme, rival, manager):
@@ -48,7 +48,7 @@ class TestCreate:
 
         page = text(form.send().text)
 
-        assert re.search("provider refused it: .* Card …\\w+ Failed", page)
+        assert re.search("provider declined it: .* Card …\\w+ Failed", page)
 
     def test_says_when_the_outcome_is_unknown(self, acme, manager):
         issuing = issuing_of(acme)

@@ -176,9 +176,7 @@ class TestReplace:
         new, replaced = mandates(acme)
         assert (new["max_per_day"], new["max_total"], new["replaces"]) == (12340, 100000, old)
         assert replaced["status"] == "revoked"
-        assert re.search(
-            f"a second time.* Replaced by .*{new['id']}.* Cancelled: 0", text(page.text)
-        )
+        assert re.search(f"done twice.* Replaced by .*{new['id']}.* Cancelled: 0", text(page.text))
         assert f"{BASE}/mandates/{new['id']}" in manager.see(f"{BASE}/mandates/{old}")
 
     def test_happens_once_from_two_windows(self, acme, manager):

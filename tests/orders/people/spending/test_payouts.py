@@ -27,7 +27,7 @@ class TestBeneficiary:
 
         saved = Beneficiary.objects.get(merchant=shop.id)
         assert (saved.name, saved.destination.lower()) == ("Ada Ltd", typed.lower())
-        assert re.search("is saved. This form had been sent before.* Ada Ltd Active", text(page))
+        assert re.search("is saved. This form was already submitted.* Ada Ltd Active", text(page))
 
     def test_creates_an_account_and_onboards_it(self, acme, manager):
         form = manager.opens(
