@@ -115,8 +115,9 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(old, tod
             for old_row in before:
                 if old_row[kind] == "refund" and not old_row[tax]:
                     old_row[tax] = "0.00"  # the scenario's orders have no tax
-        if before[0][0] == "operation_id":
-            # A corrected result: the release omitted refunds made in the provider's dashboard.
+        if before[0][0] in ("operation_id", "order_id"):
+            # Corrected results: the release omitted refunds made in the provider's dashboard, and
+            # listed purchases that have no order. Neither has an ID in the first column.
             after = [row for row in after if row[0]]
         assert [row[: len(before[0])] for row in after] == before, request
 
