@@ -25,7 +25,7 @@ RIGHTS = [
     ("orders.add_comment", "Comment on purchases"),
     ("orders.look_up_operation", "Look up operations at the provider"),
     ("orders.cancel_operation", "Cancel accepted operations"),
-    ("orders.resolve_operation", "Settle operations by hand"),
+    ("orders.resolve_operation", "Resolve operations manually"),
     ("orders.stop_mandate", "Suspend and revoke mandates"),
     ("orders.freeze_card", "Freeze and close cards"),
     ("orders.add_intendedrepeat", "Mark orders as not a duplicate"),

@@ -32,6 +32,7 @@ from orders.reconciliation.possible_verdicts import (
     SUCCEEDED,
     can_be_settled,
     impossible_verdicts,
+    is_owed_to_buyer,
     may_still_complete,
 )
 from orders.reconciliation.resolve_operation import resolve_operation
@@ -155,7 +156,10 @@ class SettleForm(StepForm):
 
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
-        self.ask_only_if("accept_late_completion", is_asked=may_still_complete(self.step.row))
+        self.ask_only_if(
+            "accept_late_completion",
+            is_asked=may_still_complete(self.step.row) or is_owed_to_buyer(self.step.row),
+        )
         verdict = self.fields["verdict"]
         assert isinstance(verdict, forms.ChoiceField)
         self._reword()
@@ -229,6 +233,12 @@ class Settle(OperationStep):
 
     def notice(self) -> str:
         """Warn that finding nothing at the provider does not prove a failure."""
+        if is_owed_to_buyer(self.row) and self.outcome.result is Result.UNKNOWN:
+            return (
+                "A payment made in error had not been returned when it was last read, and Sarvex"
+                f" cannot read it now. Check it in the {dashboard_name(self.row.handler)}: the"
+                " buyer can pay again once you mark it as failed."
+            )
         if self.row.error_code == NO_PROOF and not may_still_complete(self.row):
             claim = "no money moved" if self.row.amount else "it failed"
             return (

@@ -28,7 +28,7 @@ ROUTES = {
     "cancel_checkout": "Cancelling the checkout",
     "complete_checkout": VERBS["charge"].request,
     "cancel_operation": "Cancelling an operation",
-    "resolve_operation": "Settling an operation by hand",
+    "resolve_operation": "Resolving an operation manually",
     "send_receipt": "Sending a receipt",
 }
 OPERATION_NAMES = {

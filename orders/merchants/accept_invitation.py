@@ -12,6 +12,7 @@ from django.utils.text import slugify
 from orders.merchants.accounts import accounts_using, actor_for
 from orders.merchants.invitations import audit, revoke_pending
 from orders.merchants.lookup import find_merchant
+from orders.merchants.team_lock import active_managers
 from orders.merchants.users import is_valid_username
 from orders.models import Invitation, Member
 
@@ -45,6 +46,11 @@ def accept_invitation(invitation: Invitation, user: User, *, now: datetime) -> N
     invitation.refresh_from_db(from_queryset=Invitation.objects.select_for_update())
     if not invitation.is_usable(now) or has_account(invitation):
         raise CannotAccept
+    if (
+        invitation.invited_by.startswith("staff:")
+        and active_managers(invitation.merchant_id).exists()
+    ):
+        raise CannotAccept  # a command has created a manager meanwhile
     try:
         user.save(force_insert=True)
     except IntegrityError as error:  # another merchant's invitation was accepted meanwhile

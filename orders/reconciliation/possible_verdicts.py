@@ -33,6 +33,12 @@ def can_be_settled(operation: Operation) -> bool:
     return bool(operation.status == Operation.Status.INDETERMINATE)
 
 
+def is_owed_to_buyer(operation: Operation) -> bool:
+    """Whether the provider last reported a payment in error that has not been returned."""
+    charge = error_charge_of(operation)
+    return charge is not None and not charge.is_returned
+
+
 def may_still_complete(operation: Operation) -> bool:
     """Whether money can still move: after a provider's 5xx, an uncancelled hand-off, or a payout
     that its provider cannot search for.
@@ -114,8 +120,7 @@ def _money_at_provider(operation: Operation) -> str:
     """Describe money that the provider is known to have moved, which silence cannot rule out."""
     if operation.payout_id and operation.reference:
         return f"The provider has this payout as {operation.reference}"
-    charge = error_charge_of(operation)
-    if charge is not None and not charge.is_returned:
+    if (charge := error_charge_of(operation)) and is_owed_to_buyer(operation):
         return f"The provider last reported {charge.money} as not returned"
     return ""
 

@@ -35,6 +35,7 @@ from orders.reconciliation.possible_verdicts import (
     SUCCEEDED,
     ProviderSaysOtherwise,
     can_be_settled,
+    is_owed_to_buyer,
     may_still_complete,
     was_other_refund,
     why_not,
@@ -147,7 +148,9 @@ def _check(verdict: str, reason: str) -> None:
 def _is_unconfirmed_release(operation: Operation, verdict: str, outcome: Outcome | None) -> bool:
     if verdict != FAILED or outcome is None or outcome.result is not Result.UNKNOWN:
         return False
-    return may_still_complete(operation) or outcome.waiting_for == BUYER
+    # A payment in error can be in a former account, which cannot be read any more.
+    is_open = may_still_complete(operation) or is_owed_to_buyer(operation)
+    return is_open or outcome.waiting_for == BUYER
 
 
 def _ask_provider(operation: Operation, verdict: str, reference: str) -> Outcome | None:

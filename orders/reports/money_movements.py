@@ -86,7 +86,7 @@ def overdue_balances(
     for name, since, until in readings.values_list("handler", "begins_at", "read_until"):
         if until > since and (name in read or until > begin):
             read[name] = until
-    due = min(end, now - OVERDUE_AFTER)
+    due = end if end <= now else now - OVERDUE_AFTER
     return {name: until for name, until in read.items() if until is None or until < due}
 
 

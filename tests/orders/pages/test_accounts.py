@@ -103,6 +103,17 @@ def stranger():
 
 
 class TestANewMerchant:
+    def test_staffs_invitation_ends_when_a_command_creates_a_manager(self, acme):
+        invitee = invitations.Invitee(email=an_email(), role="manager", intent=intent())
+        issued = invitations.invite(
+            merchant_id=acme.id, invitee=invitee, actor="staff:fin", now=timezone.now()
+        )
+        member_of(acme, "manager")
+
+        assert Client().post(link_in(issued.url), CHOSEN).status_code < 500
+
+        assert active_managers(acme.id).count() == 1
+
     def test_staffs_other_invitations_end_when_a_manager_joins(self, acme):
         mistyped, right = (
             invitations.invite(

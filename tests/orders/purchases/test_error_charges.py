@@ -142,6 +142,16 @@ class TestAWrongAmount:
 
         assert status(acme, checkout).startswith(f"{REFUNDED}.")
 
+    def test_in_a_former_account_is_not_released_without_a_warning(self, acme, stripe):
+        _, operation = overcharged(acme)
+        acme.let_time_pass(120)
+        acme.charge_through(f"{acme.account}_new")
+
+        assert "had not been returned" in staff_of("finance").see(settle_page(operation))
+        mark_failed(operation)
+
+        assert Operation.objects.get(id=operation["id"]).status == "indeterminate"
+
     def test_is_not_hidden_by_the_refund_of_another_payment(self, acme, stripe):
         checkout, operation = overcharged(acme)
         _, other = overcharged(acme)

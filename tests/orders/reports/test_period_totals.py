@@ -156,6 +156,7 @@ def test_an_overdue_balance_leaves_fees_and_payouts_incomplete():
         (JULY, june(10, 18), {}),
         (JULY, june(11), {"stripe": june(10)}),
         (june(10, 13), JULY, {"stripe": june(10)}),
+        (june(10, 13), june(10, 14), {"stripe": june(10)}),
         (june(9), JULY, {}),
     ]:
         assert overdue_balances(merchant.id, begin=june(1), end=end, now=now) == overdue
