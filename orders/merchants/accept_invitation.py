@@ -26,6 +26,12 @@ def has_account(invitation: Invitation) -> bool:
     return accounts_using(invitation.email).filter(is_staff=False).exists()
 
 
+def is_superseded(invitation: Invitation) -> bool:
+    """Whether staff sent it and the merchant has got a manager since, perhaps from a command."""
+    is_from_staff = invitation.invited_by.startswith("staff:")
+    return is_from_staff and active_managers(invitation.merchant_id).exists()
+
+
 def new_account(invitation: Invitation) -> User:
     """Return the unsaved account for an invitation, named by its address if possible.
 
@@ -44,13 +50,8 @@ def accept_invitation(invitation: Invitation, user: User, *, now: datetime) -> N
     """Save `user`, whose password is already hashed, as a member. Raises `CannotAccept`."""
     find_merchant(invitation.merchant_id, lock=True)
     invitation.refresh_from_db(from_queryset=Invitation.objects.select_for_update())
-    if not invitation.is_usable(now) or has_account(invitation):
+    if not invitation.is_usable(now) or has_account(invitation) or is_superseded(invitation):
         raise CannotAccept
-    if (
-        invitation.invited_by.startswith("staff:")
-        and active_managers(invitation.merchant_id).exists()
-    ):
-        raise CannotAccept  # a command has created a manager meanwhile
     try:
         user.save(force_insert=True)
     except IntegrityError as error:  # another merchant's invitation was accepted meanwhile

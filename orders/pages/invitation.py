@@ -13,6 +13,7 @@ from orders.merchants.accept_invitation import (
     CannotAccept,
     accept_invitation,
     has_account,
+    is_superseded,
     new_account,
 )
 from orders.merchants.invitations import find_invitation
@@ -85,6 +86,8 @@ def _problem_with(invitation: Invitation) -> str:
         return invitation.status
     if not invitation.is_usable(timezone.now()):
         return "expired"
+    if is_superseded(invitation):
+        return Invitation.Status.REVOKED
     return "has_account" if has_account(invitation) else ""
 
 

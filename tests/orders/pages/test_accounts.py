@@ -110,7 +110,7 @@ class TestANewMerchant:
         )
         member_of(acme, "manager")
 
-        assert Client().post(link_in(issued.url), CHOSEN).status_code < 500
+        assert "revoked" in Client().post(link_in(issued.url), CHOSEN).text
 
         assert active_managers(acme.id).count() == 1
 
