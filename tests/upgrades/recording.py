@@ -130,8 +130,8 @@ class Recording:
                     yield "POST", path, file
             elif "/export" in path:
                 for query in filters:
-                    # The releases had this filter only in the back office.
-                    if query.startswith("payment_status=") and not path.startswith("/admin/"):
+                    # The releases ignored this filter on their other exports.
+                    if query.startswith("payment_status=") and "/admin/export/" not in path:
                         continue
                     yield "GET", f"{path}?{query}", ""
                     yield "POST", f"{path}?{query}", ""
