@@ -13,7 +13,8 @@ from orders.people.dashboard.page import dashboard
 from orders.people.exports import exports
 from orders.people.forms.offline_refund_step import PaidAnotherWay
 from orders.people.forms.order_offers import ORDER_STEPS
-from orders.people.forms.steps import Step, StepView
+from orders.people.forms.order_steps import OrderStep
+from orders.people.forms.steps import StepView
 from orders.people.purchases import purchase_export, purchase_list, saved_views, ship_many
 from orders.people.purchases.comments import comments, followed_up
 from orders.people.purchases.customer_page import customer
@@ -55,7 +56,7 @@ def _order(viewer: Viewer, order_id: str) -> Order:
     return viewer.order(order_id)
 
 
-STEPS: list[type[Step[Order]]] = [*ORDER_STEPS, PaidAnotherWay]
+STEPS: list[type[OrderStep]] = [*ORDER_STEPS, PaidAnotherWay]
 PURCHASE = "<checkout-id:checkout_id>"
 # Address, name and view of each page.
 SHARED: list[tuple[str, str, SharedView[...]]] = [
