@@ -9,6 +9,7 @@ from collections.abc import Callable
 from datetime import datetime
 from functools import partial
 
+from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
 
 from orders.anomalies.anomaly_kinds import (
@@ -43,7 +44,7 @@ from orders.anomalies.anomaly_kinds import (
     Page,
 )
 from orders.anomalies.duplicate_anomalies import likely_duplicates
-from orders.anomalies.findings import compared, without_closed, without_intended
+from orders.anomalies.findings import checked_until, compared, without_closed, without_intended
 from orders.anomalies.likely_duplicates import (
     DAY,
     IN_CURRENT_STORE,
@@ -73,7 +74,8 @@ from orders.core.pending import amounts_unfunded, unfunded_refunds
 from orders.core.purchase_warnings import top_up
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
-from orders.models import ExternalMovement, Operation, Order, OrphanCharge
+from orders.models import ExternalMovement, Finding, Operation, Order, OrphanCharge
+from orders.search.merchant_scope import IsAnyOf
 
 
 def anomalies(
@@ -87,9 +89,9 @@ def anomalies(
 ) -> list[Anomaly]:
     """Return the newest anomalies of one merchant or of all, those after `before` (time, id).
 
-    Each kind is read from an index that holds little but its rows. Likely duplicates are read from
-    the findings, and looked for among the orders since the latest run. What a person has closed is
-    left out.
+    Each kind is read from an index that holds little but its rows. Likely duplicates and double
+    payments are read from the findings, and looked for among the orders since the latest run. What
+    a person has closed is left out.
 
     With `anew`, for that run, they are looked for among the orders of the last seven days, and what
     a person has closed is there.
@@ -144,6 +146,10 @@ def _two_payments(page: Page) -> list[Anomaly]:
         merchant_order_id__isnull=False,
         created_at__gt=page.now - LOOKED_BACK,
     )
+    if checked := checked_until(page, TWO_PAYMENTS):
+        known = Finding.present().filter(kind=Inline(TWO_PAYMENTS)).values("subject")
+        newer = Order.objects.filter(created_at__gt=checked).values("pk")
+        rows = rows.filter(IsAnyOf(F("pk"), ArraySubquery(known.union(newer, all=True))))
     # Looked up for each of them: as a join it would read every order that has such an id.
     rows = rows.alias(before_id=Subquery(earlier.values("pk")[:1])).exclude(before_id=None)
     return [_payments_for(order) for order in page.of(rows, kind=TWO_PAYMENTS, time="created_at")]

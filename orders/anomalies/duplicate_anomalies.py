@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
 from typing import Any
 
 from django.db.models import QuerySet
 
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, LOOKED_BACK, Anomaly, Page
+from orders.anomalies.findings import checked_until
 from orders.anomalies.likely_duplicates import (
     buyer_name,
     known_repeats,
@@ -15,17 +15,14 @@ from orders.anomalies.likely_duplicates import (
     repeated_purchases,
 )
 from orders.currencies import format_amount
-from orders.models import AnomalyRun, Order
-
-# An order's time is that at which its transaction began: a run may have looked before it ended.
-LONGEST_COMMIT = timedelta(minutes=1)
+from orders.models import Order
 
 
 def likely_duplicates(page: Page) -> list[Anomaly]:
     """Return those of a page. Until a first run has ended, the orders of a week are sorted."""
     since = page.now - LOOKED_BACK
-    run = None if page.anew else AnomalyRun.objects.filter(kind=LIKELY_DUPLICATE).first()
-    if run is None:
+    checked = checked_until(page, LIKELY_DUPLICATE)
+    if checked is None:
         return _repeats(page, repeated_purchases(since=since, merchant_id=page.merchant_id))
     known = page.of(
         known_repeats().filter(occurred_at__gt=since),
@@ -46,7 +43,7 @@ def likely_duplicates(page: Page) -> list[Anomaly]:
         )
         for finding in known
     }
-    latest = _repeats(page, repeated_lately(since=run.began_at - LONGEST_COMMIT))
+    latest = _repeats(page, repeated_lately(since=checked, merchant_id=page.merchant_id))
     return list({**anomalies, **{anomaly.subject: anomaly for anomaly in latest}}.values())
 
 

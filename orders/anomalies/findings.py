@@ -3,9 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from datetime import datetime, timedelta
 
 from orders.anomalies.anomaly_kinds import EXTRA_COPIES, LIKELY_DUPLICATE, Anomaly, Page
-from orders.models import Finding, IntendedRepeat
+from orders.models import AnomalyRun, Finding, IntendedRepeat
+
+# An order's time is when its transaction began, so a run can miss one that had not committed yet.
+LONGEST_COMMIT = timedelta(minutes=1)
+
+
+def checked_until(page: Page, kind: str) -> datetime | None:
+    """Return the time up to which the findings cover orders, or None if all must be checked."""
+    run = None if page.anew else AnomalyRun.objects.filter(kind=kind).first()
+    return run.began_at - LONGEST_COMMIT if run else None
 
 
 def compared(kind: str) -> Callable[[Page], list[Anomaly]]:

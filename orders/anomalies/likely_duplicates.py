@@ -31,7 +31,7 @@ from django.db.models.lookups import Exact, IsNull
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.double_charge_rules import STILL_COMPARED
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
-from orders.base.inline import Inline
+from orders.base.inline import Inline, sql_of
 from orders.models import (
     CheckoutSession,
     ExternalMovement,
@@ -126,16 +126,13 @@ def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]
 
 @cache
 def _matching_statement(*, standing: bool) -> str:
-    """Compile the query once: that takes longer than running it."""
     orders = _STANDING if standing else Order.objects.all()
     arrays = [
         ArraySubquery(side(matches).values("id")[:MAX_MATCHES])
         for matches in _matches(orders)
         for side in (_in_day_before, _in_day_after)
     ]
-    query = orders.order_by().values_list("id", *arrays).query
-    operations: Any = connection.ops
-    text = operations.compose_sql(*query.sql_with_params()).replace("%", "%%")
+    text = sql_of(orders.order_by().values_list("id", *arrays))
     return f"SELECT * FROM ({text}) AS purchase (id) WHERE id = ANY(%s)"  # noqa: S608 (ours)
 
 
@@ -190,12 +187,25 @@ def _following_their_like(orders: QuerySet[Order], key: Func) -> QuerySet[Order,
     return rows.filter(previous__gt=F("created_at") - DAY).values("id")
 
 
-def repeated_lately(*, since: datetime) -> QuerySet[Order]:
+def repeated_lately(*, since: datetime, merchant_id: str | None = None) -> QuerySet[Order]:
     """Return the orders after `since` that repeat a purchase of the 24 hours before.
 
     This costs a few index look-ups for each of those orders.
     """
-    return _repeats_among(_STANDING.filter(created_at__gt=since), _STANDING)
+    with connection.cursor() as cursor:
+        cursor.execute(_repeats_statement(), {"since": since, "merchant": merchant_id})
+        ids = [order_id for (order_id,) in cursor.fetchall()]
+    return _repeats_among(_STANDING.filter(id__in=ids), _STANDING) if ids else Order.objects.none()
+
+
+@cache
+def _repeats_statement() -> str:
+    repeats = _repeats_among(_STANDING, _STANDING).order_by()
+    text = sql_of(repeats.values_list("id", "merchant", "created_at"))
+    return (
+        f"SELECT id FROM ({text}) AS purchase (id, merchant, created_at)"  # noqa: S608 (ours)
+        " WHERE created_at > %(since)s AND (%(merchant)s::text IS NULL OR merchant = %(merchant)s)"
+    )
 
 
 class _Latest(Func):

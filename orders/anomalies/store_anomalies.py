@@ -48,6 +48,8 @@ def unsynced_orders(page: Page, *, kind: str) -> list[Anomaly]:
 
     An order that is pending again keeps its finding until the sync has a result.
     """
+    if not StoreOrder.unsynced().exists():  # the usual case, and far cheaper than the query below
+        return []
     findings = Finding.present().filter(
         merchant=OuterRef("merchant_id"), subject=OuterRef("pk"), kind__in=UNSYNCED
     )

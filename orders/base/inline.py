@@ -9,11 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import lru_cache
 from typing import Any
 
 from django.db import connection, transaction
 from django.db.backends.base.base import BaseDatabaseWrapper
-from django.db.models import Value
+from django.db.models import Q, QuerySet, Subquery, Value
+from django.db.models.lookups import Exact
 from django.db.models.sql.compiler import SQLCompiler
 
 
@@ -36,6 +38,24 @@ def planned_for_a_page() -> Iterator[None]:
         transaction.set_rollback(True)  # or the settings would last for an enclosing transaction
 
 
+def exists_per_row(rows: QuerySet[Any]) -> Q:
+    """Return `Exists(rows)` in a form that PostgreSQL evaluates for one outer row at a time.
+
+    It would turn `Exists` into a join or a hash of all `rows`, although a page needs only a few.
+    The condition is NULL, not false, without a match: do not negate it.
+    """
+    return Q(Exact(Subquery(rows.order_by().values(is_match=Value(True))[:1]), True))
+
+
+def sql_of(rows: QuerySet[Any, Any]) -> str:
+    """Return a query's SQL with its values inlined, to embed in a statement with parameters.
+
+    Cache the result for a large query: Django takes longer to compile it than PostgreSQL to run it.
+    """
+    operations: Any = connection.ops
+    return str(operations.compose_sql(*rows.query.sql_with_params())).replace("%", "%%")
+
+
 class Inline(Value):
     """A value that is quoted by the database's driver and written into the statement."""
 
@@ -44,5 +64,10 @@ class Inline(Value):
     ) -> tuple[str, tuple[str | int, ...]]:
         """Return the quoted value."""
         sql, params = super().as_sql(compiler, connection)
-        operations: Any = connection.ops
-        return operations.compose_sql(sql, params).replace("%", "%%"), ()
+        return _composed(sql, *params), ()
+
+
+@lru_cache(maxsize=512, typed=True)
+def _composed(sql: str, *params: object) -> str:
+    operations: Any = connection.ops
+    return str(operations.compose_sql(sql, params)).replace("%", "%%")

@@ -382,6 +382,11 @@ class Operation(ConcurrentTransitionMixin, models.Model):
                 name="charges_that_failed_everywhere",
             ),
             models.Index(
+                fields=["checkout"],
+                condition=Q(type="charge", status="failed"),
+                name="failed_charges_by_checkout",
+            ),
+            models.Index(
                 fields=["merchant"],
                 condition=Q(type="refund") & (Q(reversed_at__isnull=False) | Q(status="failed")),
                 name="refunds_that_failed",

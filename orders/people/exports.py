@@ -188,7 +188,7 @@ def exports(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     form = ExportForm(request.POST if is_sent else None, viewer=viewer, today=today)
     if is_sent and form.is_valid():
         return _send(request, viewer, form)
-    merchant_ids = viewer.merchant_ids
+    merchant_ids = None if viewer.is_staff else viewer.merchant_ids
     context = {
         "form": form,
         "merchants": suggested_merchants(viewer),

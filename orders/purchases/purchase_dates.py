@@ -13,13 +13,13 @@ from operator import or_
 from typing import Any
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
+from django.db.models import F, OuterRef, Q, QuerySet, Subquery
 from django.db.models.fields.json import KT
 from django.db.models.functions import Coalesce
 
 from audit.models import MutationAttempt
 from idempotency.models import Arrival
-from orders.base.inline import Inline
+from orders.base.inline import Inline, exists_per_row
 from orders.models import ExternalMovement, Operation, Order
 from orders.purchases.payment_attempts import IS_CHARGE, IS_DECLINED, IS_RETRY
 from orders.search.merchant_scope import IsAnyOf
@@ -42,16 +42,17 @@ class Events:
         self, since: datetime | None, before: datetime | None, merchants: Sequence[str] | None
     ) -> QuerySet[Any]:
         """Return the checkout id of each event in the period."""
-        rows = self.rows.filter(self._during(since, before))
+        rows = self.rows.filter(self._during(since, before)).order_by()
         if merchants is not None:
-            rows = rows.filter(merchant__in=merchants)
-        checkouts: QuerySet[Any] = rows.order_by().values(event_checkout=F(self.checkout))
+            # Sorted so that PostgreSQL uses the index on merchant and time.
+            rows = rows.filter(merchant__in=merchants).order_by(self.time)
+        checkouts: QuerySet[Any] = rows.values(event_checkout=F(self.checkout))
         return checkouts
 
     def of_outer_row(self, since: datetime | None, before: datetime | None) -> Q:
         """Return the condition that a listed row's checkout had an event in the period."""
         same = {"merchant": OuterRef("merchant"), self.checkout: OuterRef("checkout")}
-        return Q(Exists(self.rows.filter(self._during(since, before), **same)))
+        return exists_per_row(self.rows.filter(self._during(since, before), **same))
 
     def _during(self, since: datetime | None, before: datetime | None) -> Q:
         bounds = {f"{self.time}__gte": since, f"{self.time}__lt": before}
@@ -80,13 +81,15 @@ class DateFilter:
         self, since: datetime | None, before: datetime | None, merchants: Sequence[str] | None
     ) -> Q:
         """Return the condition that a row's `checkout` had such an event in the period."""
-        sources = [events.between(since, before, merchants) for events in self.events()]
-        first, *others = sources
-        ids = first.union(*others, all=True) if others else first
+        sources = self.events()
         max_events = MAX_EVENTS * self.events_per_purchase
+        first, *others = (
+            events.between(since, before, merchants)[: max_events + 1] for events in sources
+        )
+        ids = first.union(*others, all=True) if others else first
         if ids[: max_events + 1].count() <= max_events:
             return Q(IsAnyOf(F("checkout"), ArraySubquery(ids)))
-        had_event = [events.of_outer_row(since, before) for events in self.events()]
+        had_event = [events.of_outer_row(since, before) for events in sources]
         existed = Q(created_at__lt=before) if before and self.needs_order else Q()
         return existed & reduce(or_, had_event)
 

@@ -20,6 +20,7 @@ from django.db import connection
 from django.db.models import BooleanField, Case, ExpressionWrapper, F, Q, Sum, When
 
 from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.base.inline import sql_of
 from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import error_charges_among
 from orders.core.operation_messages import (
@@ -200,17 +201,12 @@ def _signs(model: type[Order | CheckoutSession]) -> dict[Sign, Q]:
 
 @cache
 def _statement(model: type[Order | CheckoutSession]) -> str:
-    """Return the statement that asks for all signs of some rows.
-
-    It is put together once: that costs ten times what PostgreSQL needs to answer it.
-    """
+    """Return the statement that asks for all signs of some rows."""
     conditions: dict[str, Any] = {
         f"is_{sign}": ExpressionWrapper(condition, output_field=BooleanField())
         for sign, condition in _signs(model).items()
     }
-    rows = model.objects.order_by().values_list("pk").annotate(**conditions)
-    operations: Any = connection.ops
-    text = operations.compose_sql(*rows.query.sql_with_params()).replace("%", "%%")
+    text = sql_of(model.objects.order_by().values_list("pk").annotate(**conditions))
     return f"SELECT * FROM ({text}) AS purchase (id) WHERE id = ANY(%s)"  # noqa: S608 (ours)
 
 

@@ -11,16 +11,22 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from django.db.models import Exists, OuterRef, Q, QuerySet, Subquery, Value
-from django.db.models.lookups import Exact
+from django.db.models import Exists, OuterRef, Q, QuerySet
 
-from orders.base.inline import Inline
-from orders.core.paging import page_of, place_of
+from orders.base.inline import Inline, exists_per_row
+from orders.core.paging import place_of, rows_after
 from orders.core.purchase_signs import Sign
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.purchases.purchase_dates import DateFilter
 from orders.purchases.purchase_facts import checkout_has_state
-from orders.purchases.work_queues import FEW, WorkQueue, orders_in, restoring_merchants
+from orders.purchases.work_queues import (
+    FEW,
+    RARE,
+    WorkQueue,
+    count_orders_in,
+    orders_in,
+    restoring_merchants,
+)
 from orders.search.merchant_scope import owned_by
 from orders.search.order_lists import NEWEST_FIRST, Count
 from orders.search.text_matches import Matches, Scope, Selection, purchase_matches
@@ -54,6 +60,8 @@ KINDS_OF: dict[Sign, tuple[Q, ...]] = {
 
 EVERY_ORDER = Q()
 MAX_RARE_ORDERS = 1_000
+# Counting a list stops here, so that it costs the same with a million purchases.
+COUNTED = 200
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -116,12 +124,13 @@ class ListedPurchase:
 class PurchasePage:
     """A page of a list, and the places where it begins and where it ended.
 
-    `end` is empty where nothing comes after the page.
+    `end` is empty where nothing comes after the page. `count` is that of the whole list.
     """
 
     purchases: list[ListedPurchase]
     begin: list[str]
     end: list[str]
+    count: Count
 
 
 def purchases_page(
@@ -131,41 +140,79 @@ def purchases_page(
 
     Raises `Invalid`: `after` is not a place in such a list.
     """
-    return merged_page(purchase_queries(filters), order=order, size=size, after=after)
-
-
-def merged_page(
-    queries: list[QuerySet[Any]], *, order: tuple[str, str], size: int, after: Sequence[str] = ()
-) -> PurchasePage:
-    """Like `purchases_page`, for a caller that has the `purchase_queries` already."""
-    pages = [page_of(rows, order=order, size=size, after=after) for rows in queries]
-    rows = sorted(
-        (row for page, _ in pages for row in page),
-        key=lambda row: (row.created_at, row.id),
-        reverse=order == NEWEST_FIRST,
+    queries = purchase_queries(filters)
+    # The first page reads enough keys to count them too.
+    keys = _first_keys(
+        queries, order, limit=size + 1 if after else max(size, COUNTED) + 1, after=after
     )
-    shown = rows[:size]
-    is_more = len(rows) > size or any(end for _, end in pages)
+    shown = _load(keys[:size])
     return PurchasePage(
         purchases=[listed_purchase(row) for row in shown],
         begin=place_of(shown[0], order) if shown else [],
-        end=place_of(shown[-1], order) if shown and is_more else [],
+        end=place_of(shown[-1], order) if len(keys) > size else [],
+        count=_count(queries, at_most=COUNTED) if after else _capped(len(keys), COUNTED),
     )
+
+
+def _first_keys(
+    queries: list[QuerySet[Any]], order: tuple[str, str], *, limit: int, after: Sequence[str]
+) -> list[Any]:
+    """Return the time, id and table of the first rows. A filter can leave thousands to sort."""
+    is_newest_first = order == NEWEST_FIRST
+    keys: list[Any] = []
+    # Orders last: where few of them match, the other rows limit how far they are scanned.
+    for query in sorted(queries, key=lambda query: query.model is Order):
+        rows = rows_after(query, after, order) if after else query
+        if len(keys) == limit:
+            bound = "created_at__gte" if is_newest_first else "created_at__lte"
+            rows = rows.filter(**{bound: keys[-1].created_at})
+        rows = rows.annotate(table=Inline(rows.model._meta.db_table)).order_by(*order)
+        keys += rows.values_list("created_at", "id", "table", named=True)[:limit]
+        keys = sorted(keys, reverse=is_newest_first)[:limit]
+    return keys
+
+
+def _load(keys: list[Any]) -> list[Any]:
+    """Return the orders, charges and checkouts of these keys, in their order."""
+    tables: tuple[QuerySet[Any], ...] = (
+        Order.objects.select_related("checkout", "merchant"),
+        Operation.objects.select_related("checkout", "merchant"),
+        CheckoutSession.objects.all(),
+    )
+    rows = {}
+    for table in tables:
+        name = table.model._meta.db_table
+        rows[name] = table.in_bulk([key.id for key in keys if key.table == name])
+    return [rows[key.table][key.id] for key in keys]
+
+
+def count_queue(
+    queue: WorkQueue, *, merchants: Sequence[str] | None, is_staff: bool, at_most: int
+) -> Count:
+    """Count the purchases in a work queue, up to a bound."""
+    match queue.signs:
+        case (sign,) if sign not in RARE and sign not in KINDS_OF:
+            return _capped(count_orders_in(sign, merchants=merchants, limit=at_most + 1), at_most)
+    filters = PurchaseFilters(merchants=merchants, is_staff=is_staff, queue=queue)
+    return count_purchases(filters, at_most=at_most)
 
 
 def count_purchases(filters: PurchaseFilters, *, at_most: int) -> Count:
     """Count the purchases that meet the filters, up to a bound."""
-    return merged_count(purchase_queries(filters), at_most=at_most)
+    return _count(purchase_queries(filters), at_most=at_most)
 
 
-def merged_count(queries: list[QuerySet[Any]], *, at_most: int) -> Count:
-    """Like `count_purchases`, for a caller that has the `purchase_queries` already."""
+def _count(queries: list[QuerySet[Any]], *, at_most: int) -> Count:
     number = 0
     for rows in queries:
         number += rows.order_by()[: at_most + 1 - number].count()
         if number > at_most:
-            return Count(at_most, False)
-    return Count(number, True)
+            break
+    return _capped(number, at_most)
+
+
+def _capped(number: int, at_most: int) -> Count:
+    return Count(min(number, at_most), number <= at_most)
 
 
 def _resolved(filters: PurchaseFilters) -> PurchaseFilters:
@@ -302,13 +349,9 @@ def _tries(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
 
 
 def _is_shown_in(sign: Sign) -> Q:
-    """Return the condition that a charge's checkout is shown in a state.
-
-    It is asked of one row after the other. As a join, PostgreSQL would expect next to none of them
-    to meet it, and sort all that there are.
-    """
+    """Return the condition that a charge's checkout is shown in a state."""
     checkout = CheckoutSession.objects.filter(checkout_has_state(sign), pk=OuterRef("checkout"))
-    return Q(Exact(Subquery(checkout.values(is_shown=Value(True))[:1]), True))
+    return exists_per_row(checkout)
 
 
 def _of_kind(charges: QuerySet[Operation], kind: Q) -> list[QuerySet[Operation]]:

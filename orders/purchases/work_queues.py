@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
-from functools import reduce
+from functools import cache, reduce
 from operator import or_
 from typing import Any
 
+from django.db import connection
 from django.db.models import F, Q, QuerySet
 from django.utils import timezone
 
@@ -22,7 +23,7 @@ from orders.anomalies.anomaly_kinds import (
     UNSYNCED,
 )
 from orders.anomalies.store_anomalies import MAX_SYNC_DELAY
-from orders.base.inline import Inline
+from orders.base.inline import Inline, sql_of
 from orders.core.pending import unfunded_refunds
 from orders.core.purchase_signs import Sign
 from orders.models import (
@@ -109,8 +110,9 @@ def _refunds_under_way() -> list[Ids]:
 
 
 def _to_confirm() -> list[Ids]:
-    is_paid = Q(amount_captured__gt=Inline(0)) | Q(amount_total=Inline(0))
-    return [Order.objects.filter(is_paid, status=Inline(Order.Status.CREATED)).values_list("pk")]
+    """Return paid and free orders separately: with OR, PostgreSQL reads every authorised order."""
+    created = Order.objects.filter(status=Inline(Order.Status.CREATED)).values_list("pk")
+    return [created.filter(amount_captured__gt=Inline(0)), created.filter(amount_total=Inline(0))]
 
 
 def restoring_merchants() -> list[str]:
@@ -176,6 +178,24 @@ def orders_in(
         if len(ids) <= FEW:
             rows = rows.filter(pk__in=sorted(ids))
     return rows.filter(reduce(or_, [has_state(sign) for sign in signs]))
+
+
+def count_orders_in(sign: Sign, *, merchants: Sequence[str] | None, limit: int) -> int:
+    """Count the orders shown in a state that is not `RARE`, up to a limit."""
+    values = {"merchants": None if merchants is None else list(merchants), "limit": limit}
+    with connection.cursor() as cursor:
+        cursor.execute(_count_statement(sign), values)
+        return int(cursor.fetchone()[0])
+
+
+@cache
+def _count_statement(sign: Sign) -> str:
+    text = sql_of(Order.objects.filter(has_state(sign)).order_by().values("merchant"))
+    return (
+        f"SELECT count(*) FROM (SELECT FROM ({text}) AS purchase (merchant)"  # noqa: S608 (ours)
+        " WHERE %(merchants)s::text[] IS NULL OR merchant = ANY(%(merchants)s::text[])"
+        " LIMIT %(limit)s) AS counted"
+    )
 
 
 def _likely_duplicates(merchants: Sequence[str] | None, is_staff: bool) -> set[str]:

@@ -6,7 +6,7 @@ report. What it has not told yet is missing, and `known_until` says from when on
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from copy import copy
 from datetime import datetime, timedelta
 
@@ -26,6 +26,7 @@ from orders.models import BalanceReading, BalanceTransaction, Merchant, Operatio
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
 from orders.reports.exports import Spelling, portions
 from orders.reports.sales_tax import tax_by_transaction
+from orders.search.merchant_scope import Merchants, owned_by
 
 OLDEST_FIRST = ("made_at", "id")
 PAYOUT = BalanceTransaction.Kind.PAYOUT
@@ -48,7 +49,7 @@ def movements(
     return rows.filter(~Q(kind=PAYOUT) | Q(category=PAYOUT_REVERSAL) | is_in_another_payout)
 
 
-def known_until(merchant_ids: Collection[str]) -> datetime | None:
+def known_until(merchant_ids: Merchants) -> datetime | None:
     """Return until when all of these merchants' movements are here.
 
     None while the balance of one was never read: that it has no rows says nothing then.
@@ -56,9 +57,9 @@ def known_until(merchant_ids: Collection[str]) -> datetime | None:
     handlers = _handlers(reporting=True)
     for name in handlers:
         unread = merchants_using(name).exclude(balance_readings__handler=name)
-        if unread.filter(id__in=merchant_ids).exists():
+        if unread.filter(_among(merchant_ids)).exists():
             return None
-    readings = BalanceReading.objects.filter(merchant__in=merchant_ids)
+    readings = BalanceReading.objects.filter(owned_by(merchant_ids))
     readings = readings.exclude(handler__in=_handlers(reporting=False))
     until: datetime | None = readings.aggregate(until=Min("read_until"))["until"]
     return until
@@ -94,24 +95,25 @@ def reports_movements(handler: str) -> bool:
     return handler in _handlers(reporting=True)
 
 
-def is_reported(merchant_ids: Collection[str]) -> bool:
+def is_reported(merchant_ids: Merchants) -> bool:
     """Whether any of these merchants' providers reports money movements."""
-    return bool(_in_use(merchant_ids, _handlers(reporting=True)))
+    return any(_users(name, merchant_ids).exists() for name in _handlers(reporting=True))
 
 
-def unreported_providers(merchant_ids: Collection[str]) -> list[str]:
+def unreported_providers(merchant_ids: Merchants) -> list[str]:
     """Return the providers that these merchants have used and that report no movements."""
     return [
         label_of(name)
-        for name, merchants in _in_use(merchant_ids, _handlers(reporting=False)).items()
-        if Operation.objects.filter(merchant__in=merchants, handler=name).exists()
+        for name in _handlers(reporting=False)
+        if (merchants := set(_users(name, merchant_ids).values_list("id", flat=True)))
+        and Operation.objects.filter(merchant__in=merchants, handler=name).exists()
     ]
 
 
-def reading_errors(merchant_ids: Iterable[str]) -> list[tuple[str, str]]:
+def reading_errors(merchant_ids: Merchants) -> list[tuple[str, str]]:
     """Return each merchant and provider whose balance could not be read the last time, and why."""
     readings = BalanceReading.objects.filter(
-        for_configured_handler(), merchant__in=merchant_ids, handler__in=_handlers(reporting=True)
+        for_configured_handler(), owned_by(merchant_ids), handler__in=_handlers(reporting=True)
     )
     failed = readings.exclude(error="").order_by("merchant", "handler")
     return [
@@ -129,14 +131,14 @@ def _handlers(*, reporting: bool) -> list[str]:
     ]
 
 
-def _in_use(merchant_ids: Collection[str], handlers: list[str]) -> dict[str, list[str]]:
-    """Return, by handler, the merchants that have it configured or once had."""
-    merchants = {}
-    for name in handlers:
-        condition = Q(id__in=merchants_using(name)) | Q(provider_credentials__handler=name)
-        rows = Merchant.objects.filter(condition, id__in=merchant_ids)
-        merchants[name] = list(rows.values_list("id", flat=True).distinct())
-    return {name: ids for name, ids in merchants.items() if ids}
+def _users(handler: str, merchant_ids: Merchants) -> QuerySet[Merchant]:
+    """Return the merchants that have a handler configured or once had."""
+    condition = Q(id__in=merchants_using(handler)) | Q(provider_credentials__handler=handler)
+    return Merchant.objects.filter(condition, _among(merchant_ids))
+
+
+def _among(merchant_ids: Merchants) -> Q:
+    return Q() if merchant_ids is None else Q(id__in=merchant_ids)
 
 
 def movement_rows(

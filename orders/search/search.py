@@ -96,8 +96,9 @@ def _purchases(
     own = owned_by(merchants)
     with_order = Order.objects.filter(own, orders.condition)
     without = CheckoutSession.objects.filter(own, checkouts.condition)
-    newest = with_order.select_related("checkout").order_by(*NEWEST_FIRST)[:limit]
-    times = {order.checkout: order.created_at for order in reversed(newest)}
+    newest = list(with_order.order_by(*NEWEST_FIRST).values_list("checkout", "created_at")[:limit])
+    by_id = CheckoutSession.objects.in_bulk([checkout_id for checkout_id, _ in newest])
+    times = {by_id[checkout_id]: created_at for checkout_id, created_at in reversed(newest)}
     for checkout in without.order_by(IN_DOUBT_FIRST, "-created_at", "-id")[:limit]:
         times.setdefault(checkout, checkout.created_at)
     rows = sorted(times, key=lambda row: (times[row], row.id), reverse=True)

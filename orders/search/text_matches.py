@@ -190,8 +190,8 @@ def _of_readings(
         own, days = owned_by(scope.limit), _on_days(reading, scope)
         total = _has_amount(reading, "amount_total", "currency")
         has_words = Q(HasWords(words)) if words else Q()
-        by_total = probing(scope.limit) & total if total else own
-        orders |= _selected(Order, by_total & days & has_words)
+        by_merchant = probing(scope.limit) if total else Q()
+        orders |= _selected(Order, own & total & days & has_words, using=by_merchant)
         if reading.amounts:
             orders |= _selected(Order, _moved_amount(reading, scope) & has_words)
             in_error = Q(pk__in=_charged_in_error(reading, scope).values("checkout"))
@@ -238,7 +238,13 @@ def _charged_in_error(reading: Reading, scope: Scope) -> QuerySet[Operation]:
     return Operation.objects.filter(owned_by(scope.limit), amount, _on_days(reading, scope))
 
 
-def _selected(model: type[Order | CheckoutSession], condition: Q) -> Selection:
-    rows = model._default_manager.filter(condition).order_by()
+def _selected(
+    model: type[Order | CheckoutSession], condition: Q, *, using: Q | None = None
+) -> Selection:
+    """Return the rows' ids or, if there are very many, the condition.
+
+    `using` only leads the first query to an index. It would keep later ones from scanning by time.
+    """
+    rows = model._default_manager.filter(condition, using or Q()).order_by()
     ids = frozenset(rows.values_list("pk", flat=True)[: VERY_MANY + 1])
     return Selection(conditions=(condition,)) if len(ids) > VERY_MANY else Selection(ids)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 from django.core.exceptions import BadRequest
-from django.db.models import QuerySet
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
@@ -20,15 +19,12 @@ from orders.people.viewer import Viewer
 from orders.purchases.purchase_lists import (
     OLDEST_FIRST,
     ListedPurchase,
-    merged_count,
-    merged_page,
-    purchase_queries,
+    PurchaseFilters,
+    purchases_page,
 )
-from orders.search.order_lists import NEWEST_FIRST
+from orders.search.order_lists import NEWEST_FIRST, Count
 
 AT_ONCE = 50
-# Nobody reads further: counting stops here, so that it costs the same with a million purchases.
-COUNTED = 200
 
 
 @require_safe
@@ -45,14 +41,12 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         return viewer.page(request, "people/purchases.html", context, section="orders")
     filters = form.purchase_filters()
     with planned_for_a_page():
-        queries = purchase_queries(filters)
-        shown, links = _page_beside(queries, request, is_queue=filters.queue is not None)
+        shown, links, count = _page_beside(filters, request)
         rows = purchase_rows(shown, viewer)
-        context |= {
-            "tabs": tabs_of(filters, merchant=form.given.get("merchant", "")),
-            "count": merged_count(queries, at_most=COUNTED),
-        }
+        tabs = tabs_of(filters, merchant=form.given.get("merchant", ""))
     context |= {
+        "tabs": tabs,
+        "count": count,
         "rows": rows,
         "can_tick": context["may_ship"] and any(row.order_id for row in rows),
         "links": {name: form.query_with(**{name: cursor}) for name, cursor in links.items()},
@@ -64,9 +58,9 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 
 
 def _page_beside(
-    queries: list[QuerySet[Any]], request: HttpRequest, *, is_queue: bool
-) -> tuple[list[ListedPurchase], dict[str, str]]:
-    """Return the first page, or the one beside a cursor, and the cursors of the pages beside it.
+    filters: PurchaseFilters, request: HttpRequest
+) -> tuple[list[ListedPurchase], dict[str, str], Count]:
+    """Return the requested page, the cursors of the pages beside it, and the list's count.
 
     Raises:
         BadRequest: the cursor is not one of ours.
@@ -74,13 +68,15 @@ def _page_beside(
     after, before = request.GET.get("after", ""), request.GET.get("before", "")
     # What waits is worked through from its oldest on.
     order, reverse = NEWEST_FIRST, OLDEST_FIRST
-    if is_queue:
+    if filters.queue:
         order, reverse = reverse, order
     try:
         with own_cursors_only():
             cursor = before or after
             place = decoded(cursor).decode().split(" ") if cursor else []
-        page = merged_page(queries, order=reverse if before else order, size=AT_ONCE, after=place)
+        page = purchases_page(
+            filters, order=reverse if before else order, size=AT_ONCE, after=place
+        )
     except Invalid as error:
         raise BadRequest("not a cursor of this list") from error
     places = {"before": page.begin, "after": page.end}
@@ -89,4 +85,4 @@ def _page_beside(
     if not cursor:
         places["before"] = []
     links = {name: encoded(" ".join(place).encode()) for name, place in places.items() if place}
-    return page.purchases[::-1] if before else page.purchases, links
+    return page.purchases[::-1] if before else page.purchases, links, page.count

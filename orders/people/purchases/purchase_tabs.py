@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from urllib.parse import urlencode
 
-from orders.purchases.purchase_lists import PurchaseFilters, count_purchases
+from orders.purchases.purchase_lists import PurchaseFilters, count_queue
 from orders.purchases.work_queues import QUEUES
 from orders.search.order_lists import Count
 
@@ -31,10 +31,9 @@ def tabs_of(filters: PurchaseFilters, *, merchant: str = "", has_list: bool = Tr
     kept = {"merchant": merchant} if merchant else {}
     tabs = []
     for queue in QUEUES:
-        waiting = PurchaseFilters(
-            merchants=filters.merchants, is_staff=filters.is_staff, queue=queue
+        count = count_queue(
+            queue, merchants=filters.merchants, is_staff=filters.is_staff, at_most=COUNTED
         )
-        count = count_purchases(waiting, at_most=COUNTED)
         is_current = filters.queue is queue
         if count.number or is_current or not queue.is_hidden_when_empty:
             query = urlencode({"queue": queue.name, **kept})

@@ -64,8 +64,10 @@ FILTERS = [
     "payment_status=captured&fulfilment=shipped",
     "fulfilment=unshipped",
     "currency=eur",
+    *(f"queue={queue}" for queue in ("to_ship", "authorized", "duplicates")),
     *(f"date={date}&since={{day}}&until={{day}}" for date in DATES),
     *(f"date={date}&since={{month_before}}&until={{day}}" for date in DATES),
+    *(f"date={date}&{YEAR}" for date in DATES),
 ]
 MERCHANT_PAGES = [
     *(f"/orders/?{query}" for query in FILTERS),
