@@ -13,6 +13,7 @@ from orders.admin.showing import age, amount_of, end_of, link_to_subject
 from orders.admin.steps import RowStep
 from orders.clock import database_now
 from orders.core.dashboards import dashboard_name
+from orders.core.error_charges import is_owed_to_buyer
 from orders.core.operation_messages import (
     MAY_COMPLETE_LATE,
     pending_message,
@@ -32,7 +33,6 @@ from orders.reconciliation.possible_verdicts import (
     SUCCEEDED,
     can_be_settled,
     impossible_verdicts,
-    is_owed_to_buyer,
     may_still_complete,
 )
 from orders.reconciliation.resolve_operation import resolve_operation

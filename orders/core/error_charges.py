@@ -86,6 +86,12 @@ def error_charge_of(operation: Operation) -> ErrorCharge | None:
     return None
 
 
+def is_owed_to_buyer(operation: Operation) -> bool:
+    """Whether the provider last reported a payment in error that has not been returned."""
+    charge = error_charge_of(operation)
+    return charge is not None and not charge.is_returned
+
+
 def error_charges_among(operations: Iterable[Operation]) -> list[ErrorCharge]:
     """Return the payments made in error, without those that a retry turned into an order."""
     operations = list(operations)

@@ -11,7 +11,14 @@ from audit.record import line_at_once
 from idempotency.rows import Rows, write
 from orders.clock import database_now
 from orders.core import locks
-from orders.core.error_charges import AUTHORISED, CAPTURED, VOIDED, ErrorCharge, error_charge_of
+from orders.core.error_charges import (
+    AUTHORISED,
+    CAPTURED,
+    VOIDED,
+    ErrorCharge,
+    error_charge_of,
+    is_owed_to_buyer,
+)
 from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
 from orders.handlers.registry import handler_for
 from orders.models import Operation
@@ -30,7 +37,7 @@ def note_outcome(operation: Operation, outcome: Outcome, *, now: datetime) -> Ro
     if outcome.result is Result.SUCCEEDED:
         amount, currency = outcome.captured_amount or outcome.amount, outcome.currency
         status = CAPTURED if outcome.captured_amount else AUTHORISED
-    elif outcome.result is Result.DECLINED:
+    elif outcome.result is Result.DECLINED and _ends_payment(operation, outcome):
         status = VOIDED
     else:
         return []
@@ -40,6 +47,13 @@ def note_outcome(operation: Operation, outcome: Outcome, *, now: datetime) -> Ro
     currency = currency or operation.currency
     charge = ErrorCharge(amount=amount, currency=currency, status=status, refunded=refunded)
     return _note(operation, charge, now=now)
+
+
+def _ends_payment(operation: Operation, decline: Outcome) -> bool:
+    """Whether a decline is about the payment in error. For captured money, it must name it."""
+    if decline.reference:
+        return decline.reference == operation.reference
+    return operation.mismatch_status == AUTHORISED
 
 
 def note_payment(operation: Operation, payment: ProviderPayment, *, now: datetime) -> Rows:
@@ -84,9 +98,8 @@ def _hides_another(operation: Operation, payment: ProviderPayment) -> bool:
     """Whether the charge has a different payment in error that the buyer still has to get back."""
     if operation.contradicted_by and operation.contradiction_ended_at is None:
         return payment.reference != operation.contradicted_by
-    charge = error_charge_of(operation)
-    is_owed = charge is not None and not charge.is_returned
-    return is_owed and payment.reference != (operation.reference or payment.reference)
+    is_other = payment.reference != (operation.reference or payment.reference)
+    return is_other and is_owed_to_buyer(operation)
 
 
 def _note(operation: Operation, charge: ErrorCharge, *, now: datetime) -> Rows:

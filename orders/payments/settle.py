@@ -22,7 +22,7 @@ from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.core import audit_lines, events, locks
 from orders.core.answers import declined, done, nothing_was_sent
-from orders.core.error_charges import error_charge_of
+from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.operation_messages import CAUSES
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
@@ -95,7 +95,9 @@ def settle_locked(operation: Operation, outcome: Outcome, *, actor: str, now: da
         # An earlier try has made it meanwhile: that this one was not sent says nothing of that.
         outcome = replace(outcome, result=Result.UNKNOWN)
     operation.looking_until = None
-    operation.reference = outcome.reference or operation.reference
+    # A decline of another payment must not replace the one that is still to be refunded.
+    if not (outcome.result is Result.DECLINED and is_owed_to_buyer(operation)):
+        operation.reference = outcome.reference or operation.reference
     operation.payment_method = outcome.payment_method or operation.payment_method
     operation.trace_reference = outcome.trace_reference or operation.trace_reference
     operation.provider_missed_at = operation.provider_missed_at or outcome.absent_at

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.clock import database_now
 from orders.core.dashboards import dashboard_name
-from orders.core.error_charges import error_charge_of
+from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.handlers.base import NO_SUCH_ID, PROVIDER, Outcome, Result
@@ -31,12 +31,6 @@ def can_be_settled(operation: Operation) -> bool:
     if operation.status == Operation.Status.SUBMITTING:
         return reconcile.sender_is_gone(operation, now=database_now())
     return bool(operation.status == Operation.Status.INDETERMINATE)
-
-
-def is_owed_to_buyer(operation: Operation) -> bool:
-    """Whether the provider last reported a payment in error that has not been returned."""
-    charge = error_charge_of(operation)
-    return charge is not None and not charge.is_returned
 
 
 def may_still_complete(operation: Operation) -> bool:

@@ -18,7 +18,7 @@ from orders.base.constraints import violated_rule
 from orders.core import audit_lines, events, locks
 from orders.core.answers import done
 from orders.core.documents import operation_document
-from orders.core.error_charges import error_charge_of
+from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.operation_messages import RELEASED_UNCONFIRMED
 from orders.currencies import format_amount
 from orders.errors import Invalid, NotFound, Refusal
@@ -35,7 +35,6 @@ from orders.reconciliation.possible_verdicts import (
     SUCCEEDED,
     ProviderSaysOtherwise,
     can_be_settled,
-    is_owed_to_buyer,
     may_still_complete,
     was_other_refund,
     why_not,

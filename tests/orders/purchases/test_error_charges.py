@@ -12,6 +12,7 @@ from django.db.migrations.loader import MigrationLoader
 
 from orders.clock import database_now
 from orders.core.error_charges import ErrorCharge
+from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import Operation
 from orders.payments import mismatches, reconcile
@@ -106,6 +107,20 @@ class TestAWrongAmount:
 
         assert status(acme, checkout).startswith("Authorised 89.00 USD in error, voided.")
         assert "Authorised 89.00 USD in error, voided" in history.check()
+
+    @pytest.mark.parametrize("reference", ["", "pi_another"])
+    def test_is_not_voided_by_a_decline_that_does_not_name_it(self, acme, stripe, reference):
+        checkout, operation = overcharged(acme)
+
+        decline = Outcome(result=Result.DECLINED, code="card_declined", reference=reference)
+        settle(operation["id"], decline, actor="system:test", now=database_now())
+
+        assert status(acme, checkout).startswith("Charged 89.00 USD in error, not refunded yet.")
+
+        stripe.dashboard_refund(operation["reference"], account=acme.account)
+        acme.hear_all(stripe)
+
+        assert status(acme, checkout).startswith(f"{REFUNDED}.")
 
     def test_whose_refund_fails_is_owed_again(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, operation = overcharged(acme)
