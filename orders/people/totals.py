@@ -13,7 +13,6 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
-from audit.snapshot import one_moment
 from orders.currencies import format_amount
 from orders.models import Merchant
 from orders.people.exports import date_field
@@ -130,11 +129,10 @@ def fees_text(amounts: Amounts, currency: str) -> str:
 
 
 def _figures(merchant: Merchant, first: date, last: date) -> dict[str, Any]:
-    with one_moment():
-        period = period_totals.read_period(merchant, first=first, last=last)
-        currencies = period_totals.totals_of(period)
-        reconciliations = reconcile(period, currencies)
-        offline = period_totals.offline_refunds_of(period)
+    period = period_totals.read_period(merchant, first=first, last=last)
+    currencies = period_totals.totals_of(period)
+    reconciliations = reconcile(period, currencies)
+    offline = period_totals.offline_refunds_of(period)
     length = (last - first).days + 1
     days = [first + timedelta(days=n) for n in range(length if length <= MAX_CHART_DAYS else 0)]
     return {

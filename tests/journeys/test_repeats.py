@@ -1,4 +1,4 @@
-"""Somebody finds a likely duplicate on the front page, and marks it as not a duplicate."""
+"""Staff find a likely duplicate on the home page, and mark it as not a duplicate."""
 
 from __future__ import annotations
 

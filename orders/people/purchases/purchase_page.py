@@ -9,7 +9,6 @@ from django.http import HttpRequest, HttpResponse
 from django.urls import reverse
 from django.views.decorators.http import require_safe
 
-from audit.snapshot import one_moment
 from orders.anomalies.likely_duplicates import intended_repeats_of
 from orders.core.line_items import line_subtotal
 from orders.core.money import MoneyPosition, money_position
@@ -50,41 +49,38 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         if payments := lost_payments(viewer, purchase_id):
             return lost_purchase(request, viewer, payments)
         raise
-    with one_moment():
-        if found.order is not None:
-            found = replace(found, state=full_state_of(found.order, zone=viewer.clock.zone))
-        answer = was_charged_twice(found)
-        context = {
-            "purchase": found,
-            "title": title_of(found),
-            "total": format_amount(found.checkout.amount_total, found.checkout.currency),
-            "created": viewer.clock.exact((found.order or found.checkout).created_at),
-            "offers": _offers(viewer, found.order, found.state)
-            if found.order
-            else _settling(viewer, found.checkout),
-            "is_nothing_taken": found.state.is_nothing_taken or not found.checkout.amount_total,
-            "money": _money(money_position(found.order), found.order.amount_refunded_offline)
-            if found.order and not found.order.is_free
-            else [],
-            "movements": movement_rows(
-                movements_of(found.checkout), viewer, found.checkout.merchant
-            ),
-            "answer": answer,
-            "others": _others(found, answer, viewer),
-            "goods": _goods(found.checkout),
-            "sums": _sums(found.checkout),
-            "address": address_lines((found.order or found.checkout).shipping_address),
-            "metadata": _metadata(found.order or found.checkout),
-            "names": _names(found),
-            "mandates": _mandates(found.checkout),
-            "awaits_stock": _awaits_catalogue_stock(found),
-            **sync_context(viewer, found.order),
-            "list_address": viewer.address("purchases"),
-            "customer_address": viewer.address("customer", purchase_id=found.id),
-            **_evidence(found, viewer),
-            **comments_context(viewer, found.checkout),
-            **history_of(found.checkout, viewer),
-        }
+    if found.order is not None:
+        found = replace(found, state=full_state_of(found.order, zone=viewer.clock.zone))
+    answer = was_charged_twice(found)
+    context = {
+        "purchase": found,
+        "title": title_of(found),
+        "total": format_amount(found.checkout.amount_total, found.checkout.currency),
+        "created": viewer.clock.exact((found.order or found.checkout).created_at),
+        "offers": _offers(viewer, found.order, found.state)
+        if found.order
+        else _settling(viewer, found.checkout),
+        "is_nothing_taken": found.state.is_nothing_taken or not found.checkout.amount_total,
+        "money": _money(money_position(found.order), found.order.amount_refunded_offline)
+        if found.order and not found.order.is_free
+        else [],
+        "movements": movement_rows(movements_of(found.checkout), viewer, found.checkout.merchant),
+        "answer": answer,
+        "others": _others(found, answer, viewer),
+        "goods": _goods(found.checkout),
+        "sums": _sums(found.checkout),
+        "address": address_lines((found.order or found.checkout).shipping_address),
+        "metadata": _metadata(found.order or found.checkout),
+        "names": _names(found),
+        "mandates": _mandates(found.checkout),
+        "awaits_stock": _awaits_catalogue_stock(found),
+        **sync_context(viewer, found.order),
+        "list_address": viewer.address("purchases"),
+        "customer_address": viewer.address("customer", purchase_id=found.id),
+        **_evidence(found, viewer),
+        **comments_context(viewer, found.checkout),
+        **history_of(found.checkout, viewer),
+    }
     return viewer.page(request, "people/purchase.html", context, section="orders")
 
 

@@ -12,7 +12,6 @@ from django.urls import NoReverseMatch, reverse
 from django.utils.safestring import SafeString
 from django.views.decorators.http import require_safe
 
-from audit.snapshot import one_moment
 from orders.base.id_formats import LONGEST
 from orders.core.purchase_signs import Sign
 from orders.core.purchase_states import PurchaseState
@@ -56,10 +55,9 @@ def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     text = request.GET.get("q", "").strip()[:LONGEST]
     most = _most(request)
     merchants = None if viewer.is_staff else viewer.merchant_ids
-    with one_moment():
-        result = search(text, merchants=merchants, time_zone=str(viewer.clock.zone), limit=most)
-        rows = _rows(viewer, result.purchases)
-        spending = spending_rows(viewer, result.spending)
+    result = search(text, merchants=merchants, time_zone=str(viewer.clock.zone), limit=most)
+    rows = _rows(viewer, result.purchases)
+    spending = spending_rows(viewer, result.spending)
     others = _others(result) if viewer.is_staff else {}
     if result.is_exact and not (result.merchants or spending):
         return HttpResponseRedirect(rows[0].address)

@@ -7,7 +7,6 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
-from audit.snapshot import one_moment
 from orders.clock import database_now
 from orders.core.mandate_usage import EXPIRED, read_usage, read_usages, status_of
 from orders.errors import NotFound
@@ -43,10 +42,9 @@ def mandate_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 @require_safe
 def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpResponse:
     """Show a mandate's limits, scope, spending, denials and history."""
-    with one_moment():
-        mandate = find_mandate(viewer, mandate_id)
-        usage = read_usage(mandate.id, now=database_now())
-        page = paginate(request, reservations_of(mandate), order="-operation_id")
+    mandate = find_mandate(viewer, mandate_id)
+    usage = read_usage(mandate.id, now=database_now())
+    page = paginate(request, reservations_of(mandate), order="-operation_id")
     status, keys = status_of(mandate, usage), mandate_terms.agent_keys(mandate)
     return render(
         request,
