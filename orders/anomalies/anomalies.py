@@ -75,7 +75,7 @@ from orders.core.purchase_warnings import top_up
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Finding, Operation, Order, OrphanCharge
-from orders.search.merchant_scope import IsAnyOf
+from orders.search.merchant_scope import IsAnyOf, owned_by
 
 
 def anomalies(
@@ -148,7 +148,8 @@ def _two_payments(page: Page) -> list[Anomaly]:
     )
     if checked := checked_until(page, TWO_PAYMENTS):
         known = Finding.present().filter(kind=Inline(TWO_PAYMENTS)).values("subject")
-        newer = Order.objects.filter(created_at__gt=checked).values("pk")
+        own = owned_by([page.merchant_id] if page.merchant_id else None)
+        newer = Order.objects.filter(own, created_at__gt=checked).values("pk")
         rows = rows.filter(IsAnyOf(F("pk"), ArraySubquery(known.union(newer, all=True))))
     # Looked up for each of them: as a join it would read every order that has such an id.
     rows = rows.alias(before_id=Subquery(earlier.values("pk")[:1])).exclude(before_id=None)

@@ -10,11 +10,14 @@ from orders.models import AnomalyRun, Finding, IntendedRepeat
 
 # An order's time is when its transaction began, so a run can miss one that had not committed yet.
 LONGEST_COMMIT = timedelta(minutes=1)
+# After this, checking the orders since the run one by one costs more than checking a whole week.
+MAX_RUN_AGE = timedelta(days=1)
 
 
 def checked_until(page: Page, kind: str) -> datetime | None:
     """Return the time up to which the findings cover orders, or None if all must be checked."""
-    run = None if page.anew else AnomalyRun.objects.filter(kind=kind).first()
+    runs = AnomalyRun.objects.filter(kind=kind, began_at__gt=page.now - MAX_RUN_AGE)
+    run = None if page.anew else runs.first()
     return run.began_at - LONGEST_COMMIT if run else None
 
 

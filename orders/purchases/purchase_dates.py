@@ -83,15 +83,19 @@ class DateFilter:
         """Return the condition that a row's `checkout` had such an event in the period."""
         sources = self.events()
         max_events = MAX_EVENTS * self.events_per_purchase
-        first, *others = (
-            events.between(since, before, merchants)[: max_events + 1] for events in sources
-        )
-        ids = first.union(*others, all=True) if others else first
-        if ids[: max_events + 1].count() <= max_events:
-            return Q(IsAnyOf(F("checkout"), ArraySubquery(ids)))
+        ids = [events.between(since, before, merchants) for events in sources]
+        if _union([rows[: max_events + 1] for rows in ids])[: max_events + 1].count() <= max_events:
+            # Without the limits: an export runs this again while events arrive.
+            every_id = _union([rows.order_by() for rows in ids])
+            return Q(IsAnyOf(F("checkout"), ArraySubquery(every_id)))
         had_event = [events.of_outer_row(since, before) for events in sources]
         existed = Q(created_at__lt=before) if before and self.needs_order else Q()
         return existed & reduce(or_, had_event)
+
+
+def _union(queries: list[QuerySet[Any]]) -> QuerySet[Any]:
+    first, *others = queries
+    return first.union(*others, all=True) if others else first
 
 
 def dated_disputes() -> QuerySet[ExternalMovement]:

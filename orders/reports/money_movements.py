@@ -112,10 +112,11 @@ def unreported_providers(merchant_ids: Merchants) -> list[str]:
 
 def reading_errors(merchant_ids: Merchants) -> list[tuple[str, str]]:
     """Return each merchant and provider whose balance could not be read the last time, and why."""
-    readings = BalanceReading.objects.filter(
-        for_configured_handler(), owned_by(merchant_ids), handler__in=_handlers(reporting=True)
-    )
-    failed = readings.exclude(error="").order_by("merchant", "handler")
+    readings = BalanceReading.objects.filter(owned_by(merchant_ids)).exclude(error="")
+    if not readings.exists():  # the usual case, and far cheaper than the query below
+        return []
+    failed = readings.filter(for_configured_handler(), handler__in=_handlers(reporting=True))
+    failed = failed.order_by("merchant", "handler")
     return [
         (f"{merchant} at {label_of(handler)}", error)
         for merchant, handler, error in failed.values_list("merchant__name", "handler", "error")

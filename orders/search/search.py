@@ -30,6 +30,7 @@ from orders.search.text_matches import (
 __all__ = ["SearchResult", "matching", "search"]
 
 MOST_MERCHANTS = 50
+MAX_COUNTED = 1_000  # an exact count reads every matching order
 NO_PURCHASES = Count(0, True)
 # Money may have moved: these come first, however old they are.
 IN_DOUBT_FIRST = Case(When(status=CheckoutSession.Status.COMPLETING, then=0), default=1)
@@ -107,6 +108,8 @@ def _purchases(
         return rows, Count(len(rows), True)
     if orders.conditions or checkouts.conditions:
         return rows[:limit], Count(VERY_MANY, False)
+    if len(orders.ids) > MAX_COUNTED:
+        return rows[:limit], Count(MAX_COUNTED, False)
     ordered = with_order.order_by().values_list("checkout_id", flat=True)
     return rows[:limit], Count(len(checkouts.ids.union(ordered)), True)
 

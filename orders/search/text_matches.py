@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from functools import reduce
 from operator import or_
-from typing import TypeVar
+from typing import Any, TypeVar
 from zoneinfo import ZoneInfo
 
 from django.contrib.postgres.fields import ArrayField
@@ -193,7 +193,7 @@ def _of_readings(
         by_merchant = probing(scope.limit) if total else Q()
         orders |= _selected(Order, own & total & days & has_words, using=by_merchant)
         if reading.amounts:
-            orders |= _selected(Order, _moved_amount(reading, scope) & has_words)
+            orders |= _orders_among(_moved_amount(reading, scope), has_words)
             in_error = Q(pk__in=_charged_in_error(reading, scope).values("checkout"))
             checkouts |= _selected(CheckoutSession, in_error & has_words & WITHOUT_ORDER)
         # No index has the totals of checkouts, but their words do.
@@ -218,18 +218,25 @@ def _on_days(reading: Reading, scope: Scope, *fields: str) -> Q:
     return reduce(or_, days, Q())
 
 
-def _moved_amount(reading: Reading, scope: Scope) -> Q:
-    """Return the condition that the amount was captured, refunded, disputed or charged in error.
+def _moved_amount(reading: Reading, scope: Scope) -> QuerySet[Any, Any]:
+    """Return the ids of orders with the amount captured, refunded, disputed or charged in error.
 
     A day may be that movement's or the order's.
     """
     condition = owned_by(scope.limit) & _has_amount(reading, "amount", "currency")
     condition &= _on_days(reading, scope, "order__created_at")
     types = [Inline(Operation.Type.CAPTURE), Inline(Operation.Type.REFUND)]
-    ours = Operation.objects.filter(condition, type__in=types).values("order")
-    external = ExternalMovement.objects.filter(condition).values("order")
-    in_error = _charged_in_error(reading, scope).values("checkout__orders")
-    return Q(pk__in=ours.union(external, in_error, all=True))
+    ours = Operation.objects.filter(condition, type__in=types).values_list("order")
+    external = ExternalMovement.objects.filter(condition).values_list("order")
+    in_error = _charged_in_error(reading, scope).values_list("checkout__orders")
+    return ours.union(external, in_error, all=True)
+
+
+def _orders_among(ids: QuerySet[Any, Any], condition: Q) -> Selection:
+    """Like `_selected`, but without a condition the orders themselves need not be read."""
+    if not condition and len(rows := list(ids[: VERY_MANY + 1])) <= VERY_MANY:
+        return Selection(frozenset(order_id for (order_id,) in rows if order_id))
+    return _selected(Order, Q(pk__in=ids) & condition)
 
 
 def _charged_in_error(reading: Reading, scope: Scope) -> QuerySet[Operation]:

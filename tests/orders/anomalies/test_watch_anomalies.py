@@ -1,20 +1,37 @@
-"""The task that looks for anomalies, where it is hindered."""
+"""The task that looks for anomalies: what pages read from its last run, and when it is hindered."""
 
 from __future__ import annotations
 
 from contextlib import closing
+from datetime import timedelta
 
 import pytest
 from celery.exceptions import Ignore
 from django.db import connection, transaction
 
+from orders.anomalies import findings
 from orders.anomalies import watch_anomalies as watching
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.tasks import write_down_anomalies
+from tests.orders.payments.test_merchant_orders import anomalies, paid
 from tests.patience import PATIENCE
+from tests.shop import open_shop
 from tests.threads import Threads
 
 pytestmark = pytest.mark.usefixtures("alone")
+
+
+def test_two_payments_are_listed_from_before_and_after_a_run_until_refunded(stripe, monkeypatch):
+    monkeypatch.setattr(findings, "LONGEST_COMMIT", timedelta(0))
+    shop = open_shop("parts", order_payments="many")
+    _, before = paid(shop), paid(shop)
+    assert watching.watch_anomalies() == []
+    after = paid(shop)
+
+    assert [anomaly["order_ids"][-1] for anomaly in anomalies(shop)] == [after, before]
+
+    assert shop.ask(before, "refund").status == 200
+    assert [anomaly["order_ids"][-1] for anomaly in anomalies(shop)] == [after]
 
 
 class TestLookingForAnomalies:

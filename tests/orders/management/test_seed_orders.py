@@ -27,6 +27,7 @@ from orders.core.money import money_position
 from orders.core.purchase_signs import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
+from orders.people.purchases.purchase_tabs import tabs_of
 from orders.purchases.purchase_lists import (
     OLDEST_FIRST,
     PurchaseFilters,
@@ -241,6 +242,8 @@ def questions(shop: Shop) -> dict[str, Callable[[], Any]]:
             add_purchases(asked, f"{queue.name}{of}", waiting, order=OLDEST_FIRST)
         for sign in (Sign.REFUSED, Sign.SHIPPED, Sign.REFUND_PENDING):
             add_purchases(asked, f"{sign}{of}", PurchaseFilters(merchants=merchants, state=sign))
+    asked["tabs"] = planned_for_a_page()(lambda: tabs_of(PurchaseFilters(merchants=[shop.id])))
+    asked["tabs of all"] = planned_for_a_page()(lambda: tabs_of(PurchaseFilters(merchants=None)))
     asked["timeline"] = lambda: purchase_timeline(order.checkout)
     asked["money"] = lambda: money_position(order)
     asked["verdict on the key"] = lambda: key_verdict(shop.id, order.idempotency_key)

@@ -11,8 +11,10 @@ from django.utils import timezone
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.core.purchase_signs import Sign
 from orders.models import Comment, Merchant
+from orders.people.purchases import purchase_list, purchase_tabs
 from orders.people.purchases.purchase_filters import MOVED_STATES
 from orders.people.purchases.purchase_list import AT_ONCE
+from orders.purchases import purchase_lists
 from orders.purchases.work_queues import QUEUES
 from orders.sandbox.client import SandboxControl
 from tests.orders.models.orphan_charges import an_orphan_charge
@@ -65,6 +67,15 @@ class TestAWorkQueue:
             assert counts.get(queue.words, "0") == str(len(waiting)), queue.name
             of_acme = f"/admin/purchases/?queue={queue.name}&merchant={acme.id}"
             assert set(names(support.see(of_acme))) == ends(waiting)
+
+    def test_is_counted_up_to_a_limit(self, acme, rival, stripe, manager, monkeypatch):
+        monkeypatch.setattr(purchase_tabs, "COUNTED", 2)
+        for shop in (acme, acme, rival):
+            shop.bought()
+
+        assert dict(TAB.findall(manager.see("/orders/")))["To ship"] == "2"
+        everybody = staff_of("support").see("/admin/purchases/")
+        assert dict(TAB.findall(everybody))["To ship"] == "2+"
 
     def test_of_likely_duplicates_has_both_until_somebody_closes_it(
         self, acme: Shop, stripe: SandboxControl, manager: Person
@@ -182,6 +193,30 @@ class TestTheList:
         assert set(names(first) + names(second)) == ends(made)
         assert len(names(first) + names(second)) == len(made)
         assert names(manager.see(f"/orders/?{back[1]}")) == names(first)
+
+    @pytest.mark.parametrize(("counted", "count"), [(3, "more than 3"), (12, "12")])
+    def test_merges_orders_and_declines_by_time_and_counts_them_on_every_page(
+        self, acme, manager, monkeypatch, counted, count
+    ):
+        monkeypatch.setattr(purchase_list, "AT_ONCE", 2)
+        monkeypatch.setattr(purchase_lists, "COUNTED", counted)
+        at, made = timezone.now(), []
+        for age, kind in enumerate("ddoddddoodod"):
+            checkout, moment = a_checkout(merchant_id=acme.id), at - timedelta(seconds=age)
+            if kind == "o":
+                made.append(an_order(checkout=checkout, created_at=moment).id[-8:])
+            else:
+                brought_to(an_operation(checkout=checkout, created_at=moment), "failed")
+                made.append(checkout.id[-8:])
+
+        pages = [manager.see("/orders/")]
+        while query := NEXT.search(pages[-1]):
+            pages.append(manager.see(f"/orders/?{query[1]}"))
+        back = manager.see(f"/orders/?{PREVIOUS.search(pages[-1])[1]}")
+
+        assert [name for page in pages for name in names(page)] == made
+        assert names(back) == names(pages[-2])
+        assert all(f">{count} results" in page for page in pages)
 
     def test_calls_an_order_by_the_merchants_own_number(
         self, acme: Shop, stripe: SandboxControl, manager: Person
