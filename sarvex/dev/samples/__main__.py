@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import signal
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
@@ -28,6 +30,7 @@ PROVIDER_SIDE = ("refund.", "charge.dispute.", "payment_intent.canceled", "radar
 
 def main() -> None:
     """Seed, or say why not. The stack starts either way, and its next start tries again."""
+    signal.signal(signal.SIGTERM, _finish_purchases_under_way)
     home, began = default_home(), time.monotonic()
     known = demo.read(home)
     assert known is not None, "the demo merchant exists"
@@ -50,6 +53,12 @@ def main() -> None:
     known.has_samples = True
     demo.write(home, known)
     say(f"seeded {len(STORIES)} sample purchases in {time.monotonic() - began:.1f} s")
+
+
+def _finish_purchases_under_way(*_: object) -> None:
+    """Exit after them: one that is cut off blocks its key for a minute. A second signal kills."""
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    sys.exit(143)
 
 
 def _seed(clients: Clients, home: Path, known: demo.Demo) -> None:

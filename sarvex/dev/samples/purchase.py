@@ -54,7 +54,7 @@ class Purchase:
 
     def act(self, verb: str, **body: Any) -> None:
         """Capture, void, ship or refund the order."""
-        path = f"/merchants/{MERCHANT}/orders/{self.order['order_id']}/{verb}"
+        path = f"/merchants/{MERCHANT}/orders/{self._paid['order_id']}/{verb}"
         self._post(self.clients.merchant, path, body, step=verb)
 
     def ship(self, carrier: str, tracking_number: str) -> None:
@@ -90,7 +90,13 @@ class Purchase:
 
     @property
     def _payment(self) -> str:
-        return str(self.order["payment"]["reference"])
+        return str(self._paid["payment"]["reference"])
+
+    @property
+    def _paid(self) -> Document:
+        if not self.order:
+            raise Failed(f"the payment of purchase {self.number} has not succeeded yet")
+        return self.order
 
     def _refunds(self) -> list[Document]:
         return self.clients.stripe_list("refunds", payment_intent=self._payment)
