@@ -295,7 +295,7 @@ def _of_unfinished(operation: Operation) -> tuple[str, str]:
     if charge := error_charge_of(operation):
         return (
             NOT_KNOWN,
-            f"Not resolved yet. {charge.summary}. The {operation.type} was for {money}.",
+            f"Not resolved yet. {charge.summary}. The checkout was for {money}.",
         )
     if operation.error_code == AMOUNT_MISMATCH:
         return NOT_KNOWN, f"Not resolved yet. {operation.error_message} Staff must review it."

@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, timedelta
+from functools import partial
+from typing import Any
 from zoneinfo import ZoneInfo
 
 from django.db.models import Case, Exists, OuterRef, Q, QuerySet, Subquery, Sum, When
 from django.db.models.functions import Coalesce
 
-from orders.base.inline import Inline
+from orders.base.inline import Inline, exists_per_row
 from orders.handlers.registry import label_of
 from orders.models import BalanceTransaction, ExternalMovement, Operation, Order
-from orders.reports.ledger import RECORDS, entries, external_refunds, open_operations
+from orders.reports.ledger import RECORDS, Source, entries, external_refunds, open_operations
 from orders.reports.money_movements import reports_movements
 from orders.reports.period_totals import CurrencyTotals, Period
 from orders.reports.totals import start_of_day
@@ -26,6 +28,7 @@ OF_ORDERS = (Kind.CHARGE, Kind.REFUND, Kind.DISPUTE)
 MAX_MATCHED = 5_000
 MAX_MATCHED_DAYS = 100
 
+NOT_REPORTED = "Not yet reported by {}"
 PENDING_REFUNDS = "Pending refunds, already deducted by the provider"
 ADJUSTMENTS = "Transfers and other balance adjustments"
 WITHOUT_ORDER = "Payments, refunds and disputes without an order"
@@ -55,7 +58,7 @@ def reconcile(period: Period, totals: list[CurrencyTotals]) -> dict[str, Reconci
     def unexplained(each: CurrencyTotals) -> int:
         return movements_net[each.currency] - each.total.net - reasons[each.currency].total()
 
-    for explain in (_not_reported, _adjustments, _pending_refunds, _unmatched):
+    for explain in (_not_reported, _adjustments, _pending_refunds, _recorded_late, _unmatched):
         for currency, reason, amount in explain(period):
             reasons[currency][reason] += amount
         if not any(map(unexplained, totals)):
@@ -74,7 +77,7 @@ def reconcile(period: Period, totals: list[CurrencyTotals]) -> dict[str, Reconci
 def _not_reported(period: Period) -> Iterator[Difference]:
     for handler in sorted({each.handler for each in period.recorded if not period.is_read(each)}):
         provider, read_until = label_of(handler), period.read_until.get(handler)
-        reason = f"Not yet reported by {provider}"
+        reason = NOT_REPORTED.format(provider)
         if not reports_movements(handler):
             reason = f"Processed by {provider}, which does not report money movements"
         unread = period.recorded
@@ -83,6 +86,29 @@ def _not_reported(period: Period) -> Iterator[Difference]:
         yield from (
             (each.currency, reason, -each.amount) for each in unread if each.handler == handler
         )
+
+
+def _recorded_late(period: Period) -> Iterator[Difference]:
+    """Undo `_not_reported` for what the provider reported before Sarvex recorded it."""
+    for handler, read_until in period.read_until.items():
+        reason = NOT_REPORTED.format(label_of(handler))
+        for source in RECORDS:
+            reported = replace(source, rows=partial(_already_reported, source, period))
+            for entry in reported.read(period.merchant, max(read_until, period.begin), period.end):
+                if entry.handler == handler:
+                    yield entry.currency, reason, entry.amount
+
+
+def _already_reported(source: Source, period: Period, merchant_id: str) -> QuerySet[Any]:
+    rows = source.rows(merchant_id).alias(gross=source.amount)
+    same = _transactions(period).exclude(payment=Inline("")).filter(gross=OuterRef("gross"))
+    if rows.model is Order:
+        same = same.filter(kind=Kind.CHARGE, payment=OuterRef("payment_reference"))
+    else:
+        same = same.filter(
+            payment=OuterRef("order__payment_reference"), source=OuterRef("reference")
+        )
+    return rows.filter(exists_per_row(same))
 
 
 def _adjustments(period: Period) -> Iterator[Difference]:

@@ -263,6 +263,20 @@ class TestTheReconciliation:
         assert after["usd"].movements_net == sum(Decimal(row["net"]) for row in rows) * 100
         assert Order.objects.filter(merchant=acme.id, captured_at__gte=F("created_at")).count() == 1
 
+    def test_what_was_reported_before_its_event_arrived_is_no_difference(self, acme, stripe):
+        bounced, disputed = acme.bought(), acme.bought()
+        refund_id = acme.ask(bounced, "refund", {"amount": 1000}).json()["reference"]
+        stripe.end_refund(refund_id, "failed")
+        stripe.dispute(payment_of(acme, disputed), account=acme.account)
+        merchant = sync(acme)
+        acme.hear_all(stripe)
+        assert acme.ask(bounced, "refund", {"amount": 1000}).status == 200
+        acme.bought()
+
+        _, found = reconciled(merchant, **around_now())
+
+        assert found["usd"].differences == {"Not yet reported by Stripe": 1000 - 3500}
+
     def test_names_every_other_difference(self):
         merchant = a_merchant()
         sold(merchant, june(2), payment_handler="paypal")
