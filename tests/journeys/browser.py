@@ -120,9 +120,14 @@ class Visitor:
         self.page.mouse.click(*at)
 
     def follow(self, name: str | re.Pattern[str]) -> None:
-        """Follow the link of that name."""
+        """Follow the link of that name. On a phone, it may be in the menu."""
+        link = self.page.get_by_role("link", name=name, exact=True).first
+        if self.page.viewport_size == PHONE:
+            self.page.wait_for_load_state()
+            if not link.is_visible():
+                self.press("Menu")
         self.clicks += 1
-        self.page.get_by_role("link", name=name, exact=True).first.click()
+        link.click()
 
     @property
     def text(self) -> str:
