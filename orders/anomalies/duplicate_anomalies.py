@@ -19,7 +19,7 @@ from orders.models import Order
 
 
 def likely_duplicates(page: Page) -> list[Anomaly]:
-    """Return those of a page. Until a first run has ended, the orders of a week are sorted."""
+    """Return those of a page. Without a recent run, the orders of a week are sorted."""
     since = page.now - LOOKED_BACK
     checked = checked_until(page, LIKELY_DUPLICATE)
     if checked is None:

@@ -52,8 +52,8 @@ def sql_of(rows: QuerySet[Any, Any]) -> str:
 
     Cache the result for a large query: Django takes longer to compile it than PostgreSQL to run it.
     """
-    operations: Any = connection.ops
-    return str(operations.compose_sql(*rows.query.sql_with_params())).replace("%", "%%")
+    sql, params = rows.query.sql_with_params()
+    return _compose(sql, *params)
 
 
 class Inline(Value):
@@ -64,10 +64,12 @@ class Inline(Value):
     ) -> tuple[str, tuple[str | int, ...]]:
         """Return the quoted value."""
         sql, params = super().as_sql(compiler, connection)
-        return _composed(sql, *params), ()
+        return _compose_cached(sql, *params), ()
 
 
-@lru_cache(maxsize=512, typed=True)
-def _composed(sql: str, *params: object) -> str:
+def _compose(sql: str, *params: object) -> str:
     operations: Any = connection.ops
     return str(operations.compose_sql(sql, params)).replace("%", "%%")
+
+
+_compose_cached = lru_cache(maxsize=512, typed=True)(_compose)
