@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -13,6 +13,9 @@ class Claim:
     `fingerprint` is a hex SHA-256; `subject` names the resource that the request is about, so
     that every arrival about it can be found whatever its key. A request that creates its resource
     has none yet, and says by `content` what it asks for, whoever sends it.
+
+    Where `key` is derived, `sent_key` is the key as the caller sent it. `platform` labels the
+    caller's software for support staff. `min_window` extends the replay window for this key.
     """
 
     merchant: str
@@ -24,6 +27,9 @@ class Claim:
     request_id: str
     traceparent: str = ""
     content: str = ""
+    sent_key: str = ""
+    platform: str = ""
+    min_window: timedelta | None = None
 
     @property
     def bound_to(self) -> str:

@@ -35,6 +35,8 @@ def remember(claim: Claim, outcome: str, *, now: datetime) -> None:
             fingerprint=claim.fingerprint,
             outcome=outcome,
             arrived_at=now,
+            sent_key=claim.sent_key,
+            platform=claim.platform,
         )
     )
 

@@ -67,12 +67,14 @@ WITH standing AS (
 ), fresh AS (
     INSERT INTO idempotency_idempotencyrecord
         (merchant, key, generation, fingerprint, actor, route, subject, bound_to, request_id,
-         traceparent, state, operation_id, result_id, first_seen_at, answer_headers)
+         traceparent, state, operation_id, result_id, first_seen_at, answer_headers,
+         sent_key, platform, min_window)
     SELECT %(merchant)s, %(key)s,
            (SELECT COALESCE(max(generation) + 1, 0) FROM idempotency_idempotencyrecord
             WHERE merchant = %(merchant)s AND key = %(key)s),
            %(fingerprint)s, %(actor)s, %(route)s, %(subject)s, %(bound_to)s, %(request_id)s,
-           %(traceparent)s, 'open', %(operation_id)s, '', statement_timestamp(), '{{}}'
+           %(traceparent)s, 'open', %(operation_id)s, '', statement_timestamp(), '{{}}',
+           %(sent_key)s, %(platform)s, %(min_window)s::interval
     WHERE NOT EXISTS (SELECT 1 FROM standing)
     ON CONFLICT DO NOTHING
     RETURNING {_COLUMNS}
@@ -133,6 +135,9 @@ def claim_key(claim: Claim, *, operation_id: str) -> ClaimedKey:
         "request_id": claim.request_id,
         "traceparent": claim.traceparent,
         "operation_id": operation_id,
+        "sent_key": claim.sent_key,
+        "platform": claim.platform,
+        "min_window": claim.min_window,
     }
     with connection.cursor() as cursor:
         for _ in range(2):
@@ -183,7 +188,7 @@ def answered(
 ) -> IdempotencyRecord:
     """Give a locked key its final answer, to be written with what it tells of."""
     key.state, key.result_id = State.ANSWERED, result_id
-    key.answered_at, key.expires_at = later(), later(window)
+    key.answered_at, key.expires_at = later(), later(max(window, key.min_window or window))
     key.answer_status, key.answer_headers, key.answer_body = (
         answer.status,
         answer.headers,
@@ -192,8 +197,8 @@ def answered(
     return key
 
 
-def key_to_answer(record_id: int) -> IdempotencyRecord:
+def key_to_answer(record_id: int, *, min_window: timedelta | None = None) -> IdempotencyRecord:
     """Return the row of a key that the caller's transaction has claimed."""
-    key = IdempotencyRecord(id=record_id)
+    key = IdempotencyRecord(id=record_id, min_window=min_window)
     key._state.adding = False
     return remembered(key)

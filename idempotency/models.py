@@ -50,6 +50,10 @@ class IdempotencyRecord(models.Model):
     answer_status = models.PositiveSmallIntegerField(null=True)
     answer_headers = models.JSONField(default=dict)
     answer_body = models.BinaryField(null=True)
+    # These three are as in `Claim`.
+    sent_key = models.CharField(max_length=255, blank=True, default="", db_default="")
+    platform = models.CharField(max_length=600, blank=True, default="", db_default="")
+    min_window = models.DurationField(null=True)
 
     class Meta:
         verbose_name = "idempotency record"
@@ -81,6 +85,9 @@ class IdempotencyRecord(models.Model):
         indexes = [
             models.Index(fields=["merchant", "subject"], name="records_about_a_subject"),
             models.Index(fields=["expires_at"], name="records_by_expiry"),
+            models.Index(
+                fields=["sent_key"], condition=~Q(sent_key=""), name="records_by_sent_key"
+            ),
         ]
 
     def __str__(self) -> str:
@@ -105,6 +112,8 @@ class Arrival(models.Model):
     fingerprint = models.CharField(max_length=64, blank=True, default="")
     outcome = models.CharField(max_length=40)
     arrived_at = models.DateTimeField()
+    sent_key = models.CharField(max_length=255, blank=True, default="", db_default="")
+    platform = models.CharField(max_length=600, blank=True, default="", db_default="")
 
     class Meta:
         indexes = [
@@ -112,6 +121,9 @@ class Arrival(models.Model):
             models.Index(fields=["merchant", "subject"], name="arrivals_about_a_subject"),
             models.Index(fields=["arrived_at"], name="arrivals_by_time"),
             models.Index(fields=["request_id"], name="arrivals_of_a_request"),
+            models.Index(
+                fields=["sent_key"], condition=~Q(sent_key=""), name="arrivals_by_sent_key"
+            ),
         ]
 
     def __str__(self) -> str:

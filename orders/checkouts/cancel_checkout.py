@@ -8,7 +8,7 @@ from idempotency import arrivals
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from orders.core import audit_lines, locks
-from orders.core.answers import done
+from orders.core.answers import CheckoutResponder, done
 from orders.core.checkout_rules import refuse_unless_open
 from orders.core.checkouts import read_checkout
 from orders.core.documents import checkout_document
@@ -19,10 +19,13 @@ from orders.payments import keys
 from orders.payments.keys import Change
 
 
-def cancel_checkout(*, claim: Claim, now: datetime) -> Answer:
+def cancel_checkout(
+    *, claim: Claim, respond: CheckoutResponder | None = None, now: datetime
+) -> Answer:
     """Close an open checkout for good; 200 with the session. Canceling twice changes nothing.
 
-    A claim that changes nothing is not remembered, nor is one whose key is empty.
+    A claim that changes nothing is not remembered, nor is one whose key is empty. `respond` is
+    called only if this request cancels the checkout.
 
     Raises:
         NotFound, CheckoutAlreadyCompleted, CheckoutInProgress, CheckoutExpired: as for completing.
@@ -44,7 +47,7 @@ def cancel_checkout(*, claim: Claim, now: datetime) -> Answer:
         line = audit_lines.of_checkout(
             claim, mutation_type="cancel_checkout", to_status="canceled", now=now
         )
-        answer = done(checkout_document(checkout, now=now))
+        answer = respond(checkout) if respond else done(checkout_document(checkout, now=now))
         return Change(rows=[checkout, line], answer=answer, result_id=checkout.id)
 
     try:

@@ -10,7 +10,7 @@ from typing import Any
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from orders.core import audit_lines
-from orders.core.answers import created
+from orders.core.answers import CheckoutResponder, created
 from orders.core.documents import checkout_document
 from orders.currencies import refusal_for
 from orders.errors import Invalid
@@ -89,7 +89,13 @@ def _open(claim: Claim, basket: Basket, key: ClaimedKey | None, *, now: datetime
     return open_checkout(claim, checkout, now=now)
 
 
-def open_checkout(claim: Claim, checkout: CheckoutSession, *, now: datetime) -> Change:
+def open_checkout(
+    claim: Claim,
+    checkout: CheckoutSession,
+    *,
+    respond: CheckoutResponder | None = None,
+    now: datetime,
+) -> Change:
     """Give a new, priced checkout its id, search terms, audit entry and response."""
     checkout.id, checkout.created_at = new_checkout_id(), now
     checkout.search = checkout_search(checkout)
@@ -98,8 +104,11 @@ def open_checkout(claim: Claim, checkout: CheckoutSession, *, now: datetime) -> 
     line = audit_lines.of_checkout(
         checkout_claim, mutation_type="create_checkout", to_status="open", now=now
     )
-    document = checkout_document(checkout, now=now, for_merchant=True)
-    answer = created(document, location=f"/checkout/{checkout.id}")
+    if respond:
+        answer = respond(checkout)
+    else:
+        document = checkout_document(checkout, now=now, for_merchant=True)
+        answer = created(document, location=f"/checkout/{checkout.id}")
     return Change(rows=[checkout, line], answer=answer, result_id=checkout.id)
 
 

@@ -149,4 +149,6 @@ def _claim_behind(operation: Operation) -> Claim:
         subject=record.subject,
         request_id=operation.request_id,
         traceparent=operation.traceparent,
+        sent_key=record.sent_key,
+        platform=record.platform,
     )

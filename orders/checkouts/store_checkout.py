@@ -15,7 +15,7 @@ from orders.checkouts import pricing
 from orders.checkouts.create_checkout import open_checkout, refuse_unchargeable
 from orders.checkouts.quoter import Quoter
 from orders.core import audit_lines, locks
-from orders.core.answers import done
+from orders.core.answers import CheckoutResponder, done
 from orders.core.checkout_rules import NotYourCart, refuse_unless_open
 from orders.core.checkouts import checkout_as_it_stands, read_checkout
 from orders.core.restore_rules import refuse_after_restore
@@ -40,7 +40,13 @@ VERSIONED = (
 )
 
 
-def create_store_checkout(*, claim: Claim, fields: Mapping[str, Any], now: datetime) -> Answer:
+def create_store_checkout(
+    *,
+    claim: Claim,
+    fields: Mapping[str, Any],
+    respond: CheckoutResponder | None = None,
+    now: datetime,
+) -> Answer:
     """Open a checkout at the store's prices; 201 with the session. `fields` are the API's.
 
     A retry under the same key gets the first response without another call to the store.
@@ -60,6 +66,7 @@ def create_store_checkout(*, claim: Claim, fields: Mapping[str, Any], now: datet
             metadata=fields.get("metadata", {}),
             provider_customers=fields.get("provider_customers", {}),
             expires_at=now + timedelta(seconds=fields.get("expires_in", 86_400)),
+            client_data=fields.get("client_data"),
             version=1,
         )
         if merchant.store_id and checkout.merchant_order_id:
@@ -67,12 +74,18 @@ def create_store_checkout(*, claim: Claim, fields: Mapping[str, Any], now: datet
             raise Invalid(message, errors={"metadata": [message]})
         _price(checkout, Cart(items=()), fields, quoter=quoter)
         _assign(checkout, claim.actor)
-        return open_checkout(claim, checkout, now=now)
+        return open_checkout(claim, checkout, respond=respond, now=now)
 
     return keys.respond_once(claim, create, now=now)
 
 
-def update_checkout(*, claim: Claim, changes: Mapping[str, Any], now: datetime) -> Answer:
+def update_checkout(
+    *,
+    claim: Claim,
+    changes: Mapping[str, Any],
+    respond: CheckoutResponder | None = None,
+    now: datetime,
+) -> Answer:
     """Replace the given fields of an open checkout and price it again; 200 with the session.
 
     Without changes it only takes over the store's current prices. Nothing else changes a price.
@@ -89,6 +102,8 @@ def update_checkout(*, claim: Claim, changes: Mapping[str, Any], now: datetime) 
         checkout = _lock_changeable(claim, now=now)
         before = _terms(checkout)
         _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter)
+        if changes:  # an earlier request's data may describe what was just replaced
+            checkout.client_data = changes.get("client_data")
         rows: Rows = [checkout]
         if _terms(checkout) != before:
             checkout.version += 1
@@ -104,8 +119,11 @@ def update_checkout(*, claim: Claim, changes: Mapping[str, Any], now: datetime) 
                 "currency": checkout.currency,
             }
             rows.append(entry)
-        document = checkout_as_it_stands(checkout, actor=claim.actor, now=now)
-        return Change(rows=rows, answer=done(document), result_id=checkout.id)
+        if respond:
+            answer = respond(checkout)
+        else:
+            answer = done(checkout_as_it_stands(checkout, actor=claim.actor, now=now))
+        return Change(rows=rows, answer=answer, result_id=checkout.id)
 
     try:
         response = keys.change_once(claim, update, now=now)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 import orjson
@@ -21,11 +22,14 @@ from orders.handlers.base import (
     PAYMENT_METHOD_UNUSABLE,
     Outcome,
 )
-from orders.models import Operation, Order
+from orders.models import CheckoutSession, Operation, Order
 
 JSON_TYPE = "application/json"
 RETRY_AFTER_A_PERSON = "3600"
 RETRY_AFTER = "5"  # seconds: the first look at an unknown outcome comes about then
+
+# Builds the response to a checkout's change, to be stored in place of the API's own.
+CheckoutResponder = Callable[[CheckoutSession], Answer]
 
 
 def done(document: dict[str, Any], *, status: int = 200) -> Answer:

@@ -78,6 +78,8 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
     provider_customers = models.JSONField(default=dict, db_default={})
     # Set if the store prices it: the cart and its last quote (`orders.checkouts.pricing`).
     pricing = models.JSONField(null=True)
+    # Request fields that Sarvex does not use, kept so that responses can repeat them.
+    client_data = models.JSONField(null=True)
     # Counts the changes to a store-priced checkout.
     version = models.IntegerField(default=0, db_default=0)
     # The search vector (`orders.search.searchable_fields`), kept until there is an order.

@@ -144,7 +144,7 @@ def _change_once(
         if key is None:
             write(changed.rows)
             return changed.answer
-        row = key_to_answer(key.record_id)
+        row = key_to_answer(key.record_id, min_window=claim.min_window)
         answered(row, changed.answer, changed.result_id, settings.SARVEX_REPLAY_WINDOW)
         write([*changed.rows, row])
         return replace(changed.answer, final=True, expires_at=row.expires_at)
