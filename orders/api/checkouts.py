@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from datetime import timedelta
+from typing import Any
 
-from django.conf import settings
-from django.core.exceptions import DisallowedHost
 from django.http import HttpResponse
 from django.utils import timezone
 from drf_spectacular.utils import extend_schema
@@ -25,6 +25,7 @@ from orders.api.cart_inputs import (
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint, Forbidden
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
 from orders.api.inputs import CheckoutInput, CompleteInput, NothingInput, validated
+from orders.api.public_url import public_url
 from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.complete_checkout import Payment, complete_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
@@ -134,12 +135,7 @@ class CompleteCheckout(Endpoint):
         if cached_answer is not None:
             return reply(cached_answer, key=key)
         fields = validated(CompleteInput, body)
-        payment = Payment(**fields["payment"]) if "payment" in fields else None
-        if payment and payment.handler not in known_handlers():
-            raise Invalid(
-                "Unknown payment handler.",
-                errors={"payment.handler": [f"Must be one of: {', '.join(known_handlers())}."]},
-            )
+        payment = payment_of(fields)
         respond_async = prefers_async(request._request)
         with slow_request(principal.merchant_id):
             answer = complete_checkout(
@@ -147,7 +143,7 @@ class CompleteCheckout(Endpoint):
                 payment=payment,
                 expected_amount_total=fields.get("expected_amount_total"),
                 buyer=fields.get("buyer"),
-                base_url=_base_url(request) if payment and payment.return_url else "",
+                base_url=public_url(request._request) if payment and payment.return_url else "",
                 mandate_id=fields.get("mandate", ""),
                 requires_mandate=principal.requires_mandate,
                 respond_async=respond_async,
@@ -156,13 +152,15 @@ class CompleteCheckout(Endpoint):
         return reply(answer, key=key or alias, respond_async=respond_async)
 
 
-def _base_url(request: Request) -> str:
-    """Return the URL at which a buyer's browser reaches this installation."""
-    try:
-        return settings.SARVEX_URL or request.build_absolute_uri("/")
-    except DisallowedHost as error:
-        message = "Redirecting the buyer requires a public URL. Ask the operator to set SARVEX_URL."
-        raise Invalid(message, errors={"payment.return_url": [message]}) from error
+def payment_of(fields: Mapping[str, Any]) -> Payment | None:
+    """Return the payment in a validated `CompleteInput`. Raises `Invalid`."""
+    payment = Payment(**fields["payment"]) if "payment" in fields else None
+    if payment and payment.handler not in known_handlers():
+        raise Invalid(
+            "Unknown payment handler.",
+            errors={"payment.handler": [f"Must be one of: {', '.join(known_handlers())}."]},
+        )
+    return payment
 
 
 class CancelCheckout(Endpoint):

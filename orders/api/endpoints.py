@@ -10,11 +10,11 @@ from rest_framework.response import Response
 from rest_framework.views import APIView
 
 from orders.api.bodies import read_body, read_optional_body
+from orders.api.lost import lost_in_restore
 from orders.core.access import Principal
-from orders.core.checkout_rules import CheckoutAlreadyCompleted, CheckoutInProgress, paid_and_lost
-from orders.core.restore_rules import ClosedAfterRestore, refuse_after_restore
+from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
-from orders.models import ApiKey, Merchant, OrphanCharge
+from orders.models import ApiKey, Merchant
 
 AGENT, MERCHANT, OPERATOR = ApiKey.Role.AGENT, ApiKey.Role.MERCHANT, ApiKey.Role.OPERATOR
 
@@ -56,40 +56,8 @@ class Endpoint(APIView):
     def handle_exception(self, exc: Exception) -> Response:
         """Answer an error; what is not found may only be lost, which is no 404."""
         if isinstance(exc, NotFound) and self._is_at_home:
-            try:
-                self._refuse_what_is_lost()
-            except (ClosedAfterRestore, CheckoutInProgress, CheckoutAlreadyCompleted) as lost:
-                exc = lost
+            exc = lost_in_restore(self.principal.merchant_id, self.kwargs.values()) or exc
         return super().handle_exception(exc)
-
-    def _refuse_what_is_lost(self) -> None:
-        """Raise what is known of the thing at the address, where a restore may have taken it.
-
-        Raises:
-            ClosedAfterRestore
-            CheckoutInProgress: it was paid for, and waits for its order.
-            CheckoutAlreadyCompleted: a person has made its order, and the caller may not read it.
-        """
-        merchant_id = self.principal.merchant_id
-        refuse_after_restore(Merchant.objects.get(id=merchant_id))
-        # An address can hold what no row can.
-        names = {str(value) for value in self.kwargs.values() if "\0" not in str(value)} - {
-            merchant_id
-        }
-        for orphan in OrphanCharge.named(merchant_id, names).select_related("operation"):
-            operation = orphan.operation
-            if orphan.is_held or (operation is not None and not operation.is_final):
-                raise paid_and_lost(orphan.reference)
-            if (
-                operation is not None
-                and operation.order_id
-                and operation.actor.startswith("staff:")
-            ):
-                raise CheckoutAlreadyCompleted(
-                    "This purchase was lost from the database, and the merchant has recovered it"
-                    f" as order {operation.order_id}. Contact the merchant for details.",
-                    order_id=operation.order_id,
-                )
 
     def listed(self, page: dict[str, Any]) -> Response:
         """Return a list; one without what was asked for by name is like an address without it."""

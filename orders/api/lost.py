@@ -1,0 +1,31 @@
+"""Tell a resource that never existed from one that a database restore has lost."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from orders.core.checkout_rules import CheckoutAlreadyCompleted, paid_and_lost
+from orders.core.restore_rules import ClosedAfterRestore, refuse_after_restore
+from orders.errors import Refusal
+from orders.models import Merchant, OrphanCharge
+
+
+def lost_in_restore(merchant_id: str, ids: Iterable[object]) -> Refusal | None:
+    """Return the error that replaces "not found" for these ids, if they may have been lost."""
+    try:
+        refuse_after_restore(Merchant.objects.get(id=merchant_id))
+    except ClosedAfterRestore as error:
+        return error
+    # A URL can contain NUL, and a row cannot.
+    names = {str(value) for value in ids if "\0" not in str(value)} - {merchant_id}
+    for orphan in OrphanCharge.named(merchant_id, names).select_related("operation"):
+        operation = orphan.operation
+        if orphan.is_held or (operation is not None and not operation.is_final):
+            return paid_and_lost(orphan.reference)
+        if operation is not None and operation.order_id and operation.actor.startswith("staff:"):
+            return CheckoutAlreadyCompleted(
+                "This purchase was lost from the database, and the merchant has recovered it"
+                f" as order {operation.order_id}. Contact the merchant for details.",
+                order_id=operation.order_id,
+            )
+    return None

@@ -1,0 +1,1 @@
+"""Code that the agent protocols share. Each protocol package only translates."""

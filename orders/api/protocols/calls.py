@@ -1,0 +1,82 @@
+"""One request in an agent protocol: its caller, its idempotency key and its renderer."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from datetime import datetime, timedelta
+from hashlib import sha256
+from typing import Any
+
+import orjson
+from django.http import HttpRequest
+from django.utils import timezone
+
+from idempotency.answers import Answer, Claim
+from orders.api.idempotent import RESERVED
+from orders.api.problems import request_id_of
+from orders.api.protocols.sessions import Session
+from orders.api.public_url import public_url
+from orders.core.access import Principal
+from orders.core.answers import done
+from orders.core.buyer_links import buyer_url
+from orders.models import CheckoutSession
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Call:
+    """A request after authentication.
+
+    `sent_key` is unique per protocol, actor and `key_scope`. `content` is a digest of the request
+    under the protocol's rule for "the same request". `platform` is shown to support staff.
+    `render` can run inside a transaction, so it must not do network I/O.
+    """
+
+    request: HttpRequest
+    principal: Principal
+    protocol: str
+    platform: str
+    render: Callable[[Session], dict[str, Any]]
+    sent_key: str = ""
+    key_scope: str = ""
+    content: str = ""
+    min_window: timedelta = timedelta(hours=24)
+    now: datetime = field(default_factory=timezone.now)
+
+    def claim(self, route: str, checkout_id: str = "") -> Claim:
+        """Return the claim under a derived key, which no key of the native API can equal."""
+        actor = self.principal.actor
+        key = f"{RESERVED}{self.protocol}:{_digest(actor, self.key_scope, self.sent_key)}"
+        content = _digest(self.protocol, route, checkout_id, self.content)
+        return Claim(
+            merchant=self.principal.merchant_id,
+            key=key if self.sent_key else "",
+            actor=actor,
+            fingerprint=_digest(actor, content),
+            route=route,
+            subject=checkout_id,
+            request_id=request_id_of(self.request),
+            traceparent=getattr(self.request, "traceparent", ""),
+            content="" if checkout_id else content,
+            sent_key=self.sent_key,
+            platform=self.platform,
+            min_window=self.min_window,
+        )
+
+    def buyer_url(self, checkout_id: str) -> str:
+        base_url = public_url(self.request)
+        return buyer_url(checkout_id, actor=self.principal.actor, base_url=base_url)
+
+    def session(self, checkout: CheckoutSession, **fields: Any) -> Session:
+        """Return the checkout's session, with `fields` in place of the defaults."""
+        defaults = {"status": checkout.status_at(self.now), "buyer": checkout.buyer}
+        return Session(
+            checkout=checkout, buyer_url=self.buyer_url(checkout.id), **(defaults | fields)
+        )
+
+    def respond(self, session: Session, *, status: int = 200) -> Answer:
+        return done(self.render(session), status=status)
+
+
+def _digest(*parts: str) -> str:
+    return sha256(orjson.dumps(parts)).hexdigest()

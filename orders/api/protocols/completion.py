@@ -1,0 +1,151 @@
+"""Complete a checkout for an agent protocol, and sort the core's outcomes for its renderer."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+import orjson
+from django.db import InterfaceError, OperationalError
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import read_key
+from orders.api.capacity import slow_request
+from orders.api.checkouts import payment_of
+from orders.api.inputs import CompleteInput, validated
+from orders.api.protocols.calls import Call
+from orders.api.protocols.checkouts import translate_late_replay, unless_lost
+from orders.api.protocols.mandates import mandate_for
+from orders.api.protocols.sessions import Session, Status
+from orders.api.public_url import public_url
+from orders.checkouts.complete_checkout import complete_checkout
+from orders.checkouts.offers import PriceChanged
+from orders.checkouts.store_checkout import update_checkout
+from orders.core import access
+from orders.errors import Refusal, ServiceUnavailable
+from orders.models import CheckoutSession, Operation
+from orders.payments import keys
+
+ACCEPTED = 202
+
+
+class OutcomeUnknown(Exception):
+    """The payment is in progress or unconfirmed. Never report it as a decline or as a 5xx."""
+
+    def __init__(self, session: Session) -> None:
+        super().__init__()
+        self.session = session
+
+
+class NotCharged(Refusal):
+    """An error that the core returned as a response. It is not final for the key."""
+
+    def __init__(self, problem: dict[str, Any]) -> None:
+        super().__init__(problem["detail"])
+        self.code = problem["code"]  # type: ignore[misc]
+
+
+def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> Answer:
+    """Return the key's final response: completed, declined, or repriced without a charge.
+
+    `fields` are the native API's. Buyer fields are added to the checkout's.
+
+    Raises:
+        OutcomeUnknown, NotCharged, and the errors of `complete_checkout`.
+    """
+    claim = call.claim("complete_checkout", checkout_id)
+    # Read first: an unknown outcome must be reported even if the database fails meanwhile.
+    with unless_lost(call, checkout_id):
+        checkout = access.checkout(call.principal, checkout_id)
+    try:
+        response = keys.cached_answer(claim, now=call.now) or _pay(call, claim, checkout, fields)
+    except keys.RequestInProgress as error:
+        raise _unknown(call, _refreshed(checkout)) from error
+    except (ServiceUnavailable, OperationalError, InterfaceError) as error:
+        checkout = _refreshed(checkout)
+        if checkout.status in (Status.COMPLETING, Status.COMPLETED):
+            raise _unknown(call, checkout) from error
+        raise
+    except PriceChanged:
+        key = read_key(merchant=claim.merchant, key=claim.key)
+        if key is not None and key.answer is None:  # it belongs to an attempt that was not sent
+            raise
+        return _reprice(call, claim)
+    return _translate(call, claim, checkout, response)
+
+
+def _pay(call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]) -> Answer:
+    fields = validated(CompleteInput, fields)
+    payment = payment_of(fields)
+    with slow_request(claim.merchant):
+        return complete_checkout(
+            claim=claim,
+            payment=payment and replace(payment, return_url=call.buyer_url(checkout.id)),
+            expected_amount_total=None,
+            buyer=checkout.buyer | fields["buyer"] if fields.get("buyer") else None,
+            base_url=public_url(call.request),
+            mandate_id=mandate_for(call, checkout),
+            requires_mandate=call.principal.requires_mandate,
+            now=call.now,
+        )
+
+
+def _reprice(call: Call, claim: Claim) -> Answer:
+    """Take over the store's new price, and store that as the response for the completion's key.
+
+    A retry is then a replay. Only a new key can pay a price that the caller had not seen before.
+    """
+    with slow_request(claim.merchant):
+        return update_checkout(
+            claim=replace(claim, route="update_checkout"),
+            changes={},
+            respond=lambda checkout: call.respond(call.session(checkout, price_changed=True)),
+            now=call.now,
+        )
+
+
+def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: Answer) -> Answer:
+    document = orjson.loads(response.body)
+    if response.status == ACCEPTED:
+        awaits_buyer = document.get("waiting_for") == Operation.WaitingFor.BUYER
+        raise _unknown(call, _refreshed(checkout), awaits_buyer=awaits_buyer)
+    if not response.final:
+        raise NotCharged(document)
+    if document.get("object") == "order":
+        session = call.session(
+            _refreshed(checkout),
+            status=Status.COMPLETED,
+            buyer=document["buyer"],
+            order_id=document["order_id"],
+            order_status=document["status"],
+        )
+        return replace(call.respond(session), replayed=response.replayed)
+    if "detail" in document or document.get("object") == "operation":
+        reason = document.get("detail") or "The payment was cancelled. Nothing was charged."
+        declined = _decline(call, claim, _refreshed(checkout), reason)
+        return replace(declined, replayed=response.replayed)
+    return translate_late_replay(call, response)  # stored by `_reprice`
+
+
+def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -> Answer:
+    """Store the first rendering of a decline, since the checkout can change before a retry."""
+    response = call.respond(call.session(checkout, status=Status.OPEN, payment_error=reason))
+    storage = replace(
+        claim, key=f"{claim.key}:response", route="store_response", subject="", sent_key=""
+    )
+    with suppress(keys.KeyReused, OperationalError, InterfaceError):
+        return keys.change_once(storage, lambda _: keys.Change(answer=response), now=call.now)
+    return response
+
+
+def _unknown(call: Call, checkout: CheckoutSession, *, awaits_buyer: bool = False) -> Exception:
+    session = call.session(checkout, status=Status.COMPLETING, awaits_buyer=awaits_buyer)
+    return OutcomeUnknown(session)
+
+
+def _refreshed(checkout: CheckoutSession) -> CheckoutSession:
+    """Return the checkout as it is now, or as it was read if the database does not respond."""
+    with suppress(CheckoutSession.DoesNotExist, OperationalError, InterfaceError):
+        return CheckoutSession.objects.get(id=checkout.id)
+    return checkout

@@ -1,0 +1,67 @@
+"""A checkout as one caller may see it, in no protocol's vocabulary."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from orders.models import CheckoutSession
+from orders.stores.quotes import Message, Quote, QuotedLine
+
+Status = CheckoutSession.Status
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Session:
+    """The input of a protocol's renderer. Use `status` and `buyer`, not the checkout's own.
+
+    `order_id` is empty if another caller completed the checkout. `awaits_buyer` means that the
+    buyer must authenticate the payment at `buyer_url`. `payment_error` is the reason why the
+    caller's last payment failed, and `price_changed` that the store's new price prevented one.
+    """
+
+    checkout: CheckoutSession
+    status: str
+    buyer: dict[str, Any]
+    buyer_url: str
+    order_id: str = ""
+    order_status: str = ""
+    awaits_buyer: bool = False
+    payment_error: str = ""
+    price_changed: bool = False
+
+    @property
+    def quote(self) -> Quote:
+        """The amounts, whether the store or the merchant set them."""
+        checkout = self.checkout
+        if checkout.pricing is not None:
+            return Quote.load(checkout.pricing["quote"])
+        lines = (
+            QuotedLine(
+                sku=item.get("sku", ""),
+                name=item.get("name", ""),
+                quantity=item["quantity"],
+                unit_amount=item["unit_amount"],
+                subtotal=item["quantity"] * item["unit_amount"],
+            )
+            for item in checkout.line_items
+        )
+        return Quote(
+            currency=checkout.currency,
+            lines=tuple(lines),
+            shipping_amount=checkout.shipping_amount,
+            tax_amount=checkout.tax_amount,
+            discount_amount=checkout.discount_amount,
+        )
+
+    @property
+    def messages(self) -> list[Message]:
+        """The store's errors and warnings, while the checkout can still be changed."""
+        if self.checkout.pricing is None or self.status != Status.OPEN:
+            return []
+        return [Message(**message) for message in self.checkout.pricing["messages"]]
+
+    @property
+    def discount_codes(self) -> list[str]:
+        """The codes that were submitted, including those that did not apply."""
+        return self.checkout.pricing["discount_codes"] if self.checkout.pricing else []

@@ -1,0 +1,52 @@
+"""Unguessable links to the buyer's page of a checkout.
+
+A link is derived, so nothing is stored. It is made for one actor, and shows only that actor's
+payment and order: another agent that can read the checkout gets a different link.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from hashlib import sha256
+
+from django.conf import settings
+from django.utils.crypto import constant_time_compare, salted_hmac
+
+# Log masking removes whatever follows `_secret_`.
+SEPARATOR = "_secret_"
+TAG_LENGTH = 16
+
+
+@dataclass(frozen=True, slots=True)
+class BuyerLink:
+    """A link whose signature is valid."""
+
+    checkout_id: str
+    actor_tag: str
+
+    def is_for(self, actor: str) -> bool:
+        return self.actor_tag == _tag(actor)
+
+
+def buyer_url(checkout_id: str, *, actor: str, base_url: str) -> str:
+    secret = _secret(checkout_id, _tag(actor), settings.SECRET_KEY)
+    return f"{base_url.rstrip('/')}/buyer/{checkout_id}{SEPARATOR}{secret}"
+
+
+def read_link(segment: str) -> BuyerLink | None:
+    """Verify the last path segment of a link, also against earlier secret keys."""
+    checkout_id, _, secret = segment.partition(SEPARATOR)
+    tag = secret[:TAG_LENGTH]
+    for secret_key in (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS):
+        if constant_time_compare(secret, _secret(checkout_id, tag, secret_key)):
+            return BuyerLink(checkout_id, tag)
+    return None
+
+
+def _tag(actor: str) -> str:
+    return sha256(actor.encode()).hexdigest()[:TAG_LENGTH]
+
+
+def _secret(checkout_id: str, tag: str, secret_key: str) -> str:
+    mac = salted_hmac("sarvex.buyer-page", f"{checkout_id}:{tag}", secret_key, algorithm="sha256")
+    return f"{tag}{mac.hexdigest()[:32]}"
