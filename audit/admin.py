@@ -29,13 +29,19 @@ class TrailFilters(forms.Form):
         if values["merchant"]:
             rows = rows.filter(merchant_id=values["merchant"])
         # Repeat the condition of the partial indexes, so that the planner uses them.
-        for name in ("order_id", "idempotency_key", "request_id"):
+        if key := values["idempotency_key"]:
+            rows = rows.filter(~Q(idempotency_key=""), self.with_key(key))
+        for name in ("order_id", "request_id"):
             if values[name]:
                 rows = rows.filter(~Q(**{name: ""}), **{name: values[name]})
         for name in ("mutation_type", "actor"):
             if values[name]:
                 rows = rows.filter(**{name: values[name]})
         return rows
+
+    def with_key(self, key: str) -> Q:
+        """Return the condition for the entries of an idempotency key."""
+        return Q(idempotency_key=key)
 
 
 class MutationAttemptAdmin(admin.ModelAdmin):  # type: ignore[type-arg]

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
+from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 
 from idempotency.models import Arrival, IdempotencyRecord
@@ -19,21 +20,43 @@ from orders.admin.showing import (
     state,
 )
 from orders.core import wording
+from orders.core.request_log import STORED_RESPONSE
+from orders.core.sent_keys import sent_as, uses_of
 
 
-class KeyFilters(Filters):
+class RequestFilters(Filters):
+    """Filters whose key is the stored key or the key as sent."""
+
     merchant = forms.CharField(label="Merchant", required=False, max_length=64)
     key = forms.CharField(label="Key", required=False, max_length=255)
+
+    def narrow(self, rows: QuerySet[Any]) -> QuerySet[Any]:
+        exact = {name: value for name, value in self.cleaned_data.items() if value}
+        if key := exact.pop("key", ""):
+            rows = rows.filter(Q(key=key) | self.with_sent_key(key))
+        return rows.filter(**exact)
+
+    def with_sent_key(self, key: str) -> Q:
+        return sent_as(key)
+
+
+class KeyFilters(RequestFilters):
     subject = forms.CharField(label="Subject", required=False, max_length=64)
     state = forms.ChoiceField(
         label="State", required=False, choices=[("", "any"), *IdempotencyRecord.State.choices]
     )
 
+    def with_sent_key(self, key: str) -> Q:
+        """Include the records that a request with this key only repeated."""
+        merchant = self.cleaned_data["merchant"]
+        uses = uses_of(key, merchants=[merchant] if merchant else None)
+        return Q(merchant__in={use.merchant for use in uses}, key__in={use.key for use in uses})
+
 
 class Keys(Looking):
     """Every key, in each of its lives."""
 
-    columns = ("key", "first_seen", "merchant_page", "route_words", "state_word", "answer_status")
+    columns = ("name", "first_seen", "merchant_page", "route_words", "state_word", "answer_status")
     filters = KeyFilters
     # Answers belong to who asked; even the statement that reads a row leaves them out.
     unread = ("answer_body", "answer_headers")
@@ -41,7 +64,9 @@ class Keys(Looking):
     called = ("idempotency key", "idempotency keys")
     facts = (
         "merchant_page",
-        "key",
+        "name",
+        "stored_key",
+        "platform",
         "generation",
         "state_word",
         "route_words",
@@ -57,6 +82,8 @@ class Keys(Looking):
     )
 
     column = Column[IdempotencyRecord]
+    name = column("Key", lambda row: row.sent_key or row.key)
+    stored_key = column("Stored as", lambda row: code(row.key) if row.sent_key else "")
     first_seen = column("First seen", lambda row: moment(row.first_seen_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
     route_words = column("Action", lambda row: wording.route(row.route))
@@ -68,6 +95,12 @@ class Keys(Looking):
     answered = column("Responded", lambda row: moment(row.answered_at))
     expires = column("Expires", lambda row: moment(row.expires_at))
 
+    def get_queryset(self, request: HttpRequest) -> QuerySet[IdempotencyRecord]:
+        return super().get_queryset(request).exclude(route=STORED_RESPONSE)
+
+    def name_of(self, row: IdempotencyRecord) -> str:
+        return f"{row.sent_key or row.key} ({row.state})"
+
     def context_of(self, request: HttpRequest, row: IdempotencyRecord) -> dict[str, Any]:
         """Return every request that arrived for the key."""
         arrivals = Arrival.objects.filter(merchant=row.merchant, key=row.key).order_by("id")
@@ -77,6 +110,8 @@ class Keys(Looking):
                     "at": moment(one.arrived_at),
                     "actor": one.actor,
                     "request_id": code(one.request_id),
+                    "sent_key": code(one.sent_key) if one.sent_key else "",
+                    "platform": one.platform,
                     "words": wording.outcome(one.outcome),
                 }
                 for one in arrivals[:200]
@@ -84,9 +119,7 @@ class Keys(Looking):
         }
 
 
-class ArrivalFilters(Filters):
-    merchant = forms.CharField(label="Merchant", required=False, max_length=64)
-    key = forms.CharField(label="Key", required=False, max_length=255)
+class ArrivalFilters(RequestFilters):
     subject = forms.CharField(label="Subject", required=False, max_length=64)
     request_id = forms.CharField(label="Request", required=False, max_length=128)
     outcome = forms.CharField(label="Outcome", required=False, max_length=40)
@@ -98,12 +131,21 @@ class Arrivals(Looking):
     columns = ("id", "arrived", "merchant_page", "key_link", "actor", "words")
     filters = ArrivalFilters
     called = ("retried request", "retried requests")
-    facts = ("arrived", "merchant_page", "key_link", "subject_link", "actor", "request", "words")
+    facts = (
+        "arrived",
+        "merchant_page",
+        "key_link",
+        "subject_link",
+        "actor",
+        "platform",
+        "request",
+        "words",
+    )
 
     column = Column[Arrival]
     arrived = column("Received", lambda row: moment(row.arrived_at))
     merchant_page = column("Merchant", lambda row: merchant_link(row.merchant))
-    key_link = column("Key", lambda row: link_to_key(row.key))
+    key_link = column("Key", lambda row: link_to_key(row.sent_key or row.key))
     subject_link = column("Subject", lambda row: link_to_subject(row.subject))
     request = column("Request", lambda row: code(row.request_id))
     words = column("Outcome", lambda row: wording.outcome(row.outcome))

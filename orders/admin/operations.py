@@ -107,6 +107,7 @@ class OperationAdmin(Looking):
         "beneficiary",
         "mandate",
         "key_link",
+        "platform",
         "actor",
         "request",
         "retry_count",
@@ -133,7 +134,10 @@ class OperationAdmin(Looking):
     order_link = column("Order", lambda row: by_id("orders_order", row.order_id or ""))
     subject_link = column("Subject", _subject_of)
     checkout_link = column("Checkout", lambda row: by_id("orders_checkoutsession", row.checkout_id))
-    key_link = column("Idempotency key", lambda row: link_to_key(row.idempotency_key))
+    key_link = column(
+        "Idempotency key", lambda row: link_to_key(row.record.sent_key or row.idempotency_key)
+    )
+    platform = column("Platform", lambda row: row.record.platform)
     provider = column("Provider", lambda row: label_of(row.handler))
     provider_key = column("Provider idempotency key", lambda row: code(row.handler_key))
     provider_id = column("Provider ID", lambda row: code(row.reference))

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.db.models import QuerySet
+from django.db.models import Q, QuerySet
 from django.http import HttpRequest
 
 from audit.admin import TrailFilters as AuditFilters
 from audit.models import MutationAttempt
 from audit.queries import attempts
+from idempotency.models import IdempotencyRecord
 from orders.admin.lists import Column, Filters, Looking
 from orders.admin.showing import (
     brief_link,
@@ -22,10 +23,28 @@ from orders.admin.showing import (
     moment,
     outcome_of,
 )
+from orders.core.sent_keys import uses_of
 
 
 class TrailFilters(AuditFilters, Filters):
-    """The audit app's filters on a back-office list."""
+    """The audit app's filters on a back-office list. The key may be the key as sent."""
+
+    def with_key(self, key: str) -> Q:
+        merchant = self.cleaned_data["merchant"]
+        uses = uses_of(key, merchants=[merchant] if merchant else None)
+        stored = Q(
+            merchant_id__in={use.merchant for use in uses},
+            idempotency_key__in={use.key for use in uses},
+        )
+        return super().with_key(key) | stored
+
+
+def _key_of(entry: MutationAttempt) -> str:
+    """Return the entry's idempotency key as it was sent."""
+    records = IdempotencyRecord.objects.filter(
+        merchant=entry.merchant_id, key=entry.idempotency_key, generation=entry.generation
+    )
+    return records.values_list("sent_key", flat=True).first() or entry.idempotency_key
 
 
 def _spending_ids(entry: MutationAttempt) -> list[str]:
@@ -94,7 +113,7 @@ class Trail(Looking):
     checkout_link = column(
         "Checkout", lambda row: by_id("orders_checkoutsession", row.checkout_session_id)
     )
-    key_link = column("Idempotency key", lambda row: link_to_key(row.idempotency_key))
+    key_link = column("Idempotency key", lambda row: link_to_key(_key_of(row)))
     request_code = column("Request", lambda row: code(row.request_id))
 
     def get_queryset(self, request: HttpRequest) -> QuerySet[MutationAttempt]:

@@ -12,6 +12,7 @@ from orders.core.checkout_rules import CheckoutSeen
 from orders.core.documents import CompleteAttemptDocument, checkout_document
 from orders.core.request_log import first_request
 from orders.core.restore_rules import refuse_after_restore
+from orders.core.sent_keys import sender_fields
 from orders.models import CheckoutSession, Operation
 
 MOST_ATTEMPTS = 200
@@ -80,4 +81,4 @@ def complete_attempts(merchant_id: str, checkout_id: str) -> list[dict[str, Any]
     ).order_by("id")
     requests = [*map(first_request, records), *later[:MOST_ATTEMPTS]]
     requests.sort(key=lambda request: request.arrived_at)
-    return [CompleteAttemptDocument.of(request) for request in requests]
+    return [CompleteAttemptDocument.of(request, **sender_fields(request)) for request in requests]

@@ -35,6 +35,10 @@ StatusDetail = Annotated[
     "The most significant current state across payment, fulfilment, refunds and disputes. One of"
     f" {', '.join(Sign)}. New values may be added.",
 ]
+SentKey = Annotated[
+    str, "The key as the agent sent it. Present if the request is stored under another key."
+]
+Platform = Annotated[str, "The agent's protocol and platform. Present for agent protocols."]
 Metadata = dict[str, str]
 # As `orders.api.inputs` takes them.
 LineItem = Annotated[dict[str, Any], Component("LineItem")]
@@ -267,6 +271,8 @@ class CompleteAttemptDocument(Document):
     idempotency_key: str | None = source("key")
     outcome: str
     request_id: str
+    sent_key: SentKey = OPTIONAL
+    platform: Platform = OPTIONAL
 
 
 class ShippingRateDocument(Document):

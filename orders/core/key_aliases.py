@@ -1,7 +1,8 @@
-"""The alias `checkout:<id>` for attempts to complete a checkout without a key.
+"""The stored keys that a caller's name for a request stands for.
 
-Version 0.1.0 stored such attempts under the alias itself. Later versions give each attempt its own
-key, `sarvex:checkout:<id>:<n>`.
+The alias `checkout:<id>` names the attempts to complete a checkout without a key. Version 0.1.0
+stored such attempts under the alias itself. Later versions give each attempt its own key,
+`sarvex:checkout:<id>:<n>`.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from dataclasses import replace
 from idempotency.answers import Claim
 from idempotency.models import IdempotencyRecord
 from orders.base.id_formats import CHECKOUT_ID
+from orders.core.sent_keys import uses_of
 from orders.models import OrphanCharge
 from orders.models.orders import request_digits
 
@@ -25,6 +27,12 @@ def aliased_checkout(key: str) -> str | None:
 
 
 def expand_key(key: str, *, merchants: list[str]) -> list[str]:
+    """Return `expand_alias`, and the stored keys of the requests that were sent with this key."""
+    stored = {use.key for use in uses_of(key, merchants=merchants)} - {""}
+    return [*expand_alias(key, merchants=merchants), *sorted(stored)]
+
+
+def expand_alias(key: str, *, merchants: list[str]) -> list[str]:
     """Return the key itself and, for an alias, the keys that its attempts can have.
 
     Exact keys, unlike a prefix match, can use the existing indexes.
@@ -46,7 +54,7 @@ def resolve_alias(claim: Claim) -> Claim:
     A keyless request gets the alias in its `Idempotency-Key` response header, so a retry can
     send it back. A paid attempt whose record was lost in a restore comes first.
     """
-    keys = expand_key(claim.key, merchants=[claim.merchant])
+    keys = expand_alias(claim.key, merchants=[claim.merchant])
     by_digits = {
         request_digits(merchant=claim.merchant, key=key, generation=0): key for key in keys
     }

@@ -9,6 +9,8 @@ from django.db.models import Count
 from idempotency.models import Arrival, IdempotencyRecord
 
 MOST = 500
+# The route of a record that only holds the response to another record's request.
+STORED_RESPONSE = "store_response"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -72,4 +74,6 @@ def first_request(record: IdempotencyRecord) -> Arrival:
         request_id=record.request_id,
         outcome="fresh",
         arrived_at=record.first_seen_at,
+        sent_key=record.sent_key,
+        platform=record.platform,
     )

@@ -2,20 +2,27 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from dataclasses import dataclass
 from datetime import datetime
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
+
+from django.db.models import QuerySet
 
 from idempotency.models import Arrival, IdempotencyRecord
-from orders.base.json_documents import GIVEN, Document, source
+from orders.base.json_documents import GIVEN, OPTIONAL, Document, source
 from orders.core.access import Principal
-from orders.core.documents import OperationDocument, operation_document
-from orders.core.key_aliases import aliased_checkout, expand_key
+from orders.core.documents import OperationDocument, Platform, SentKey, operation_document
+from orders.core.key_aliases import aliased_checkout, expand_alias
 from orders.core.request_log import first_request
+from orders.core.sent_keys import KeyUse, sender_fields, uses_of
 from orders.errors import NotFound
 from orders.models import ExternalMovement, Operation, OrphanCharge
 from orders.models.orders import request_digits
 
 MOST_ARRIVALS = 500
+# The order in which requests speak for a key that they share.
+IN_DOUBT, PAID, NOT_PAID, NO_PAYMENT = range(4)
 
 
 def _subject(record: IdempotencyRecord) -> str | None:
@@ -40,6 +47,21 @@ class ArrivalDocument(Document):
     actor: str
     request_id: str
     outcome: str
+    sent_key: SentKey = OPTIONAL
+    platform: Platform = OPTIONAL
+
+
+class OtherRequestDocument(Document):
+    """Another request that was sent with the same key and is stored under its own."""
+
+    idempotency_key: str = source("key")
+    route: str
+    subject: str | None = source(_subject)
+    actor: str
+    first_seen_at: datetime
+    answer_status: int | None
+    sent_key: SentKey = OPTIONAL
+    platform: Platform = OPTIONAL
 
 
 class IdempotencyKeyDocument(Document):
@@ -62,19 +84,87 @@ class IdempotencyKeyDocument(Document):
     operation: OperationDocument | None = GIVEN
     earlier_generations: list[EarlierGenerationDocument] = GIVEN
     arrivals: list[ArrivalDocument] = GIVEN
+    sent_key: SentKey = OPTIONAL
+    platform: Platform = OPTIONAL
+    other_requests: Annotated[
+        list[OtherRequestDocument], "Present if the key names more than one request."
+    ] = OPTIONAL
+
+
+@dataclass(frozen=True, slots=True)
+class _Request:
+    """One stored key's generations, newest first, and the records whose arrivals it shows."""
+
+    generations: list[IdempotencyRecord]
+    related: list[IdempotencyRecord]
+    operation: Operation | None
+
+    @property
+    def record(self) -> IdempotencyRecord:
+        return self.generations[0]
+
+    @property
+    def order_id(self) -> str | None:
+        if self.operation is not None:
+            return self.operation.order_id
+        # Only a free order completes a checkout without an operation.
+        return (self.record.result_id or None) if self.record.route == "complete_checkout" else None
+
+    @property
+    def rank(self) -> int:
+        if self.operation is None:
+            return PAID if self.order_id else NO_PAYMENT
+        if self.operation.status == Operation.Status.SUCCEEDED:
+            return PAID
+        is_in_doubt = not self.operation.is_final or self.operation.contradicted_by
+        return IN_DOUBT if is_in_doubt else NOT_PAID
 
 
 def key_as_seen_by(principal: Principal, key: str) -> dict[str, Any]:
     """Return what a key means in its newest generation, what it meant before, and all arrivals.
 
     An agent sees only the meanings that its own requests gave the key. The alias `checkout:<id>`
-    returns the latest keyless attempt, with the requests of all attempts. Raises `NotFound`.
+    returns the latest keyless attempt, with the requests of all attempts. If several requests were
+    sent with the key, one that moved money or may have is returned. Raises `NotFound`.
     """
-    keys = expand_key(key, merchants=[principal.merchant_id])
-    records = IdempotencyRecord.objects.filter(merchant=principal.merchant_id, key__in=keys)
-    if principal.is_agent:
-        records = records.filter(actor=principal.actor)
-    visible = list(records.defer("answer_body", "answer_headers").order_by("-generation"))
+    stored, key_or_attempt = _stored_under(principal, key)
+    actor = principal.actor if principal.is_agent else ""
+    uses = uses_of(key, merchants=[principal.merchant_id], actor=actor)
+    requests = [*stored, *_sent_with(principal, uses)]
+    if not stored or stored[0].rank > PAID:
+        requests.sort(key=lambda request: request.rank)
+    if not requests or requests[0].rank > PAID:
+        lost = "" if stored else _lost(principal, key_or_attempt)
+        if lost := lost or _lost_payment(principal, uses):
+            raise NotFound(lost)
+    if not requests:
+        raise NotFound(_not_processed(principal, uses))
+    return _document(principal, requests[0], [other.record for other in requests[1:]])
+
+
+def _document(
+    principal: Principal, request: _Request, others: list[IdempotencyRecord]
+) -> dict[str, Any]:
+    operation, for_merchant = request.operation, not principal.is_agent
+    document = IdempotencyKeyDocument.of(
+        request.record,
+        order_id=request.order_id,
+        operation=operation_document(operation, for_merchant=for_merchant) if operation else None,
+        earlier_generations=[EarlierGenerationDocument.of(row) for row in request.generations[1:]],
+        arrivals=_arrivals(principal, request.related),
+        **sender_fields(request.record),
+    )
+    if others:
+        document["other_requests"] = [
+            OtherRequestDocument.of(other, **sender_fields(other)) for other in others
+        ]
+    return document
+
+
+def _stored_under(principal: Principal, key: str) -> tuple[list[_Request], str]:
+    """Return the request under this very key or alias, if any, and the key that was looked for."""
+    keys = expand_alias(key, merchants=[principal.merchant_id])
+    visible = list(_records(principal, keys).order_by("-generation"))
     if checkout_id := aliased_checkout(key):
         if all((row.route, row.subject) == ("complete_checkout", checkout_id) for row in visible):
             key = _latest_attempt(principal.merchant_id, keys, visible)
@@ -82,22 +172,35 @@ def key_as_seen_by(principal: Principal, key: str) -> dict[str, Any]:
             visible = [record for record in visible if record.key == key]
     generations = [record for record in visible if record.key == key]
     if not generations:
-        raise NotFound(_nothing(principal, key))
-    newest, *earlier = generations
-    operation = Operation.objects.filter(id=newest.operation_id).first()
-    if operation is not None and operation.contradicted_by:
-        operation = operation.newest_try()  # which has the order, if there is one by now
-    # Only a free order completes a checkout without an operation.
-    free_order_id = (newest.result_id or None) if newest.route == "complete_checkout" else None
-    return IdempotencyKeyDocument.of(
-        newest,
-        order_id=operation.order_id if operation else free_order_id,
-        operation=operation_document(operation, for_merchant=not principal.is_agent)
-        if operation
-        else None,
-        earlier_generations=[EarlierGenerationDocument.of(record) for record in earlier],
-        arrivals=_arrivals(principal, visible),
-    )
+        return [], key
+    operation = _operations(generations[:1]).get(generations[0].operation_id)
+    return [_Request(generations, visible, operation)], key
+
+
+def _sent_with(principal: Principal, uses: list[KeyUse]) -> list[_Request]:
+    """Return the requests that a sent key began or repeated, newest first."""
+    keys = sorted({use.key for use in uses if not use.was_rejected})
+    by_key: dict[str, list[IdempotencyRecord]] = defaultdict(list)
+    for record in _records(principal, keys).order_by("-id"):
+        by_key[record.key].append(record)
+    operations = _operations([records[0] for records in by_key.values()])
+    return [
+        _Request(records, records, operations.get(records[0].operation_id))
+        for records in by_key.values()
+    ]
+
+
+def _records(principal: Principal, keys: list[str]) -> QuerySet[IdempotencyRecord]:
+    records = IdempotencyRecord.objects.filter(merchant=principal.merchant_id, key__in=keys)
+    if principal.is_agent:
+        records = records.filter(actor=principal.actor)
+    return records.defer("answer_body", "answer_headers")
+
+
+def _operations(records: list[IdempotencyRecord]) -> dict[str, Operation]:
+    """Return each record's operation by its id; if it was contradicted, the try with the order."""
+    operations = Operation.objects.filter(id__in=[record.operation_id for record in records])
+    return {row.id: row.newest_try() if row.contradicted_by else row for row in operations}
 
 
 def _latest_attempt(merchant_id: str, keys: list[str], records: list[IdempotencyRecord]) -> str:
@@ -118,8 +221,8 @@ def _latest_attempt(merchant_id: str, keys: list[str], records: list[Idempotency
     return records[0].key if records else keys[0]
 
 
-def _nothing(principal: Principal, key: str) -> str:
-    """Return what it means that there is no such key here: that nothing was begun, or was lost."""
+def _lost(principal: Principal, key: str) -> str:
+    """Return an explanation if the database has lost a request that moved money under this key."""
     digits = request_digits(merchant=principal.merchant_id, key=key, generation=0)
     filters = {"merchant_id": principal.merchant_id, "request_digits": digits}
     charge = OrphanCharge.objects.filter(**filters).first()
@@ -140,8 +243,49 @@ def _nothing(principal: Principal, key: str) -> str:
             "The provider has a refund for this key, but the request was lost from the database."
             " Retry the request with the same key. It will not create a second refund."
         )
+    return ""
+
+
+def _lost_payment(principal: Principal, uses: list[KeyUse]) -> str:
+    """Return an explanation if one of the key's checkouts has a payment whose request was lost.
+
+    That request may have had the same key, which was lost with it.
+    """
+    checkout_ids = {use.subject for use in uses} - {""}
+    charges = OrphanCharge.held().filter(merchant_id=principal.merchant_id)
+    charge = charges.filter(checkout_session_id__in=checkout_ids).first()
+    if charge is None:
+        return ""
+    return (
+        f"The provider has a payment for checkout {charge.checkout_session_id}, but the request was"
+        " lost from the database. Retry the original completion unchanged. The buyer will not be"
+        " charged again."
+    )
+
+
+def lost_sent_key_warning(merchant_id: str) -> str:
+    """Return a warning while the merchant has lost payments, which no sent key can find."""
+    if not OrphanCharge.held().filter(merchant_id=merchant_id).exists():
+        return ""
+    return (
+        "Some payment requests were lost from the database. If the key was sent through an agent"
+        " protocol, it may belong to one of them: check the checkout's status."
+    )
+
+
+def _not_processed(principal: Principal, uses: list[KeyUse]) -> str:
+    if rejected := next((use for use in uses if use.was_rejected), None):
+        reason = rejected.outcome.removeprefix("refused:")
+        advice = (
+            f" Retrieve checkout {rejected.subject} for its status." if rejected.subject else ""
+        )
+        return (
+            f"The request with this idempotency key was rejected ({reason}) and started nothing."
+            f"{advice}"
+        )
     owner = " from this agent" if principal.is_agent else ""
-    return f"No request{owner} with this idempotency key has been processed."
+    message = f"No request{owner} with this idempotency key has been processed."
+    return f"{message} {lost_sent_key_warning(principal.merchant_id)}".strip()
 
 
 def _arrivals(principal: Principal, records: list[IdempotencyRecord]) -> list[dict[str, Any]]:
@@ -151,4 +295,4 @@ def _arrivals(principal: Principal, records: list[IdempotencyRecord]) -> list[di
         later = later.filter(actor=principal.actor)
     requests = [*map(first_request, records), *later.order_by("id")[:MOST_ARRIVALS]]
     requests.sort(key=lambda request: request.arrived_at)
-    return [ArrivalDocument.of(request) for request in requests]
+    return [ArrivalDocument.of(request, **sender_fields(request)) for request in requests]

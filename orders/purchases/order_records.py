@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 
 from audit.models import MutationAttempt
 from audit.queries import lines_of_checkout, lines_of_keys, lines_of_order
-from idempotency.models import OutboxEvent
+from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent, WebhookDelivery
 
 MOST = 500  # of each
@@ -27,6 +27,24 @@ def trail_lines(
         if line.checkout_session_id in {"", checkout.id}
     }
     return list(lines.values())
+
+
+def creation_records(checkout: CheckoutSession) -> list[IdempotencyRecord]:
+    """Return the record of the request that opened a checkout, if it came with client data.
+
+    That record has no subject, so only the audit log leads to it.
+    """
+    if checkout.client_data is None:
+        return []
+    begin, end = checkout.created_at - CLOCK_MARGIN, checkout.created_at + CLOCK_MARGIN
+    lines = lines_of_checkout(checkout.merchant_id, checkout.id, begin=begin, end=end, at_most=1)
+    records = IdempotencyRecord.objects.filter(
+        merchant=checkout.merchant_id,
+        key__in=[line.idempotency_key for line in lines],
+        subject="",
+        result_id=checkout.id,
+    )
+    return list(records.defer("answer_body", "answer_headers"))
 
 
 def _changes(checkout: CheckoutSession) -> list[MutationAttempt]:

@@ -9,6 +9,7 @@ from orders.anomalies.double_charge_rules import (
     GRAVITY,
     NO_MONEY,
     NOT_AT_ALL,
+    ONCE,
     STILL_COMPARED,
     with_lost_charge,
 )
@@ -16,9 +17,10 @@ from orders.base.id_formats import EMAIL, KEY, unquoted
 from orders.core import wording
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge
+from orders.purchases.keys import lost_sent_key_warning
 from orders.purchases.purchase_facts import full_state_of
 from orders.purchases.verdicts import checkout_verdict, key_verdict
-from orders.search.lookups import checkouts_of_buyer, named_by
+from orders.search.lookups import Named, checkouts_of_buyer, named_by
 from orders.search.spending import Spending, spending_matches
 
 NOT_FOUND = "No results for this key, ID or email."
@@ -65,6 +67,8 @@ def what_happened(text: str, *, merchant_id: str) -> RequestStatus:
     if not purchases:
         is_key = KEY.fullmatch(text) and not EMAIL.fullmatch(text)
         sentences = [IF_IT_IS_A_KEY, LOOK_FURTHER] if is_key else [LOOK_FURTHER]
+        if is_key and (warning := lost_sent_key_warning(merchant_id)):
+            sentences.insert(1, warning)
         return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=sentences)
     gravest = max(purchases, key=lambda purchase: GRAVITY.get(purchase.verdict, 0))
     others = [
@@ -80,9 +84,7 @@ def _purchases(text: str, merchant_id: str) -> tuple[list[RequestStatus], bool]:
     The likeliest meaning comes first.
     """
     matches = named_by(text, merchants=[merchant_id])
-    keys = [record.key for record in matches.keys]
-    keys = keys or [operation.idempotency_key for operation in matches.operations]
-    purchases = [_of_key(merchant_id, keys[0])] if keys else []
+    purchases = _of_likeliest_key(merchant_id, text, matches)
     orders = Order.objects.filter(merchant_id=merchant_id, id__in=sorted(matches.order_ids))
     newest = list(orders.select_related("checkout").order_by("-created_at", "-id")[: MOST + 1])
     order_of = {order.checkout_id: order for order in reversed(newest)}
@@ -104,7 +106,19 @@ def _purchases(text: str, merchant_id: str) -> tuple[list[RequestStatus], bool]:
     if not purchases:
         spending = spending_matches(text, matches, merchants=[merchant_id])
         purchases = [_of_spending(row) for row in spending[:1]]
+    if matches.is_sent_key:  # one caller's unpaid checkout must not hide another's payment
+        purchases.sort(key=lambda purchase: purchase.verdict != ONCE)
     return purchases, len(judged) == len(further)
+
+
+def _of_likeliest_key(merchant_id: str, text: str, matches: Named) -> list[RequestStatus]:
+    keys = [record.key for record in matches.keys]
+    keys = keys or [operation.idempotency_key for operation in matches.operations]
+    if not matches.is_sent_key:
+        return [_of_key(merchant_id, key) for key in keys[:1]]
+    # A sent key can name several requests about one checkout, so the whole checkout is judged.
+    status = _of_key(merchant_id, text) if text in keys else None
+    return [status] if status and status.checkout not in matches.checkouts else []
 
 
 def _of_spending(row: Spending) -> RequestStatus:

@@ -20,6 +20,7 @@ from orders.models import CheckoutSession, Operation, Order
 from orders.purchases import history_words
 from orders.purchases.order_records import (
     MOST,
+    creation_records,
     events_out,
     provider_events,
     trail_lines,
@@ -44,7 +45,8 @@ class HistoryEntry:
     `is_technical` says that it is a message between systems, of which people need not know.
     `current` is the present status of a delivery, and is not part of the record.
     `reference` names what it is about; `data` holds the details that may be shown to whoever may
-    see the order, such as the provider's allow-listed answer.
+    see the order, such as the provider's allow-listed answer. A request has a `sent_key` if the
+    caller's key differs from its `reference`.
     """
 
     at: datetime
@@ -56,6 +58,8 @@ class HistoryEntry:
     is_technical: bool = False
     request_id: str = ""
     reference: str = ""
+    sent_key: str = ""
+    platform: str = ""
     data: dict[str, Any] = field(default_factory=dict)
 
 
@@ -79,7 +83,7 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
     entries = [
         _opened(checkout),
         *_requests(
-            [record for record in first if record.key not in to_approve],
+            [*creation_records(checkout), *(row for row in first if row.key not in to_approve)],
             [arrival for arrival in later if arrival.request_id not in refused],
         ),
         *_sent(operations),
@@ -137,6 +141,8 @@ def _requests(
             is_technical=True,
             request_id=record.request_id,
             reference=record.key,
+            sent_key=record.sent_key,
+            platform=record.platform,
             data={"generation": record.generation, "state": record.state},
         )
     for alike in _together(arrivals):
@@ -145,9 +151,10 @@ def _requests(
 
 def _together(arrivals: Iterable[Arrival]) -> Iterator[list[Arrival]]:
     """Yield arrivals that belong together: equal ones with the same outcome, close in time."""
-    together: dict[tuple[str, str, str], list[Arrival]] = {}
+    together: dict[tuple[str, ...], list[Arrival]] = {}
     for arrival in sorted(arrivals, key=lambda arrival: arrival.arrived_at):
-        alike = together.setdefault((arrival.key, arrival.actor, arrival.outcome), [])
+        request = (arrival.key, arrival.sent_key, arrival.platform, arrival.actor, arrival.outcome)
+        alike = together.setdefault(request, [])
         if alike and arrival.arrived_at - alike[-1].arrived_at > CLOSE:
             yield list(alike)
             alike.clear()
@@ -171,6 +178,8 @@ def _repeated(alike: list[Arrival]) -> HistoryEntry:
         is_technical=True,
         request_id=first.request_id,
         reference=first.key,
+        sent_key=first.sent_key,
+        platform=first.platform,
         data=data,
     )
 

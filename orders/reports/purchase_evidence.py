@@ -21,6 +21,7 @@ from orders.core.documents import (
     order_document,
 )
 from orders.core.request_log import Requests, requests_about
+from orders.core.sent_keys import sender_fields
 from orders.models import Operation, Order, ProviderEvent, WebhookDelivery
 from orders.models.merchant_events import KEPT
 from orders.purchases.order_records import (
@@ -81,6 +82,7 @@ def purchase_evidence(order: Order, *, now: datetime) -> dict[str, Any]:
                 "actor": entry.actor,
                 "reference": entry.reference,
                 "request_id": entry.request_id,
+                **sender_fields(entry),
             }
             for entry in purchase_timeline(order.checkout)
         ],
@@ -113,6 +115,7 @@ def _request(request: Arrival) -> dict[str, Any]:
         "actor": request.actor,
         "request_id": request.request_id,
         "outcome": request.outcome,
+        **sender_fields(request),
     }
 
 

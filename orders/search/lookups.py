@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TypeVar
 
 from django.conf import settings
@@ -32,7 +32,8 @@ from orders.base.id_formats import (
     unquoted,
 )
 from orders.base.inline import Inline
-from orders.core.key_aliases import aliased_checkout, expand_key
+from orders.core.key_aliases import aliased_checkout, expand_alias
+from orders.core.sent_keys import uses_of
 from orders.handlers.registry import capabilities_of, known_handlers
 from orders.models import (
     ApiKey,
@@ -62,7 +63,7 @@ class Named:
     """What has an id, newest first, and the orders that any of it leads to.
 
     `others` are an attempt of the trail, an event of ours, an API key, or charges whose purchase
-    the database has lost.
+    the database has lost. `is_sent_key` says that requests with this key are stored under others.
     """
 
     operations: list[Operation] = field(default_factory=list)
@@ -71,6 +72,7 @@ class Named:
     movements: list[ExternalMovement] = field(default_factory=list)
     others: list[Model] = field(default_factory=list)
     order_ids: set[str] = field(default_factory=set)
+    is_sent_key: bool = False
 
     @property
     def checkout_ids(self) -> set[str]:
@@ -112,6 +114,38 @@ def named_by(text: str, *, merchants: Merchants, order_numbers: Sequence[str] = 
     `order_numbers`.
     """
     text = unquoted(text)
+    return _with_sent_key(_by_stored_id(text, merchants, order_numbers), text, merchants)
+
+
+def _with_sent_key(matches: Named, text: str, merchants: Merchants) -> Named:
+    """Add the requests that were sent with this key, and their purchases."""
+    uses = uses_of(text, merchants=merchants)
+    if not uses:
+        return matches
+    owners, keys = sorted({use.merchant for use in uses}), {use.key for use in uses} - {""}
+    operations = Operation.objects.filter(merchant__in=owners, idempotency_key__in=sorted(keys))
+    trace = _Trace(
+        operation_ids=set(operations.values_list("id", flat=True)),
+        checkout_ids={use.subject for use in uses} - {""},
+        order_ids=set(),
+        keys=keys,
+    )
+    sent = _touched(trace, owners)
+    return replace(
+        matches,
+        operations=_merged(matches.operations, sent.operations),
+        checkouts=_merged(matches.checkouts, sent.checkouts),
+        keys=_merged(matches.keys, sent.keys),
+        order_ids=matches.order_ids | sent.order_ids,
+        is_sent_key=True,
+    )
+
+
+def _merged(rows: list[Row], more: list[Row]) -> list[Row]:
+    return list(dict.fromkeys([*rows, *more]))
+
+
+def _by_stored_id(text: str, merchants: Merchants, order_numbers: Sequence[str]) -> Named:
     if matches := _by_our_name(text, merchants):
         return matches
     matches = _by_shape(text, merchants) if KEY.fullmatch(text) else Named()
@@ -224,7 +258,7 @@ def _by_shape(text: str, merchants: Merchants) -> Named:
 def _expanded(key: str, merchants: Merchants) -> list[str]:
     if aliased_checkout(key) is None:
         return [key]
-    return expand_key(key, merchants=scope(None) if merchants is None else list(merchants))
+    return expand_alias(key, merchants=scope(None) if merchants is None else list(merchants))
 
 
 def _may_be_provider_id(text: str) -> bool:

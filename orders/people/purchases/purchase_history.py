@@ -24,6 +24,8 @@ class Entry:
     current: str
     who: str
     reference: str
+    sent_key: str = ""
+    platform: str = ""
     details: list[tuple[str, str]]
 
 
@@ -44,6 +46,8 @@ def _entry(entry: HistoryEntry, viewer: Viewer) -> Entry:
         current=entry.current,
         who=actor_name(entry.actor),
         reference=entry.reference,
+        sent_key=entry.sent_key,
+        platform=entry.platform,
         details=_details(entry) if viewer.is_staff else [],
     )
 

@@ -24,7 +24,7 @@ from orders.people.purchases.comments import comments_context
 from orders.people.purchases.customer_page import of_customer, rows_of
 from orders.people.purchases.lost_purchase import lost_payments, lost_purchase
 from orders.people.purchases.movements import movement_rows, movements_of
-from orders.people.purchases.purchase_history import history_of
+from orders.people.purchases.purchase_history import Entry, history_of
 from orders.people.purchases.purchase_named import purchase_named, title_of
 from orders.people.purchases.repeats import repeat_of
 from orders.people.stores.sync_card import sync_context
@@ -52,6 +52,8 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
     if found.order is not None:
         found = replace(found, state=full_state_of(found.order, zone=viewer.clock.zone))
     answer = was_charged_twice(found)
+    history = history_of(found.checkout, viewer)
+    request_entry = _platform_request(found, history["messages_between"])
     context = {
         "purchase": found,
         "title": title_of(found),
@@ -71,7 +73,8 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "sums": _sums(found.checkout),
         "address": address_lines((found.order or found.checkout).shipping_address),
         "metadata": _metadata(found.order or found.checkout),
-        "names": _names(found),
+        "names": _names(found, request_entry),
+        "platform": request_entry.platform if request_entry else "",
         "mandates": _mandates(found.checkout),
         "awaits_stock": _awaits_catalogue_stock(found),
         **sync_context(viewer, found.order),
@@ -79,7 +82,7 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "customer_address": viewer.address("customer", purchase_id=found.id),
         **_evidence(found, viewer),
         **comments_context(viewer, found.checkout),
-        **history_of(found.checkout, viewer),
+        **history,
     }
     return viewer.page(request, "people/purchase.html", context, section="orders")
 
@@ -194,16 +197,25 @@ def _metadata(bought: Order | CheckoutSession) -> list[tuple[str, Any]]:
     return [(name, value) for name, value in bought.metadata.items() if name != "merchant_order_id"]
 
 
-def _names(purchase: Purchase) -> list[tuple[str, str]]:
+def _platform_request(purchase: Purchase, newest_first: list[Entry]) -> Entry | None:
+    """Return the request that placed the order or, without one, the latest from a platform."""
+    if purchase.order is None:
+        return next((entry for entry in newest_first if entry.platform), None)
+    key = purchase.order.idempotency_key
+    return next((entry for entry in reversed(newest_first) if entry.reference == key), None)
+
+
+def _names(purchase: Purchase, request: Entry | None) -> list[tuple[str, str]]:
     """Return the ids by which programs know a purchase."""
     checkout, order = purchase.checkout, purchase.order
     earlier = checkout.orders.exclude(id=order.id).order_by("created_at") if order else []
+    sent_key = request.sent_key if request else ""
     names = [
         ("Order number", purchase.number),
         ("Order", order.id if order else ""),
         *(("Earlier order", other.id) for other in earlier),
         ("Checkout", checkout.id),
-        ("Idempotency key", order.idempotency_key if order else ""),
+        ("Idempotency key", (sent_key or order.idempotency_key) if order else ""),
     ]
     return [(name, text) for name, text in names if text]
 
