@@ -33,6 +33,13 @@ REFUSALS: dict[str, Kind] = {
     "payment_method_unusable": Kind(400, "The payment method cannot be used"),
     "provider_rejected": Kind(400, "The provider rejected the request"),
     "unauthenticated": Kind(401, "A valid API key is required"),
+    "signature_missing": Kind(401, "The request must be signed"),
+    "signature_key_unknown": Kind(401, "The signature's key is not registered"),
+    "signature_algorithm_unsupported": Kind(401, "The signature's algorithm is not supported"),
+    "signature_incomplete": Kind(401, "The signature does not cover a required component"),
+    "signature_expired": Kind(401, "The signature has expired or is not valid yet"),
+    "signature_digest_mismatch": Kind(401, "The Content-Digest does not match the body"),
+    "signature_invalid": Kind(401, "The signature is invalid"),
     "payment_declined": Kind(402, "The payment was declined"),
     "payment_requires_action": Kind(402, "The payment requires action from the buyer"),
     "forbidden": Kind(403, "The API key does not have the required permission"),
@@ -98,6 +105,9 @@ class ProblemDocument(Document):
         OPTIONAL
     )
     violations: Annotated[list[str], "The reasons why the action is not allowed."] = OPTIONAL
+    components: Annotated[list[str], "The signature components that are missing or wrong."] = (
+        OPTIONAL
+    )
     order_id: Annotated[str | None, "The id of the related order."] = OPTIONAL
     operation: (
         Annotated[dict[str, Any], Component("Operation")]
@@ -173,6 +183,16 @@ class Invalid(Refusal):
     """The request says something that cannot be meant. `errors` maps fields to messages."""
 
     code = "invalid_request"
+
+
+class Unauthenticated(Refusal):
+    """The request has no valid API key, or lacks the signature that its key requires."""
+
+    code = "unauthenticated"
+
+    def headers(self) -> dict[str, str]:
+        """Name the scheme, as RFC 9110 asks of every 401."""
+        return {"WWW-Authenticate": 'Bearer realm="sarvex"'}
 
 
 class NotFound(Refusal):

@@ -6,6 +6,7 @@ import time
 from collections import OrderedDict
 from collections.abc import Sequence
 from datetime import timedelta
+from typing import NamedTuple
 
 from django.http import HttpRequest
 from django.utils import timezone
@@ -14,9 +15,13 @@ from rest_framework.authentication import BaseAuthentication
 from rest_framework.request import Request
 
 from idempotency.later import LaterWriter
+from orders.api.signatures.errors import UnknownKey
+from orders.api.signatures.verify import verify_request
+from orders.base.public_keys import PublicKey, from_jwk
 from orders.core.access import Principal
-from orders.errors import Refusal
+from orders.errors import Unauthenticated as Unauthenticated
 from orders.models import ApiKey, Merchant
+from orders.models.client_keys import public_keys_of
 from orders.models.merchants import hash_api_key
 
 # A revoked key is refused everywhere within this time; the contract allows five seconds.
@@ -24,17 +29,14 @@ REMEMBERED_FOR = 3.0
 MOST_REMEMBERED = 10_000
 LAST_USE_RESOLUTION = timedelta(minutes=1)
 
-_remembered: OrderedDict[str, tuple[Principal, float]] = OrderedDict()
+
+class _Client(NamedTuple):
+    principal: Principal
+    public_keys: dict[str, PublicKey]
+    fresh_until: float  # on the monotonic clock
 
 
-class Unauthenticated(Refusal):
-    """There is no API key, or none that is valid."""
-
-    code = "unauthenticated"
-
-    def headers(self) -> dict[str, str]:
-        """Name the scheme, as RFC 9110 asks of every 401."""
-        return {"WWW-Authenticate": 'Bearer realm="sarvex"'}
+_remembered: OrderedDict[str, _Client] = OrderedDict()
 
 
 class ApiKeyAuthentication(BaseAuthentication):
@@ -49,27 +51,26 @@ class ApiKeyAuthentication(BaseAuthentication):
         return 'Bearer realm="sarvex"'
 
 
-def principal_of(request: HttpRequest) -> Principal:
-    """Return the principal of the request's API key, asking the database every few seconds.
+def principal_of(
+    request: HttpRequest, *, api_key: str = "", signed_headers: Sequence[str] = ()
+) -> Principal:
+    """Return the principal of the request's API key, and verify the signature if it needs one.
+
+    `api_key` replaces the bearer token. `signed_headers` are further headers, in lower case, that
+    the signature must cover if the request has them.
 
     Raises:
-        Unauthenticated
+        Unauthenticated: a `SignatureError` if the API key itself is valid.
+        IncompleteBody, PayloadTooLarge: from reading the body for its digest.
     """
-    scheme, _, api_key = request.META.get("HTTP_AUTHORIZATION", "").partition(" ")
-    api_key = api_key.strip()
-    if scheme.lower() != "bearer" or not api_key:
-        raise Unauthenticated("Send your API key as `Authorization: Bearer <api key>`.")
-    digest = hash_api_key(api_key)
-    cached = _remembered.get(digest)
-    if cached is not None and time.monotonic() < cached[1]:
-        return cached[0]
-    # From before the question: a process that stands still meanwhile remembers no longer for it.
-    asked_at = time.monotonic()
-    principal = _look_up(digest)
-    _remembered[digest] = (principal, asked_at + REMEMBERED_FOR)
-    while len(_remembered) > MOST_REMEMBERED:
-        _remembered.popitem(last=False)
-    return principal
+    digest = hash_api_key(api_key or _bearer_token(request))
+    client = _remembered.get(digest)
+    if client is not None and time.monotonic() < client.fresh_until:
+        try:
+            return _verified(request, client, signed_headers)
+        except UnknownKey:
+            pass  # the public key may have just been added
+    return _verified(request, _look_up(digest), signed_headers)
 
 
 def forget() -> None:
@@ -77,7 +78,22 @@ def forget() -> None:
     _remembered.clear()
 
 
-def _look_up(digest: str) -> Principal:
+def _bearer_token(request: HttpRequest) -> str:
+    scheme, _, token = str(request.META.get("HTTP_AUTHORIZATION", "")).partition(" ")
+    if scheme.lower() != "bearer" or not token.strip():
+        raise Unauthenticated("Send your API key as `Authorization: Bearer <api key>`.")
+    return token.strip()
+
+
+def _verified(request: HttpRequest, client: _Client, signed_headers: Sequence[str]) -> Principal:
+    if client.principal.requires_signature:
+        verify_request(request, client.public_keys.get, signed_headers=signed_headers)
+    return client.principal
+
+
+def _look_up(digest: str) -> _Client:
+    # From before the question: a process that stands still meanwhile remembers no longer for it.
+    fresh_until = time.monotonic() + REMEMBERED_FOR
     # The lookup is by the hash of a secret with 256 random bits, so its timing tells nothing.
     key = ApiKey.objects.select_related("merchant").filter(hash=digest, revoked_at=None).first()
     if key is None:
@@ -86,14 +102,21 @@ def _look_up(digest: str) -> Principal:
     now = timezone.now()
     if key.last_used_at is None or now - key.last_used_at > LAST_USE_RESOLUTION:
         _uses.add(key.id)
-    return Principal(
+    principal = Principal(
         merchant_id=key.merchant_id,
         role=key.role,
         actor=key.actor,
         api_key_id=key.id,
         idempotency_required=key.merchant.idempotency == Merchant.Idempotency.REQUIRED,
         requires_mandate=key.requires_mandate,
+        requires_signature=key.requires_signature,
     )
+    rows = public_keys_of(key).filter(revoked_at=None) if key.requires_signature else ()
+    public_keys = {row.key_id: from_jwk(row.jwk) for row in rows}
+    client = _remembered[digest] = _Client(principal, public_keys, fresh_until)
+    while len(_remembered) > MOST_REMEMBERED:
+        _remembered.popitem(last=False)
+    return client
 
 
 def _write_last_uses(key_ids: Sequence[int]) -> None:
@@ -116,6 +139,7 @@ class ApiKeyScheme(OpenApiAuthenticationExtension):  # type: ignore[no-untyped-c
             "scheme": "bearer",
             "description": (
                 "An API key. Each key belongs to one merchant and has one role: agent, merchant or"
-                " operator."
+                " operator. A key with a registered public key must also sign each request"
+                " (RFC 9421)."
             ),
         }

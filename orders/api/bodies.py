@@ -18,6 +18,7 @@ from orders.errors import Invalid, Refusal
 DEEPEST = 32
 
 JSON = "application/json"
+STREAMED_BODY = "sarvex.streamed_body"
 
 
 class MalformedJson(Refusal):
@@ -145,7 +146,10 @@ def _read_stream(request: HttpRequest, most: int) -> bytes:
     """Return a body of unknown length, which Django would treat as empty."""
     if not _is_streamed(request):
         return b""
-    raw: bytes = request.META["wsgi.input"].read(most)
+    # The stream can be read only once, and a signature check reads it before the view does.
+    if STREAMED_BODY not in request.META:
+        request.META[STREAMED_BODY] = request.META["wsgi.input"].read(most)
+    raw: bytes = request.META[STREAMED_BODY]
     return raw
 
 

@@ -11,7 +11,7 @@ from orders.api import examples
 from orders.api.card_inputs import CardInput, EphemeralKeyInput
 from orders.api.document_schemas import schema_of
 from orders.api.mandate_schemas import CONFIRMATION, KEYED_POST, MANDATE_ID, WITH_A_CONFIRMATION
-from orders.api.responses import EVERYWHERE, WITH_A_BODY, WITH_A_KEY, answers, ok, page
+from orders.api.responses import WITH_A_BODY, WITH_A_KEY, WITHOUT_API_KEY, answers, ok, page
 from orders.api.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
 from orders.core.card_documents import (
     CardAuthorizationDocument,
@@ -195,9 +195,7 @@ DECIDE_AUTHORIZATION: dict[str, Any] = {
         ok("The decision.", CardDecisionDocument, {"approved": True}),
         codes=("payload_too_large",),
         notes={"invalid_request": "The signature is invalid or has expired."},
-        everywhere=tuple(
-            code for code in EVERYWHERE if code not in {"unauthenticated", "forbidden"}
-        ),
+        everywhere=WITHOUT_API_KEY,
     ),
     "auth": [],
 }

@@ -15,15 +15,19 @@ from orders.errors import PROBLEM_TYPE, REFUSALS, ProblemDocument
 
 Schema = dict[str, Any]
 
-# The codes that every route can answer, and those that come with a body or with a key.
-EVERYWHERE = (
+# The codes of a route without an API key, of every other route, and those that come with a body
+# or with an idempotency key.
+WITHOUT_API_KEY = (
     "invalid_request",
-    "unauthenticated",
-    "forbidden",
     "not_found",
     "method_not_allowed",
     "internal_error",
     "service_unavailable",
+)
+EVERYWHERE = (
+    *WITHOUT_API_KEY,
+    *(code for code, kind in REFUSALS.items() if kind.status == 401),
+    "forbidden",
 )
 WITH_A_BODY = ("malformed_json", "payload_too_large", "unsupported_media_type")
 WITH_A_KEY = (

@@ -19,10 +19,10 @@ from orders.api.inputs import (
     NothingInput,
 )
 from orders.api.responses import (
-    EVERYWHERE,
     WITH_A_BODY,
     WITH_A_KEY,
     WITH_A_MANDATE,
+    WITHOUT_API_KEY,
     answers,
     ok,
     page,
@@ -325,9 +325,7 @@ RECEIVE_PROVIDER_EVENT: dict[str, Any] = {
         ),
         codes=("payload_too_large",),
         notes={"invalid_request": "The signature is invalid or has expired."},
-        everywhere=tuple(
-            code for code in EVERYWHERE if code not in {"unauthenticated", "forbidden"}
-        ),
+        everywhere=WITHOUT_API_KEY,
     ),
     "auth": [],
 }

@@ -20,6 +20,7 @@ class Principal:
     api_key_id: int
     idempotency_required: bool = True
     requires_mandate: bool = False
+    requires_signature: bool = False
 
     @property
     def is_agent(self) -> bool:

@@ -16,6 +16,7 @@ from orders.merchants.credentials import seal, write_row
 from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
 from orders.merchants.mandate_requirement import NotAnAgent, apply_requirement, is_required
+from orders.merchants.public_keys import inherits_requirement
 from orders.models import ApiKey, Merchant
 from orders.models.merchants import new_api_key
 
@@ -112,7 +113,8 @@ def create_api_key(
     """Create a key and return it whole, once, with its row. Without a name it gets one of its own.
 
     The same intent creates one key, and returns that one again. `requires_mandate` applies to all
-    agent keys with the name; without it, the new key inherits their requirement.
+    agent keys with the name; without it, the new key inherits their requirement. It also inherits
+    the public keys of its role and name.
 
     Raises:
         NoSuchMerchant
@@ -161,6 +163,7 @@ def _new_key(
         requires_mandate=role == ApiKey.Role.AGENT and is_required(merchant, name),
         created_by=created_by,
     )
+    key.requires_signature = inherits_requirement(key)
     key.save(force_insert=True)
     return full_key, key
 
@@ -179,6 +182,15 @@ def revoke_api_key(*, prefix: str, actor: str, now: datetime, merchant_id: str =
     if key is None:
         raise NoSuchKey(f"no active API key has the prefix {prefix}")
     revoke_locked(key, actor=actor, now=now)
+    return key
+
+
+def find_api_key(prefix: str) -> ApiKey:
+    """Return the API key with this prefix, even if it is revoked. Raises `NoSuchKey`."""
+    key = ApiKey.objects.filter(prefix=prefix).first()
+    if key is None:
+        # The argument is not repeated, because it may be a whole API key.
+        raise NoSuchKey("no API key has that prefix; a prefix looks like svx_agent_1a2b3c4d")
     return key
 
 

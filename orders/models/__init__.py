@@ -7,6 +7,7 @@ from orders.models.balance_transactions import BalanceReading, BalanceTransactio
 from orders.models.cards import Card, CardAuthorization, CardTransaction
 from orders.models.catalogue import DiscountCode, Product, ProductImport, ShippingOption, TaxRate
 from orders.models.checkouts import CheckoutSession
+from orders.models.client_keys import ClientPublicKey
 from orders.models.comments import Comment
 from orders.models.comparison_runs import ComparisonRun
 from orders.models.confirmations import ConfirmationIntent
@@ -50,6 +51,7 @@ __all__ = [
     "CardAuthorization",
     "CardTransaction",
     "CheckoutSession",
+    "ClientPublicKey",
     "Comment",
     "ComparisonRun",
     "ConfirmationIntent",

@@ -190,6 +190,8 @@ class ApiKey(models.Model):
     hash = models.CharField(max_length=64)
     # Whether this agent key can complete a checkout only under a mandate.
     requires_mandate = models.BooleanField(default=False, db_default=False)
+    # Whether requests must be signed. It stays set when the last public key is revoked.
+    requires_signature = models.BooleanField(default=False, db_default=False)
     # The actor who was shown its secret; empty where nobody wrote it down.
     created_by = models.CharField(max_length=255, blank=True, default="", db_default="")
     created_at = models.DateTimeField(db_default=Now())
