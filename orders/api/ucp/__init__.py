@@ -1,0 +1,1 @@
+"""The Universal Commerce Protocol (UCP), translated to the shared checkout calls."""

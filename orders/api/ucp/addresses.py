@@ -1,0 +1,73 @@
+"""Translate between UCP's postal addresses and native ones."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+MAX_LENGTHS = {
+    "id": 100,
+    "first_name": 99,
+    "last_name": 100,
+    "street_address": 200,
+    "extended_address": 200,
+    "address_locality": 100,
+    "address_region": 100,
+    "postal_code": 20,
+    "address_country": 100,
+    "phone_number": 40,
+}
+NATIVE_NAMES = {
+    "street_address": "line1",
+    "extended_address": "line2",
+    "address_locality": "city",
+    "address_region": "state",
+    "postal_code": "postal_code",
+    "address_country": "country",
+    "phone_number": "phone",
+}
+# UCP recommends alpha-2 codes, but allows alpha-3 codes and names. These are the common ones.
+_COUNTRY_ALIASES = """
+AE ARE,United Arab Emirates; AR ARG,Argentina; AT AUT,Austria; AU AUS,Australia; BE BEL,Belgium;
+BR BRA,Brazil; CA CAN,Canada; CH CHE,Switzerland; CN CHN,China; CZ CZE,Czechia,Czech Republic;
+DE DEU,Germany; DK DNK,Denmark; ES ESP,Spain; FI FIN,Finland; FR FRA,France;
+GB GBR,UK,United Kingdom,Great Britain; GR GRC,Greece; HK HKG,Hong Kong; IE IRL,Ireland;
+IL ISR,Israel; IN IND,India; IT ITA,Italy; JP JPN,Japan; KR KOR,South Korea; LU LUX,Luxembourg;
+MX MEX,Mexico; NL NLD,Netherlands; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
+PT PRT,Portugal; SE SWE,Sweden; SG SGP,Singapore; US USA,United States,United States of America;
+ZA ZAF,South Africa
+"""
+COUNTRIES = {
+    alias.upper(): entry[:2]
+    for entry in map(str.strip, _COUNTRY_ALIASES.split(";"))
+    for alias in entry[3:].split(",")
+}
+
+
+def native_address(destination: Mapping[str, str]) -> dict[str, str]:
+    """Return the fields that a destination has. A country that is not recognised is left out."""
+    address = {
+        native: destination[ucp] for ucp, native in NATIVE_NAMES.items() if ucp in destination
+    }
+    country = address.pop("country", "").upper().replace(".", "")
+    country = COUNTRIES.get(country, country)
+    if re.fullmatch("[A-Z]{2}", country):
+        address["country"] = country
+    if name := full_name(destination):
+        address["name"] = name
+    return address
+
+
+def postal_address(address: Mapping[str, str]) -> dict[str, str]:
+    fields = {ucp: address[native] for ucp, native in NATIVE_NAMES.items() if address.get(native)}
+    return split_name(address.get("name", "")) | fields
+
+
+def full_name(person: Mapping[str, str]) -> str:
+    return f"{person.get('first_name', '')} {person.get('last_name', '')}".strip()
+
+
+def split_name(name: str) -> dict[str, str]:
+    first_name, _, last_name = name.strip().partition(" ")
+    names = {"first_name": first_name, "last_name": last_name}
+    return {field: value for field, value in names.items() if value}

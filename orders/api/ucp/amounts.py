@@ -1,0 +1,91 @@
+"""Line items, totals and discounts in UCP's form, for checkouts and orders."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from itertools import count
+from typing import Any
+
+from orders.models import CheckoutSession
+from orders.stores.quotes import Quote
+
+
+def remembered(checkout: CheckoutSession) -> dict[str, Any]:
+    """Return what the last UCP request sent beyond the native fields. Any key can be missing."""
+    fields: dict[str, Any] = (checkout.client_data or {}).get("ucp", {})
+    return fields
+
+
+def line_ids(skus: Iterable[str], known: Mapping[str, str]) -> list[str]:
+    """Return each line's id: the one known for its SKU, or else the first unused `li_N`."""
+    taken = set(known.values())
+    unused = (f"li_{number}" for number in count(1) if f"li_{number}" not in taken)
+    return [known.get(sku) or next(unused) for sku in skus]
+
+
+def line_items(checkout: CheckoutSession, quote: Quote) -> list[dict[str, Any]]:
+    ids = line_ids((line.sku for line in quote.lines), remembered(checkout).get("line_ids", {}))
+    is_itemised = bool(_items_discount(quote))
+    items = []
+    for line_id, line in zip(ids, quote.lines, strict=True):
+        discount = line.discount if is_itemised else 0
+        items.append(
+            {
+                "id": line_id,
+                "item": {
+                    "id": line.sku or line_id,
+                    "title": line.name or line.sku or "Item",
+                    "price": line.unit_amount,
+                },
+                "quantity": line.quantity,
+                "totals": [
+                    {"type": "subtotal", "amount": line.subtotal},
+                    *([{"type": "items_discount", "amount": -discount}] if discount else []),
+                    {"type": "total", "amount": line.subtotal - discount},
+                ],
+            }
+        )
+    return items
+
+
+def totals(quote: Quote) -> list[dict[str, Any]]:
+    """Return the totals. The entries before `total` add up to it."""
+    items_discount = _items_discount(quote)
+    amounts = {
+        "subtotal": quote.subtotal,
+        "items_discount": -items_discount,
+        "discount": items_discount - quote.discount_amount,
+        "fulfillment": quote.shipping_amount,
+        "tax": quote.tax_amount,
+        "total": quote.total,
+    }
+    shown_at_zero = ("subtotal", "total", "fulfillment" if quote.shipping_option else "")
+    return [
+        {"type": kind, "amount": amount}
+        for kind, amount in amounts.items()
+        if amount or kind in shown_at_zero
+    ]
+
+
+def applied_discounts(quote: Quote) -> list[dict[str, Any]]:
+    """Return the codes that applied, and the rest of the discount as an automatic one."""
+    applied: list[dict[str, Any]] = [
+        {"code": discount.code, "title": f"Code {discount.code}", "amount": discount.amount}
+        for discount in quote.discounts
+    ]
+    rest = quote.discount_amount - sum(discount.amount for discount in quote.discounts)
+    if rest > 0:
+        applied.append({"title": "Discount", "amount": rest, "automatic": True})
+    # Stores do not say how several discounts are split over the lines.
+    if len(applied) == 1 and applied[0]["amount"] == _items_discount(quote) > 0:
+        applied[0]["allocations"] = [
+            {"path": f"$.line_items[{index}]", "amount": line.discount}
+            for index, line in enumerate(quote.lines)
+            if line.discount
+        ]
+    return applied
+
+
+def _items_discount(quote: Quote) -> int:
+    discount = sum(line.discount for line in quote.lines)
+    return discount if discount <= quote.discount_amount else 0
