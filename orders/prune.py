@@ -18,10 +18,13 @@ from orders.models import (
     Mail,
     Order,
     PasswordResetRequest,
+    PlatformProfile,
     ProductImport,
     ShipmentBatch,
+    SigningKey,
     StockHold,
 )
+from orders.platforms.profiles import MAX_STALENESS
 from orders.webhooks.prune import prune_events
 
 # Money is kept for good: an operation keeps the key that it was asked under. So does a free order.
@@ -44,7 +47,7 @@ def prune(*, actor: str, now: datetime) -> Pruned:
 
     Orders, checkouts and operations stay, and so do the keys of operations, without the body of
     their answers. Nothing unfinished goes, however old it is. What merchants were told goes after
-    30 days.
+    30 days. Platform profiles and signing keys go once they can no longer be used.
     """
     before = now - settings.SARVEX_AUDIT_RETENTION
     seal_trail()
@@ -59,6 +62,8 @@ def prune(*, actor: str, now: datetime) -> Pruned:
         checkout=OuterRef("checkout"), payment_status=Order.Payment.AUTHORIZED
     )
     StockHold.objects.filter(~Exists(voidable), taken_at__lt=before).delete()
+    PlatformProfile.objects.filter(expires_at__lt=now - MAX_STALENESS).delete()
+    SigningKey.objects.filter(published_until__lt=now).delete()
     lines = prune_trail(before=before, actor=actor, now=now)
     merchant_events = prune_events()
     rest = reap(before=before, needed=NEEDED)

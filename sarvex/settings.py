@@ -303,6 +303,8 @@ if EMAIL_USE_TLS and EMAIL_USE_SSL:
     )
 # Where people open Sarvex, for the links in mails.
 SARVEX_URL = url("SARVEX_URL", {"http", "https"})
+# The merchant that agents discover at any allowed host that no other merchant has.
+SARVEX_DEFAULT_MERCHANT = env.str("SARVEX_DEFAULT_MERCHANT", default="").strip()
 
 # --- Outbox -------------------------------------------------------------------------------------
 

@@ -21,6 +21,7 @@ from pytest_django.plugin import DjangoDbBlocker
 
 from idempotency import replay_cache
 from orders.api import authentication
+from orders.api.protocols import caches
 from orders.clock import Stopwatch
 from orders.handlers.stripe.client import clock_at
 from orders.sandbox.client import SandboxControl
@@ -137,6 +138,7 @@ def web(database: str, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
 def nothing_remembered() -> Iterator[None]:
     """Let no test find what another left in this process's memory."""
     authentication.forget()
+    caches.forget()
     replay_cache.wake_up()
     # Ids go on from the latest time that was seen, which for a test that travels is the future.
     uuid6._last_v7_timestamp = None

@@ -125,7 +125,7 @@ def create_api_key(
     merchant = find_merchant(merchant_id, lock=True)
     if requires_mandate and role != ApiKey.Role.AGENT:
         raise NotAnAgent("only an agent key can require a mandate")
-    if name and (reason := _refusal_of_name(name)):
+    if name and (reason := refusal_of_name(name)):
         in_use = merchant.api_keys.filter(role=role, name=name, revoked_at=None)
         if not is_one_line(name) or not in_use.exists():
             raise NameReserved(reason)
@@ -141,7 +141,7 @@ def create_api_key(
     return full_key, key
 
 
-def _refusal_of_name(name: str) -> str:
+def refusal_of_name(name: str) -> str:
     """Return why no new client can have the name, or nothing."""
     if reads_as_person(name):
         return f"names that end in {PEOPLE} or a lookalike are reserved for users"

@@ -18,7 +18,7 @@ from audit.record import record
 from audit.verify import needs_former_secret
 from orders.core import locks
 from orders.core.audit_lines import noted
-from orders.models import Merchant, ProviderCredential, Store, WebhookEndpoint
+from orders.models import Merchant, ProviderCredential, SigningKey, Store, WebhookEndpoint
 from orders.models.secrets import SecretUnreadable, needs_former_key, rotate
 
 SEALED = "_sealed"  # how the columns end that hold secrets
@@ -60,7 +60,7 @@ def rotate_secrets(*, actor: str, now: datetime) -> Rotation:
 
 @transaction.atomic(durable=True)
 def _seal_anew(merchant_id: str, rotation: Rotation) -> None:
-    """Seal a merchant's secrets anew, those of its stores and webhook endpoints too."""
+    """Re-encrypt a merchant's credentials, store settings, webhook secrets and signing keys."""
     merchant = locks.merchant(merchant_id)
     if merchant is None:
         return
@@ -69,6 +69,7 @@ def _seal_anew(merchant_id: str, rotation: Rotation) -> None:
     changed = [_seal_credentials(row, row.handler, rotation) for row in credentials]
     changed += [_seal_credentials(row, row.kind, rotation) for row in merchant.stores.all()]
     changed += [_seal_row(row, merchant_id, rotation) for row in endpoints]
+    changed += [_seal_row(row, merchant_id, rotation) for row in merchant.signing_keys.all()]
     rotation.merchants += any(changed)
 
 
@@ -88,7 +89,7 @@ def _seal_credentials(row: ProviderCredential | Store, prefix: str, rotation: Ro
     return bool(former)
 
 
-def _seal_row(row: WebhookEndpoint, merchant_id: str, rotation: Rotation) -> bool:
+def _seal_row(row: WebhookEndpoint | SigningKey, merchant_id: str, rotation: Rotation) -> bool:
     """Seal the secrets of one row anew; whether any needed it."""
     names = [field.name for field in row._meta.fields if field.name.endswith(SEALED)]
     former = [name for name in names if needs_former_key(getattr(row, name))]

@@ -26,6 +26,13 @@ from orders.models.orders import Order
 from orders.models.orphan_charges import OrphanCharge
 from orders.models.password_resets import PasswordResetRequest
 from orders.models.payouts import Beneficiary, OrphanPayout, Payout
+from orders.models.platforms import (
+    AgentSettings,
+    MerchantHost,
+    Platform,
+    PlatformProfile,
+    SigningKey,
+)
 from orders.models.provider_accounts import ProviderAccount
 from orders.models.provider_comparisons import ProviderComparison
 from orders.models.provider_credentials import ProviderCredential
@@ -40,6 +47,7 @@ from orders.models.stores import Store, StoreOrder
 from orders.models.webhooks import WebhookAttempt, WebhookDelivery, WebhookEndpoint
 
 __all__ = [
+    "AgentSettings",
     "AnomalyRun",
     "ApiKey",
     "AttemptRollup",
@@ -68,6 +76,7 @@ __all__ = [
     "Merchant",
     "MerchantEvent",
     "MerchantEventStream",
+    "MerchantHost",
     "NameWord",
     "OfflineRefund",
     "Operation",
@@ -76,6 +85,8 @@ __all__ = [
     "OrphanPayout",
     "PasswordResetRequest",
     "Payout",
+    "Platform",
+    "PlatformProfile",
     "Product",
     "ProductImport",
     "ProviderAccount",
@@ -89,6 +100,7 @@ __all__ = [
     "ShipmentLine",
     "ShippingCorrection",
     "ShippingOption",
+    "SigningKey",
     "StockHold",
     "Store",
     "StoreOrder",

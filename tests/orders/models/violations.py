@@ -25,6 +25,7 @@ from tests.orders.models import (
     offline_refunds,
     orphan_charges,
     payouts,
+    platforms,
     refund_requests,
     stores,
     webhooks,
@@ -310,4 +311,5 @@ VIOLATIONS = [
     *payouts.VIOLATIONS,
     *balances.VIOLATIONS,
     *stores.VIOLATIONS,
+    *platforms.VIOLATIONS,
 ]

@@ -1,0 +1,67 @@
+"""A merchant's public settings, and the merchant that a hostname serves."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from django.conf import settings
+from django.core.exceptions import DisallowedHost
+from django.http import HttpRequest
+from django.http.request import split_domain_port
+
+from orders.api.protocols.caches import ExpiringCache
+from orders.models import AgentSettings, Merchant, MerchantHost
+from orders.platforms.payment_settings import PaymentSettings, payment_settings_of
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Shop:
+    """`links` has any of `terms`, `privacy` and `returns`; `handlers` has the configured ones."""
+
+    id: str
+    name: str
+    currency: str
+    hosts: tuple[str, ...]
+    links: Mapping[str, str]
+    handlers: Mapping[str, PaymentSettings]
+
+
+_shops: ExpiringCache[str, Shop] = ExpiringCache()
+_merchants_by_host: ExpiringCache[str, str] = ExpiringCache()
+
+
+def shop_of(merchant_id: str) -> Shop:
+    """Return an existing merchant's settings, at most a few seconds old."""
+    return _shops.load(merchant_id, _read_shop)
+
+
+def merchant_of_host(request: HttpRequest) -> str | None:
+    """Return the id of the host's merchant, or else of the default merchant.
+
+    A host outside `ALLOWED_HOSTS` has none.
+    """
+    try:
+        host, _ = split_domain_port(request.get_host())
+    except DisallowedHost:
+        return None
+    return _merchants_by_host.load(host, _read_merchant_id) or None
+
+
+def _read_shop(merchant_id: str) -> Shop:
+    merchant, stored = Merchant.objects.get(id=merchant_id), AgentSettings.of(merchant_id)
+    return Shop(
+        id=merchant.id,
+        name=merchant.name,
+        currency=merchant.currency,
+        hosts=tuple(merchant.hosts.order_by("id").values_list("host", flat=True)),
+        links=stored.links,
+        handlers=payment_settings_of(merchant, stored.payment),
+    )
+
+
+def _read_merchant_id(host: str) -> str:
+    if row := MerchantHost.objects.filter(host=host).first():
+        return row.merchant_id
+    default: str = settings.SARVEX_DEFAULT_MERCHANT
+    return default if default and Merchant.objects.filter(id=default).exists() else ""

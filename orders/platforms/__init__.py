@@ -1,0 +1,1 @@
+"""What a merchant supplies to agent platforms: public settings, access rules and keys."""
