@@ -102,6 +102,8 @@ def update_checkout(
         checkout = _lock_changeable(claim, now=now)
         before = _terms(checkout)
         _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter)
+        assert checkout.pricing is not None
+        checkout.pricing["updated_by"] = claim.actor  # who has seen the current total
         if changes:  # an earlier request's data may describe what was just replaced
             checkout.client_data = changes.get("client_data")
         rows: Rows = [checkout]

@@ -118,6 +118,17 @@ def tell(demo: Demo, address: str) -> None:
     show("")
 
 
+def show_mcp(demo: Demo, address: str) -> None:
+    """Print a configuration in the format that most MCP clients read."""
+    headers = {"Authorization": f"Bearer {demo.api_keys['agent']}"}
+    server = {"type": "http", "url": f"{address}/mcp", "headers": headers}
+    show("  MCP            paste this into your MCP client's configuration:")
+    show(f"    {json.dumps({'mcpServers': {'sarvex': server}})}")
+    if "stripe" in demo.handlers:
+        show('    then ask:    "Buy a TEE-M. Pay with handler stripe and token pm_card_visa."')
+    show("")
+
+
 def show_woo(woo: WooDemo) -> None:
     """Print the second merchant's sign-in and keys, and its shop's address and credentials."""
     show(f"  WooCommerce    merchant {WOO_MERCHANT} sells MUG-1 and more from a simulated shop")

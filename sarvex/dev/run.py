@@ -217,6 +217,7 @@ class Stack:
         if "stripe" in demonstration.handlers and not self.ending.is_set():
             self._run_demo("sarvex.dev.spending_burst")
         demo.tell(demonstration, self.address)
+        demo.show_mcp(demonstration, self.address)
         if "stripe" in self.simulated and demonstration.woo.credentials:
             demo.show_woo(demonstration.woo)
 

@@ -43,14 +43,20 @@ class Call:
     min_window: timedelta = timedelta(hours=24)
     now: datetime = field(default_factory=timezone.now)
 
+    @property
+    def derived_key(self) -> str:
+        """The stored key, which no key of the native API can equal; "" if none was sent."""
+        if not self.sent_key:
+            return ""
+        digest = _digest(self.principal.actor, self.key_scope, self.sent_key)
+        return f"{RESERVED}{self.protocol}:{digest}"
+
     def claim(self, route: str, checkout_id: str = "") -> Claim:
-        """Return the claim under a derived key, which no key of the native API can equal."""
         actor = self.principal.actor
-        key = f"{RESERVED}{self.protocol}:{_digest(actor, self.key_scope, self.sent_key)}"
         content = _digest(self.protocol, route, checkout_id, self.content)
         return Claim(
             merchant=self.principal.merchant_id,
-            key=key if self.sent_key else "",
+            key=self.derived_key,
             actor=actor,
             fingerprint=_digest(actor, content),
             route=route,

@@ -1,0 +1,92 @@
+"""What a model should do next. Every result and every error has one of these as `next_step`."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from orders.api.mcp.jsonrpc import HTTP_ADVICE
+from orders.errors import Refusal
+
+HTTP_FIELDS = frozenset({"type", "title", "status", "detail", "operation"})
+
+PAID = "The purchase is complete. Tell the buyer, and do not pay again. get_order shows its status."
+PAID_BY_OTHER = "Someone else has completed this checkout. Do not pay again."
+PENDING = (
+    "The payment's outcome is not known yet, and it may have succeeded. This is not a decline."
+    " Wait a few seconds, then call complete_checkout again with the same arguments: it never"
+    " charges twice. Do not create another checkout or pay another way."
+)
+NEEDS_REVIEW = (
+    "The buyer may have paid. Do not create another checkout or pay another way. Tell the buyer"
+    " that the merchant must review the payment, and call get_checkout later."
+)
+NEEDS_BUYER = (
+    "The buyer must approve this payment. Give them `action_url` to open in a browser. Afterwards,"
+    " call complete_checkout again with the same arguments to get the order. Do not create another"
+    " checkout."
+)
+READY = (
+    "Nothing has been charged. Once the buyer has agreed to the total, call complete_checkout with"
+    " this checkout_id, a payment, and `amount_total` as `expected_amount_total`."
+)
+FREE = "The total is zero. Call complete_checkout with this checkout_id and no payment."
+NOT_READY = "Correct the errors in `messages` with update_checkout before you pay."
+CLOSED = "This checkout can no longer be paid. If the buyer still wants it, call create_checkout."
+DECLINED = (
+    "Tell the buyer. To pay another way, call complete_checkout for the same checkout_id with"
+    " another `payment`. The same payment returns this error again; if the buyer has solved the"
+    " problem, wait a minute and send it with a new idempotency_key."
+)
+RETRY = "Wait a few seconds, then call the same tool again with the same arguments."
+CHANGE_CART = "Tell the buyer. Change the checkout with update_checkout, or call cancel_checkout."
+ASK_OWNER = "Call get_mandate to see what is allowed, and tell the person you are acting for."
+CORRECT = "Correct the arguments as the tool's input schema describes, and call the tool again."
+
+BY_CODE = {
+    "not_found": "Check the id against the result that it came from. You see only your own orders.",
+    "forbidden": "Do not retry. Tell the person you are acting for.",
+    "payment_declined": DECLINED,
+    "payment_requires_action": DECLINED,
+    "payment_method_unknown": DECLINED,
+    "payment_method_unusable": DECLINED,
+    "payment_canceled": "Tell the buyer. Call get_checkout to see whether it can still be paid.",
+    "payment_handler_misconfigured": "Tell the buyer that the merchant cannot take this payment"
+    " now. Call complete_checkout again later, or with another of the `payment_handlers`.",
+    "idempotency_key_reused": "If this is a different request, call again with a new"
+    " idempotency_key. To see what the key did before, call get_request_status.",
+    "checkout_already_completed": "Do not pay again. Call get_checkout for its order. It shows"
+    " none if someone else completed the checkout.",
+    "merchant_order_already_paid": "Do not pay again. Tell the buyer that the order is paid.",
+    "checkout_in_progress": "A payment for this checkout may have succeeded. Do not create another"
+    " checkout. Wait a few seconds, then call get_checkout.",
+    "checkout_canceled": CLOSED,
+    "checkout_expired": CLOSED,
+    "amount_changed": "Call update_checkout with only the checkout_id to get the current prices."
+    " If the buyer agrees to them, call complete_checkout with the new `expected_amount_total`.",
+    "out_of_stock": CHANGE_CART,
+    "checkout_not_ready": CHANGE_CART,
+    "mandate_required": "Call get_mandate without arguments to find your mandates, then call"
+    " complete_checkout again with one's id as `mandate`.",
+}
+
+
+class AdvisedError(Refusal):
+    """An error whose next step differs from the usual one for its code."""
+
+    def __init__(self, code: str, detail: str, next_step: str, **members: Any) -> None:
+        super().__init__(detail, next_step=next_step, **members)
+        self.code = code  # type: ignore[misc]
+
+
+def error_document(problem: dict[str, Any]) -> dict[str, Any]:
+    """Turn one of the REST API's problem documents into a tool's error."""
+    error = {name: value for name, value in problem.items() if name not in HTTP_FIELDS}
+    code, next_step = error["code"], error.pop("next_step", "")
+    if code.startswith("mandate_"):
+        fallback = ASK_OWNER
+    else:
+        fallback = RETRY if error["retryable"] else CORRECT
+    return {
+        "error": {"code": code, "message": HTTP_ADVICE.sub("", problem["detail"]), **error},
+        "next_step": next_step or BY_CODE.get(code, fallback),
+    }

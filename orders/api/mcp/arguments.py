@@ -1,0 +1,96 @@
+"""Read the arguments that the REST API takes from its path and headers."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any
+
+from django.http import HttpRequest
+
+from idempotency.answers import Claim
+from orders.api.idempotent import claim_from
+from orders.api.inputs import Integer, Matching, Members, Text
+from orders.api.path_ids import CheckoutId, OrderId
+from orders.api.protocols.calls import Call
+from orders.core.access import Principal
+from orders.core.paging import MOST
+from orders.errors import Invalid
+
+Arguments = dict[str, Any]
+
+CHECKOUT_ID = re.compile(CheckoutId.regex)
+NOT_A_CHECKOUT_ID = "Must be the `id` that create_checkout returned: cs_ and 32 hex digits."
+MAX_KEY_LENGTH = 255
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Caller:
+    """The authenticated sender of a tool call."""
+
+    request: HttpRequest
+    principal: Principal
+    platform: str
+    now: datetime
+
+    def call(self, *, key: str = "", key_scope: str = "") -> Call:
+        return Call(
+            request=self.request,
+            principal=self.principal,
+            protocol="mcp",
+            platform=self.platform,
+            render=lambda session: {},  # the tools return the REST API's documents
+            sent_key=key,
+            key_scope=key_scope,
+            now=self.now,
+        )
+
+    def claim(self, tool: str, *, key: str, checkout_id: str = "", body: Arguments) -> Claim:
+        """Return the claim of a call. Each tool has its own keys, as models often reuse one."""
+        claim = claim_from(
+            self.request,
+            self.principal,
+            key=self.call(key=key, key_scope=tool).derived_key,
+            route=tool,
+            subject=checkout_id,
+            path={"checkout_id": checkout_id} if checkout_id else {},
+            body=body,
+        )
+        return replace(claim, sent_key=key, platform=self.platform)
+
+
+class ProductQuery(Members):
+    q = Text(required=False, allow_blank=True)
+    sku = Text(required=False, allow_blank=True, most=100)
+    limit = Integer(required=False, least=1, most=MOST)
+    cursor = Text(required=False, allow_blank=True, most=2000)
+
+
+class OrderQuery(Members):
+    order_id = Matching(OrderId.regex, "Must be the `order_id` that complete_checkout returned.")
+
+
+class MandateQuery(Members):
+    mandate_id = Text(required=False, allow_blank=True, most=40)
+    cursor = Text(required=False, allow_blank=True, most=2000)
+
+
+def pop_checkout_id(arguments: Arguments) -> str:
+    """Remove and return `checkout_id`. Raises `Invalid`."""
+    checkout_id = arguments.pop("checkout_id", None)
+    if not (isinstance(checkout_id, str) and CHECKOUT_ID.fullmatch(checkout_id)):
+        raise invalid("checkout_id", NOT_A_CHECKOUT_ID)
+    return checkout_id
+
+
+def pop_key(arguments: Arguments) -> str:
+    """Remove and return `idempotency_key`, or "" if there is none. Raises `Invalid`."""
+    key = arguments.pop("idempotency_key", "")
+    if not (isinstance(key, str) and key.isprintable() and len(key) <= MAX_KEY_LENGTH):
+        raise invalid("idempotency_key", f"Must be one line of up to {MAX_KEY_LENGTH} characters.")
+    return key
+
+
+def invalid(name: str, message: str) -> Invalid:
+    return Invalid(f"{name}: {message}", errors={name: [message]})

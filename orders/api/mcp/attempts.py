@@ -1,0 +1,67 @@
+"""Decide whether a call to complete a checkout is a new attempt to pay, or a retry.
+
+A model's key says little: it may invent one for each retry, or keep one for every card. So only the
+first attempt is made under the key, which binds it to that checkout. Later calls are compared with
+the earlier attempts by their arguments, as requests without a key are.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import datetime
+
+from idempotency.answers import Answer, Claim
+from idempotency.models import IdempotencyRecord
+from orders.api.mcp.advice import AdvisedError
+from orders.core.checkout_rules import CheckoutInProgress
+from orders.payments import keys
+
+State = IdempotencyRecord.State
+
+
+def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: datetime) -> Answer:
+    """Call `complete` with the claim under the right key, or without one for the core to choose.
+
+    Raises:
+        AdvisedError: the key was used for another checkout.
+        The errors of `complete`.
+    """
+    if not claim.key:
+        return complete(claim)
+    if cached := keys.cached_answer(claim, now=now):
+        return cached
+    key = _key_for(claim)
+    if key:
+        try:
+            return complete(replace(claim, key=key))
+        except CheckoutInProgress:
+            pass  # perhaps by the same call under another key
+        except keys.KeyReused:
+            _refuse_other_checkout(claim)
+    return complete(replace(claim, key=""))
+
+
+def _key_for(claim: Claim) -> str:
+    """Return the key of a first attempt or of an exact retry, whose result is final; else ""."""
+    attempts = IdempotencyRecord.objects.filter(
+        merchant=claim.merchant, subject=claim.subject, route=claim.route, actor=claim.actor
+    ).values_list("key", "sent_key", "fingerprint", "state")
+    for key, sent_key, fingerprint, state in attempts:
+        if (sent_key, fingerprint, state) == (claim.sent_key, claim.fingerprint, State.ANSWERED):
+            return key
+    return "" if attempts else claim.key
+
+
+def _refuse_other_checkout(claim: Claim) -> None:
+    """A model that starts again with a new checkout but its old key means the same purchase."""
+    records = IdempotencyRecord.objects.filter(merchant=claim.merchant, key=claim.key)
+    checkout_id = records.order_by("-generation").values_list("subject", flat=True).first()
+    if checkout_id != claim.subject:
+        purchase = f"checkout {checkout_id}" if checkout_id else "another purchase"
+        raise AdvisedError(
+            keys.KeyReused.code,
+            f"This idempotency_key was used for {purchase}. Nothing was charged by this call.",
+            "If you are retrying that purchase, call get_request_status with the key. Only if the"
+            " buyer wants a separate purchase, call complete_checkout with a new idempotency_key.",
+        )

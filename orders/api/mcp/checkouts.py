@@ -1,0 +1,127 @@
+"""The tools that create, change, read and cancel a checkout."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Any
+
+import orjson
+
+from idempotency.answers import Answer
+from orders.api.capacity import slow_request
+from orders.api.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput, merchant_only_fields
+from orders.api.endpoints import Forbidden
+from orders.api.inputs import NothingInput, validated
+from orders.api.mcp import advice
+from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
+from orders.api.protocols.checkouts import unless_lost
+from orders.checkouts import store_checkout
+from orders.checkouts.cancel_checkout import cancel_checkout as cancel
+from orders.core.checkouts import checkout_as_seen_by
+from orders.handlers.registry import capabilities_of, configured_handlers
+from orders.models import CheckoutSession, Operation
+
+Status = CheckoutSession.Status
+
+RECENT = timedelta(minutes=15)
+
+
+def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+    key = pop_key(arguments)
+    arguments = {name: value for name, value in arguments.items() if value is not None}
+    fields = validated(StoreCheckoutInput, arguments)
+    if caller.principal.is_agent and (names := merchant_only_fields(fields)):
+        raise Forbidden(f"Only an API key with the merchant role can set {', '.join(names)}.")
+    claim = caller.claim("create_checkout", key=key, body=arguments)
+    with slow_request(claim.merchant):
+        response = store_checkout.create_store_checkout(claim=claim, fields=fields, now=caller.now)
+    result = _result(caller, response)
+    if result["status"] == Status.OPEN and (earlier := _recent_equal_purchase(caller, result)):
+        result["next_step"] = (
+            f"You already paid, or began to pay, for the same items and buyer in checkout {earlier}."
+            " If you are retrying that purchase, cancel this checkout and call get_checkout for"
+            f" that one. Continue only if the buyer wants the items again. {result['next_step']}"
+        )
+    return result
+
+
+def update_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+    checkout_id, key = pop_checkout_id(arguments), pop_key(arguments)
+    changes = validated(CheckoutUpdateInput, arguments)
+    claim = caller.claim("update_checkout", key=key, checkout_id=checkout_id, body=arguments)
+    with unless_lost(caller.call(), checkout_id), slow_request(claim.merchant):
+        response = store_checkout.update_checkout(claim=claim, changes=changes, now=caller.now)
+    return _result(caller, response)
+
+
+def cancel_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+    checkout_id, key = pop_checkout_id(arguments), pop_key(arguments)
+    validated(NothingInput, arguments)
+    claim = caller.claim("cancel_checkout", key=key, checkout_id=checkout_id, body=arguments)
+    with unless_lost(caller.call(), checkout_id):
+        return _result(caller, cancel(claim=claim, now=caller.now))
+
+
+def get_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+    checkout_id = pop_checkout_id(arguments)
+    validated(NothingInput, arguments)
+    return current_checkout(caller, checkout_id)
+
+
+def current_checkout(caller: Caller, checkout_id: str) -> dict[str, Any]:
+    """Return the checkout as a tool's result. Raises `NotFound`, and as `lost_in_restore`."""
+    with unless_lost(caller.call(), checkout_id):
+        checkout = checkout_as_seen_by(caller.principal, checkout_id, now=caller.now)
+    return _with_next_step(caller, checkout)
+
+
+def payment_handlers(merchant_id: str) -> list[dict[str, Any]]:
+    return [
+        {"handler": handler, "methods": list(capabilities_of(handler).payment_methods)}
+        for handler in configured_handlers(merchant_id)
+    ]
+
+
+def _result(caller: Caller, response: Answer) -> dict[str, Any]:
+    """A replay returns the current checkout: a model would act on the stored, outdated one."""
+    checkout = orjson.loads(response.body)
+    if response.replayed:
+        return current_checkout(caller, checkout["id"])
+    return _with_next_step(caller, checkout)
+
+
+def _with_next_step(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
+    result = {"checkout_id": checkout["id"], **checkout}
+    if checkout["status"] == Status.OPEN:
+        result["payment_handlers"] = payment_handlers(caller.principal.merchant_id)
+    if next_action := (checkout["operation"] or {}).get("next_action"):
+        return result | {"action_url": next_action["url"], "next_step": advice.NEEDS_BUYER}
+    return result | {"next_step": _next_step(checkout)}
+
+
+def _next_step(checkout: dict[str, Any]) -> str:
+    if checkout["status"] == Status.COMPLETED:
+        return advice.PAID if checkout["order_id"] else advice.PAID_BY_OTHER
+    if checkout["status"] == Status.COMPLETING:
+        return advice.PENDING
+    if checkout["status"] != Status.OPEN:
+        return advice.CLOSED
+    if any(message["type"] == "error" for message in checkout.get("messages", ())):
+        return advice.NOT_READY
+    if not checkout["amount_total"]:
+        return advice.FREE
+    return advice.READY
+
+
+def _recent_equal_purchase(caller: Caller, checkout: dict[str, Any]) -> str | None:
+    """Find a checkout that a model may be repeating from the start. It only causes a warning."""
+    charges = Operation.objects.filter(
+        merchant_id=caller.principal.merchant_id,
+        created_at__gt=caller.now - RECENT,
+        actor=caller.principal.actor,
+        type=Operation.Type.CHARGE,
+        amount=checkout["amount_total"],
+        checkout__line_items=checkout["line_items"],
+        checkout__buyer=checkout["buyer"],
+    ).exclude(status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED])
+    return charges.order_by("-created_at").values_list("checkout_id", flat=True).first()

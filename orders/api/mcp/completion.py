@@ -1,0 +1,159 @@
+"""The tool that pays. Its result is an order, a payment that is not settled yet, or an error."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import orjson
+from django.db import InterfaceError, OperationalError
+
+from idempotency.answers import Answer, Claim
+from orders.api.capacity import slow_request
+from orders.api.checkouts import payment_of
+from orders.api.inputs import CompleteInput, validated
+from orders.api.mcp import advice
+from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
+from orders.api.mcp.attempts import complete_once
+from orders.api.mcp.checkouts import payment_handlers
+from orders.api.problems import response_for
+from orders.api.protocols.checkouts import unless_lost
+from orders.api.protocols.mandates import mandate_for
+from orders.api.public_url import public_url
+from orders.checkouts import complete_checkout as core
+from orders.core import access
+from orders.core.checkout_rules import AmountChanged
+from orders.core.checkouts import checkout_as_seen_by
+from orders.core.documents import order_document
+from orders.currencies import format_amount
+from orders.errors import NotFound, Refusal
+from orders.handlers.base import KEY_TAKEN_ELSEWHERE
+from orders.models import CheckoutSession
+
+Status = CheckoutSession.Status
+
+ACCEPTED = 202
+# After these errors, nothing is known about this call's payment or an earlier call's.
+INCONCLUSIVE = ("service_unavailable", "internal_error", "idempotency_request_in_progress")
+
+
+def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+    checkout_id, key = pop_checkout_id(arguments), pop_key(arguments)
+    fields = validated(CompleteInput, arguments)
+    claim = caller.claim("complete_checkout", key=key, checkout_id=checkout_id, body=arguments)
+    try:
+        with unless_lost(caller.call(), checkout_id):
+            response = _pay(caller, claim, fields)
+    except Exception as error:
+        problem = orjson.loads(response_for(error, caller.request).content)
+        return _after_error(caller, checkout_id, problem)
+    document = orjson.loads(response.body)
+    if document.get("object") == "order":
+        return _completed(caller, document)
+    if response.status == ACCEPTED:
+        return pending(checkout_id, next_action=document.get("next_action"))
+    if "detail" not in document:
+        detail = "The payment was cancelled before it was sent. Nothing was charged."
+        document = {"code": "payment_canceled", "detail": detail, "retryable": False}
+    return _after_error(caller, checkout_id, document)
+
+
+def pending(checkout_id: str, *, next_action: dict[str, Any] | None = None) -> dict[str, Any]:
+    result = {"status": "pending", "checkout_id": checkout_id, "next_step": advice.PENDING}
+    if next_action:
+        result["status"], result["next_step"] = "requires_action", advice.NEEDS_BUYER
+        result["action_url"] = next_action["url"]
+        result["action_expires_at"] = next_action["expires_at"]
+    return result
+
+
+def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
+    call, principal = caller.call(), caller.principal
+    payment = payment_of(fields)
+    if payment and not payment.return_url:
+        payment = replace(payment, return_url=call.buyer_url(claim.subject))
+    total, mandate_id = fields.get("expected_amount_total"), fields.get("mandate", "")
+    buyer = fields.get("buyer") or None
+    if total is None or buyer or (principal.requires_mandate and not mandate_id):
+        checkout = access.checkout(principal, claim.subject)
+        total = _known_total(caller, checkout) if total is None else total
+        buyer = buyer and checkout.buyer | buyer
+        mandate_id = mandate_id or mandate_for(call, checkout)
+
+    def complete(attempt: Claim) -> Answer:
+        with slow_request(claim.merchant):
+            return core.complete_checkout(
+                claim=attempt,
+                payment=payment,
+                expected_amount_total=total,
+                buyer=buyer,
+                base_url=public_url(caller.request),
+                mandate_id=mandate_id,
+                requires_mandate=principal.requires_mandate,
+                now=caller.now,
+            )
+
+    return complete_once(claim, complete, now=caller.now)
+
+
+def _known_total(caller: Caller, checkout: CheckoutSession) -> int:
+    """Return the total that the caller was last shown. Raises `AmountChanged` if it is unknown."""
+    actor = caller.principal.actor
+    updated_by = (checkout.pricing or {}).get("updated_by", actor)
+    if updated_by != actor and checkout.status_at(caller.now) == Status.OPEN:
+        total = format_amount(checkout.amount_total, checkout.currency)
+        raise advice.AdvisedError(
+            AmountChanged.code,
+            f"Someone else has updated the checkout, and its total is {total}. Nothing was charged.",
+            "Call get_checkout. If the buyer agrees to it, call complete_checkout with its"
+            " `amount_total` as `expected_amount_total`.",
+            amount_total=checkout.amount_total,
+        )
+    return checkout.amount_total
+
+
+def _completed(caller: Caller, order: dict[str, Any]) -> dict[str, Any]:
+    checkout_id = order["checkout_session_id"]
+    return {
+        "status": "completed",
+        "checkout_id": checkout_id,
+        "order_id": order["order_id"],
+        "order": order,
+        "order_url": caller.call().buyer_url(checkout_id),
+        "next_step": advice.PAID,
+    }
+
+
+def _after_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> dict[str, Any]:
+    """Return an error only if no other call of this caller has paid or may be paying."""
+    code, operation = problem["code"], problem.get("operation")
+    if code in INCONCLUSIVE:
+        return pending(checkout_id)
+    if code == "checkout_in_progress":
+        if not operation or (operation.get("error") or {}).get("code") == KEY_TAKEN_ELSEWHERE:
+            review = {"message": problem["detail"], "next_step": advice.NEEDS_REVIEW}
+            return pending(checkout_id) | review
+        return pending(checkout_id, next_action=operation.get("next_action"))
+    if code == "not_found":
+        return advice.error_document(problem)
+    try:
+        return _superseded(caller, checkout_id) or _error(caller, problem)
+    except NotFound:
+        return advice.error_document(problem)
+    except (Refusal, OperationalError, InterfaceError):
+        return pending(checkout_id)
+
+
+def _superseded(caller: Caller, checkout_id: str) -> dict[str, Any] | None:
+    checkout = checkout_as_seen_by(caller.principal, checkout_id, now=caller.now)
+    if checkout["status"] == Status.COMPLETING:
+        return pending(checkout_id, next_action=(checkout["operation"] or {}).get("next_action"))
+    if checkout["status"] == Status.COMPLETED and checkout["order_id"]:
+        order = access.order(caller.principal, checkout["order_id"])
+        return _completed(caller, order_document(order))
+    return None
+
+
+def _error(caller: Caller, problem: dict[str, Any]) -> dict[str, Any]:
+    handlers = payment_handlers(caller.principal.merchant_id)
+    return advice.error_document(problem) | {"payment_handlers": handlers}

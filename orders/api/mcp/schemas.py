@@ -1,0 +1,193 @@
+"""JSON Schemas of the tools. They have no `$ref`, which many clients cannot resolve.
+
+They describe, and the REST API's serializers validate.
+"""
+
+from __future__ import annotations
+
+from enum import Enum
+from typing import Any, get_origin
+
+import orjson
+
+from orders.api.cart_inputs import MAX_ITEMS
+from orders.api.catalogue_documents import ListedProductDocument
+from orders.api.document_schemas import Schema, schema_of
+from orders.base.json_documents import Document, without_null
+from orders.core.documents import CheckoutSessionDocument, OrderDocument
+from orders.core.mandate_documents import MandateDocument
+from orders.core.paging import MOST
+from orders.handlers.base import PAYMENT_METHODS
+
+
+def _text(description: str = "", **keywords: Any) -> Schema:
+    return {"type": "string", **keywords} | ({"description": description} if description else {})
+
+
+def _object(properties: dict[str, Schema], *required: str, **keywords: Any) -> Schema:
+    schema = {"type": "object", "properties": properties, "additionalProperties": False}
+    return schema | ({"required": list(required)} if required else {}) | keywords
+
+
+def _array(items: Schema, **keywords: Any) -> Schema:
+    return {"type": "array", "items": items, **keywords}
+
+
+def _nullable(schema: Schema) -> Schema:
+    return schema | {"type": [schema["type"], "null"]}
+
+
+def _fields(document: type[Document]) -> dict[str, Schema]:
+    """Return the schemas of a document's fields, with only the type of those that are nested."""
+    fields = {}
+    for name, annotation in document.members.items():
+        fields[name] = schema_of(annotation)
+        if b'"$ref"' in orjson.dumps(fields[name]):
+            kind, is_nullable = without_null(annotation)
+            is_text = isinstance(kind, type) and issubclass(kind, Enum)
+            json_type = "string" if is_text else "array" if get_origin(kind) is list else "object"
+            fields[name] = {"type": [json_type, "null"] if is_nullable else json_type}
+    return fields
+
+
+def _result(fields: dict[str, Schema]) -> Schema:
+    """No field is required, because some clients validate an error against the same schema."""
+    error = {"type": "object", "description": "Only if the call failed: `code` and `message`."}
+    common = {"error": error, "next_step": _text("What to do next.")}
+    return {"type": "object", "properties": fields | common}
+
+
+CHECKOUT_ID = _text("The `checkout_id` that create_checkout returned.")
+CURSOR = _text("The `next_cursor` of the previous page.")
+KEY = _text("Optional. A unique value for this request. Reuse it when you retry.", maxLength=255)
+BUYER = _object({"email": _text(), "name": _text(), "phone": _text()})
+ADDRESS = _object(
+    {
+        **{name: _text() for name in ("name", "line1", "line2", "city", "postal_code", "phone")},
+        "state": _text("The region's code, such as CA."),
+        "country": _text("An upper-case ISO 3166-1 alpha-2 code, such as US."),
+    },
+    "line1",
+    "country",
+)
+ITEM = _object(
+    {"sku": _text("From find_products."), "quantity": {"type": "integer", "minimum": 1}},
+    "sku",
+    "quantity",
+)
+CART = {
+    "line_items": _array(ITEM, minItems=1, maxItems=MAX_ITEMS),
+    "buyer": BUYER,
+    "shipping_address": ADDRESS,
+    "shipping_option": _text("The `id` of one of the checkout's `shipping_options`."),
+    "discount_codes": _array(_text(), maxItems=10),
+}
+PAYMENT = _object(
+    {
+        "handler": _text("One of the checkout's `payment_handlers`, such as stripe."),
+        "token": _text("The provider's token for the buyer's payment method. Never a card number."),
+        "method": _text("The kind of token, if it is not a card's.", enum=list(PAYMENT_METHODS)),
+        "return_url": _text("Where the buyer lands after an approval. Default: the order's page."),
+    },
+    "handler",
+    "token",
+    description="Required unless the total is zero.",
+)
+
+FIND_PRODUCTS = _object(
+    {
+        "q": _text("Words to search for. Omit it to list all products."),
+        "sku": _text("An exact SKU."),
+        "limit": {"type": "integer", "minimum": 1, "maximum": MOST},
+        "cursor": CURSOR,
+    }
+)
+CREATE_CHECKOUT = _object(
+    {
+        **CART,
+        "metadata": {"type": "object", "additionalProperties": _text()},
+        "idempotency_key": KEY,
+    },
+    "line_items",
+)
+UPDATE_CHECKOUT = _object(
+    {
+        "checkout_id": CHECKOUT_ID,
+        **CART,
+        **{name: _nullable(CART[name]) for name in ("shipping_address", "shipping_option")},
+        "idempotency_key": KEY,
+    },
+    "checkout_id",
+)
+GET_CHECKOUT = _object({"checkout_id": CHECKOUT_ID}, "checkout_id")
+CANCEL_CHECKOUT = _object({"checkout_id": CHECKOUT_ID, "idempotency_key": KEY}, "checkout_id")
+COMPLETE_CHECKOUT = _object(
+    {
+        "checkout_id": CHECKOUT_ID,
+        "payment": PAYMENT,
+        "expected_amount_total": {
+            "type": "integer",
+            "minimum": 0,
+            "description": "The `amount_total` that the buyer agreed to. Always send it: nothing is"
+            " charged if the total differs.",
+        },
+        "mandate": _text("The id of the mandate to spend under, from get_mandate."),
+        "buyer": BUYER,
+        "idempotency_key": KEY,
+    },
+    "checkout_id",
+)
+GET_ORDER = _object({"order_id": _text("From complete_checkout or get_checkout.")}, "order_id")
+GET_MANDATE = _object({"mandate_id": _text("Omit it to list your mandates."), "cursor": CURSOR})
+GET_REQUEST_STATUS = _object(
+    {"idempotency_key": _text("The key exactly as you sent it.")}, "idempotency_key"
+)
+
+ACTION_URL = _text("The page where the buyer approves the payment.")
+NEXT_CURSOR = _nullable(_text())
+PAYMENT_HANDLERS = _array({"type": "object"}, description="The merchant's handlers and methods.")
+PRODUCTS = _result(
+    {
+        "data": _array({"type": "object", "properties": _fields(ListedProductDocument)}),
+        "next_cursor": NEXT_CURSOR,
+    }
+)
+CHECKOUT = _result(
+    {
+        "checkout_id": _text(),
+        **_fields(CheckoutSessionDocument),
+        "payment_handlers": PAYMENT_HANDLERS,
+        "action_url": ACTION_URL,
+    }
+)
+COMPLETION = _result(
+    {
+        "status": _text(enum=["completed", "pending", "requires_action"]),
+        "checkout_id": _text(),
+        "order_id": _text(),
+        "order": {"type": "object"},
+        "order_url": _text("The page where the buyer can see the order."),
+        "action_url": ACTION_URL,
+        "action_expires_at": _text(),
+        "message": _text("Why the merchant must review a pending payment."),
+        "payment_handlers": PAYMENT_HANDLERS,
+    }
+)
+ORDER = _result(_fields(OrderDocument))
+MANDATES = _result(
+    {**_fields(MandateDocument), "data": _array({"type": "object"}), "next_cursor": NEXT_CURSOR}
+)
+REQUEST_STATUS = _result(
+    {
+        "idempotency_key": _text(),
+        "tool": _text("The tool that the key was sent to."),
+        "status": _text(
+            "The purchase's status: open, pending, requires_action, payment_failed, completed,"
+            " canceled or expired."
+        ),
+        "checkout_id": _text(),
+        "order_id": _text(),
+        "action_url": ACTION_URL,
+        "checkout": {"type": "object"},
+    }
+)

@@ -1,0 +1,78 @@
+"""What the transport serves: a named list of tools."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import orjson
+from django.http import HttpRequest
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ToolCall:
+    """One call of a tool, before authentication. `client` is the client's name, if it sent one."""
+
+    request: HttpRequest
+    arguments: dict[str, Any]
+    client: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ToolResult:
+    """`document` is a JSON object. `error_code` is counted in the metrics."""
+
+    document: bytes
+    is_error: bool = False
+    error_code: str = ""
+
+    def render(self) -> dict[str, Any]:
+        """Repeat the document as text, since many clients show a model only one of the two."""
+        return {
+            "content": [{"type": "text", "text": self.document.decode()}],
+            "structuredContent": orjson.Fragment(self.document),
+            "isError": self.is_error,
+        }
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Tool:
+    """`run` authenticates its own caller. An exception from it becomes a JSON-RPC error."""
+
+    name: str
+    title: str
+    description: str
+    input_schema: dict[str, Any]
+    output_schema: dict[str, Any]
+    run: Callable[[ToolCall], ToolResult]
+    read_only: bool = False
+    destructive: bool = False
+    idempotent: bool = True
+
+    def describe(self) -> dict[str, Any]:
+        return {
+            "name": self.name,
+            "title": self.title,
+            "description": self.description,
+            "inputSchema": self.input_schema,
+            "outputSchema": self.output_schema,
+            "annotations": {
+                "title": self.title,
+                "readOnlyHint": self.read_only,
+                "destructiveHint": self.destructive,
+                "idempotentHint": self.idempotent,
+                "openWorldHint": not self.read_only,
+            },
+        }
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Server:
+    """`authenticate` guards every message except a tool's call, and raises to reject it."""
+
+    name: str
+    title: str
+    tools: Sequence[Tool]
+    instructions: Callable[[HttpRequest], str]
+    authenticate: Callable[[HttpRequest], object] = lambda request: None
