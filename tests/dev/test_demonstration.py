@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import os
 import re
@@ -28,6 +29,7 @@ from tests.dev.test_manage import manage
 from tests.dev.test_run import eventually
 from tests.patience import PATIENCE
 from tests.processes import free_port
+from tests.protocols.mcp import buy_with_official_client
 
 
 def table(stack: RunningStack) -> dict[str, list[int]]:
@@ -132,6 +134,7 @@ class TestDemonstration:
             assert oct((home / "demo.json").stat().st_mode)[-3:] == "600"
 
             self.sells_from_the_catalogue(stack)
+            self.sells_to_the_official_mcp_client(stack)
             self.sells_from_the_woocommerce_shop(stack)
             self.cards_win_when_nothing_else_can_be_paid(stack, control)
             self.survives_a_killed_web_worker(stack)
@@ -246,6 +249,15 @@ class TestDemonstration:
 
         assert buy(agent, "TEE-M")["amount_total"] == 3000
         assert buy(agent, "TEE-M", discount_codes=["WELCOME10"])["amount_total"] == 2700
+
+    def sells_to_the_official_mcp_client(self, stack):
+        [server] = json.loads(stack.await_line("mcpServers"))["mcpServers"].values()
+
+        for mode, expected in [("auto", "2026-07-28"), ("legacy", "2025-11-25")]:
+            version, order = asyncio.run(
+                buy_with_official_client(server["url"], server["headers"], mode=mode, sku="TEE-M")
+            )
+            assert (version, order["amount_captured"]) == (expected, 3000)
 
     def sells_from_the_woocommerce_shop(self, stack):
         printed = woo_values(stack)

@@ -58,14 +58,14 @@ class Mcp:
         return checkout["checkout_id"]
 
     def complete(
-        self, checkout_id: str, key: str | None, token: str = "pm_card_visa", **arguments: Any
+        self, checkout_id: str, key: str | None, pm: str = "pm_card_visa", **arguments: Any
     ) -> dict[str, Any]:
         """Return `status` (completed, pending or requires_action) and `order_id`, or `error`."""
         return self.call(
             "complete_checkout",
             checkout_id=checkout_id,
             idempotency_key=key,
-            payment={"handler": self.shop.handler, "token": token},
+            payment={"handler": self.shop.handler, "token": pm},
             **arguments,
         )
 

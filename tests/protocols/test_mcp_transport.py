@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import re
 
 import pytest
 
+from sarvex.dev.servers import CHECKOUT
 from tests.protocols.mcp import (
     VERSION,
     buy_with_official_client,
@@ -44,6 +46,19 @@ class TestOfficialClient:
         assert (negotiated, order["amount_captured"]) == (version, 3000)
         assert len(stripe.requests(account=acme.account, method="POST")) == 1
         assert failure.group_contains(Exception, match="The API key is invalid")
+
+    def test_runs_the_example_in_the_manual(self, acme, web, monkeypatch, capsys):
+        add_product(acme, "TEE-M")
+        section = (CHECKOUT / "docs" / "agents.md").read_text("utf-8").partition("\n## MCP\n")[2]
+        example = re.findall(r"```python\n(.*?)```", section, re.DOTALL)[0]
+        monkeypatch.setenv("SARVEX_URL", web)
+        monkeypatch.setenv("SARVEX_KEY", acme.keys["agent"])
+        monkeypatch.setenv("NO_PROXY", "*")
+
+        exec(example, {})  # noqa: S102
+
+        [order] = acme.orders()
+        assert capsys.readouterr().out == f"completed {order['order_id']}\n"
 
 
 class TestMessages:

@@ -38,7 +38,7 @@ def create_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     result = _result(caller, response)
     if result["status"] == Status.OPEN and (earlier := _recent_equal_purchase(caller, result)):
         result["next_step"] = (
-            f"You already paid, or began to pay, for the same items and buyer in checkout {earlier}."
+            f"You have a recent payment for the same items and buyer in checkout {earlier}."
             " If you are retrying that purchase, cancel this checkout and call get_checkout for"
             f" that one. Continue only if the buyer wants the items again. {result['next_step']}"
         )

@@ -44,7 +44,7 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     try:
         with unless_lost(caller.call(), checkout_id):
             response = _pay(caller, claim, fields)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 (`response_for` logs it)
         problem = orjson.loads(response_for(error, caller.request).content)
         return _after_error(caller, checkout_id, problem)
     document = orjson.loads(response.body)
@@ -104,7 +104,7 @@ def _known_total(caller: Caller, checkout: CheckoutSession) -> int:
         total = format_amount(checkout.amount_total, checkout.currency)
         raise advice.AdvisedError(
             AmountChanged.code,
-            f"Someone else has updated the checkout, and its total is {total}. Nothing was charged.",
+            f"Someone else updated the checkout, and its total is {total}. Nothing was charged.",
             "Call get_checkout. If the buyer agrees to it, call complete_checkout with its"
             " `amount_total` as `expected_amount_total`.",
             amount_total=checkout.amount_total,

@@ -59,11 +59,12 @@ def _run(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
         for name, value in call.arguments.items()
         if value is not None or name in NULLABLE
     }
+    if principal.role == OPERATOR and not read_only:
+        message = "This tool requires an API key with the agent or merchant role."
+        return _error(Forbidden(message), call.request)
     try:
-        if principal.role == OPERATOR and not read_only:
-            raise Forbidden("This tool requires an API key with the agent or merchant role.")
         return _result(action(caller, arguments))
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 (`response_for` logs it)
         return _error(error, call.request)
 
 
@@ -94,7 +95,7 @@ TOOLS = (
         lookups.find_products,
         "Find products",
         "Search or list the merchant's products, with their prices and stock. Start here, then"
-        " pass a product's `sku` to create_checkout. Amounts are in minor units: 1500 usd is $15.00.",
+        " pass a product's `sku` to create_checkout. Amounts are in minor units (cents).",
         schemas.FIND_PRODUCTS,
         schemas.PRODUCTS,
         read_only=True,

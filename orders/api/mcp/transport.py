@@ -26,7 +26,7 @@ def serve(request: HttpRequest, server: Server, subpath: str = "") -> HttpRespon
         body = read_body(request)
         if isinstance(body, list):
             return _serve_batch(request, server, body)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 (`response_for` logs it)
         return _error_response(error, request, None)
     return _serve_message(request, server, body)
 
@@ -72,7 +72,7 @@ def _serve_message(request: HttpRequest, server: Server, body: Any) -> HttpRespo
         if message.method != "tools/call":
             return _result_response(message, _describe(request, server, message, version), version)
         return _call_tool(request, server, message, version)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 (`response_for` logs it)
         return _error_response(error, request, jsonrpc.id_of(body))
 
 
