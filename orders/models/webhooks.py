@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+import uuid
 from base64 import b64encode
 from datetime import datetime
 
@@ -15,6 +16,10 @@ from django.db.models.functions import Now
 from orders.models.merchant_events import MerchantEvent
 from orders.models.merchants import Merchant
 from orders.models.secrets import decrypt
+
+# The only event type of a platform's endpoint. No event has it, so a release that knows nothing
+# of platforms queues nothing for that endpoint.
+PLATFORM_ORDERS = "platform.orders"
 
 
 def new_endpoint_id() -> str:
@@ -41,6 +46,10 @@ class WebhookEndpoint(models.Model):
     `event_types` are those that it wants; empty means all. While `failing_since` is set it gets one
     delivery at a time, and none until `rests_until`. A disabled endpoint is sent nothing; what it
     misses waits for it. A deleted one stays for the log of its deliveries.
+
+    With a `platform`, it is an agent's URL. It receives, in its `format`, the orders that `actor`
+    completed with that label. Its `secret_sealed` is empty, so an earlier release's sender cannot
+    sign, and never sends it the merchant's event.
     """
 
     class DisabledReason(models.TextChoices):
@@ -69,6 +78,11 @@ class WebhookEndpoint(models.Model):
         max_length=10, choices=DisabledReason, blank=True, default=""
     )
     deleted_at = models.DateTimeField(null=True)
+    actor = models.CharField(max_length=255, blank=True, default="", db_default="")
+    platform = models.CharField(max_length=600, blank=True, default="", db_default="")
+    format = models.CharField(max_length=40, blank=True, default="", db_default="")
+    format_options = models.JSONField(default=dict, db_default={})
+    shared_secret_sealed = models.TextField(blank=True, default="", db_default="")
 
     class Meta:
         verbose_name = "webhook endpoint"
@@ -92,6 +106,15 @@ class WebhookEndpoint(models.Model):
             models.CheckConstraint(
                 condition=Q(rests_until__isnull=True) | Q(failing_since__isnull=False),
                 name="only_failing_endpoints_rest",
+            ),
+            models.CheckConstraint(
+                condition=Q(platform="") | Q(secret_sealed="", event_types=[PLATFORM_ORDERS]),
+                name="platforms_get_no_merchant_events",
+            ),
+            models.UniqueConstraint(
+                fields=["merchant", "actor", "platform"],
+                condition=~Q(platform="") & Q(deleted_at__isnull=True),
+                name="one_endpoint_per_agent_and_platform",
             ),
         ]
         indexes = [models.Index(fields=["merchant", "id"], name="endpoints_of_a_merchant")]
@@ -123,6 +146,8 @@ class WebhookDelivery(models.Model):
 
     `attempts` counts the tries, each in the commit that takes the lease, and `lease_until` is the
     sender's fencing token. While the delivery is pending, `due_at` is when it is tried next.
+
+    A delivery to a platform has an `order_id` and, from its first attempt, a `body` of its own.
     """
 
     class Status(models.TextChoices):
@@ -150,6 +175,9 @@ class WebhookDelivery(models.Model):
     due_at = models.DateTimeField(db_default=Now())
     lease_until = models.DateTimeField(null=True)
     delivered_at = models.DateTimeField(null=True)
+    order_id = models.CharField(max_length=24, blank=True, default="", db_default="")
+    body = models.TextField(blank=True, default="", db_default="")
+    rendered_at = models.DateTimeField(null=True)
 
     class Meta:
         verbose_name = "webhook delivery"
@@ -178,10 +206,33 @@ class WebhookDelivery(models.Model):
             models.Index(
                 fields=["endpoint"], condition=Q(lease_until__isnull=False), name="webhooks_in_hand"
             ),
+            models.Index(
+                fields=["order_id"], condition=~Q(order_id=""), name="platform_webhooks_by_order"
+            ),
         ]
 
     def __str__(self) -> str:
         return f"{self.id} ({self.status})"
+
+    @property
+    def request_body(self) -> str:
+        """Empty for a platform's delivery that was never sent."""
+        return self.body if self.order_id else self.event.body
+
+    @property
+    def message_id(self) -> str:
+        """The id by which the receiver recognises a retry. It belongs to one body."""
+        if not self.order_id:
+            return self.event.event_id
+        if self.rendered_at is None:
+            return ""
+        return str(uuid.uuid5(uuid.NAMESPACE_OID, f"{self.id}:{self.rendered_at.timestamp()}"))
+
+    @property
+    def was_skipped(self) -> bool:
+        """Whether nothing was sent because the platform already had the order's state."""
+        is_delivered = self.status == self.Status.DELIVERED
+        return is_delivered and bool(self.order_id) and self.rendered_at is None
 
 
 class WebhookAttempt(models.Model):

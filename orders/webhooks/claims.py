@@ -2,9 +2,9 @@
 
 An endpoint that answers may have `SHARE` deliveries in hand at once, by all processes together. One
 that fails or hangs has one, rests after each failure, and all of those together get no more than a
-part of a process's threads. A merchant gets as much as two endpoints, however many it has. Two
-claims at the very same moment may exceed a share by what one of them took. Nothing is claimed twice
-at once.
+part of a process's threads. A merchant gets as much as two endpoints, however many it has, and
+its agents' platforms get as much again. Two claims at the very same moment may exceed a share by
+what one of them took. Nothing is claimed twice at once.
 """
 
 from __future__ import annotations
@@ -26,10 +26,10 @@ LEASE = timedelta(seconds=60)
 
 # In order of the events: a shop hears of an order's creation first. One that fails gets its oldest
 # event whenever that is due, however many wait behind it. A lease that is still there is that of a
-# sender that died: its try does not count.
+# sender that died: its try does not count. A platform gets an order's deliveries one at a time.
 _CLAIM = """
 WITH open AS (
-    SELECT id, merchant_id, (
+    SELECT id, merchant_id, platform <> '' AS of_platform, (
         SELECT count(*) FROM orders_webhookdelivery
         WHERE endpoint_id = endpoint.id AND lease_until > statement_timestamp()
     ) AS in_hand
@@ -38,15 +38,23 @@ WITH open AS (
         AND (failing_since IS NOT NULL) = %(failing)s
         AND (rests_until IS NULL OR rests_until <= statement_timestamp())
 ), served AS (
-    SELECT id, merchant_id, %(share)s - in_hand AS room,
-        2 * %(share)s - sum(in_hand) OVER (PARTITION BY merchant_id) AS room_of_merchant
+    SELECT id, merchant_id, of_platform, %(share)s - in_hand AS room,
+        2 * %(share)s - sum(in_hand) OVER (PARTITION BY merchant_id, of_platform)
+            AS room_of_merchant
     FROM open
     ORDER BY random()
 ), due AS (
-    SELECT next.id, merchant_id, room_of_merchant FROM served CROSS JOIN LATERAL (
-        SELECT id FROM orders_webhookdelivery
+    SELECT next.id, merchant_id, of_platform, room_of_merchant FROM served CROSS JOIN LATERAL (
+        SELECT id FROM orders_webhookdelivery AS waiting
         WHERE endpoint_id = served.id AND status = 'pending' AND due_at <= statement_timestamp()
             AND (lease_until IS NULL OR lease_until <= statement_timestamp())
+            AND (order_id = '' OR NOT EXISTS (
+                SELECT FROM orders_webhookdelivery AS other
+                WHERE other.order_id = waiting.order_id AND other.order_id <> ''
+                    AND other.endpoint_id = waiting.endpoint_id AND other.status = 'pending'
+                    AND (other.event_id < waiting.event_id
+                        OR other.lease_until > statement_timestamp())
+            ))
         ORDER BY event_id
         LIMIT greatest(served.room, 0)
         FOR UPDATE SKIP LOCKED
@@ -54,7 +62,9 @@ WITH open AS (
     WHERE room_of_merchant > 0
     LIMIT %(at_most)s
 ), shared AS (
-    SELECT id, room_of_merchant, row_number() OVER (PARTITION BY merchant_id) AS place FROM due
+    SELECT id, room_of_merchant,
+        row_number() OVER (PARTITION BY merchant_id, of_platform) AS place
+    FROM due
 )
 UPDATE orders_webhookdelivery AS delivery
 SET attempts = attempts + CASE WHEN lease_until IS NULL THEN 1 ELSE 0 END,

@@ -28,6 +28,7 @@ from orders.models import (
     WebhookDelivery,
     WebhookEndpoint,
 )
+from orders.webhooks.platform_events import platform_deliveries
 
 log = structlog.get_logger(__name__)
 
@@ -90,7 +91,7 @@ def _publish_next(merchant_ids: list[str]) -> int:
         last[event.merchant] += 1
         events.append(_numbered(event, last[event.merchant]))
     MerchantEvent.objects.bulk_create(events)
-    WebhookDelivery.objects.bulk_create(_deliveries(events))
+    WebhookDelivery.objects.bulk_create(_deliveries(events, [event.subject for event in waiting]))
     StoreOrder.follow_changes({event.subject for event in waiting})
     OutboxEvent.objects.filter(id__in=[event.id for event in waiting]).update(delivered_at=Now())
     return len(events)
@@ -121,18 +122,20 @@ def _numbered(event: OutboxEvent, sequence: int) -> MerchantEvent:
     )
 
 
-def _deliveries(events: list[MerchantEvent]) -> list[WebhookDelivery]:
+def _deliveries(events: list[MerchantEvent], subjects: list[str]) -> list[WebhookDelivery]:
     """Return a delivery of each event to each of its merchant's endpoints that wants it.
 
     Disabled endpoints too: what they miss is sent when they are enabled again.
     """
     endpoints: dict[str, list[WebhookEndpoint]] = defaultdict(list)
+    of_platforms: list[WebhookEndpoint] = []
     merchant_ids = {event.merchant_id for event in events}
     for endpoint in WebhookEndpoint.objects.filter(merchant__in=merchant_ids, deleted_at=None):
-        endpoints[endpoint.merchant_id].append(endpoint)
-    return [
+        (of_platforms if endpoint.platform else endpoints[endpoint.merchant_id]).append(endpoint)
+    deliveries = [
         WebhookDelivery(merchant_id=event.merchant_id, endpoint=endpoint, event=event)
         for event in events
         for endpoint in endpoints[event.merchant_id]
         if not endpoint.event_types or event.type in endpoint.event_types
     ]
+    return deliveries + platform_deliveries(list(zip(events, subjects, strict=True)), of_platforms)

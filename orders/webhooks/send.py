@@ -7,6 +7,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass
+from datetime import datetime
 from threading import Event
 
 import structlog
@@ -18,9 +19,11 @@ from idempotency.traces import span, traceparent_of
 from orders.models import WebhookAttempt, WebhookDelivery
 from orders.webhooks.claims import claim_due, give_back
 from orders.webhooks.outcomes import record_delivered, record_outcome
-from orders.webhooks.post import post
+from orders.webhooks.platform_formats import NotSendable
+from orders.webhooks.platform_messages import prepare
+from orders.webhooks.post import Outcome, post
 from orders.webhooks.publish import publish_events
-from orders.webhooks.signature import signed_headers
+from orders.webhooks.signature import common_headers, signed_headers
 
 log = structlog.get_logger(__name__)
 
@@ -138,8 +141,9 @@ def _send(delivery: WebhookDelivery) -> WebhookAttempt | None:
         now = timezone.now()
         event = delivery.event
         with span(f"webhook {event.type}", SpanKind.CLIENT, traceparent=event.traceparent) as step:
-            headers = signed_headers(delivery, now=now, traceparent=traceparent_of(step))
-            outcome = post(delivery.endpoint.url, event.body.encode(), headers)
+            headers, outcome = _post(delivery, now=now, traceparent=traceparent_of(step))
+            if outcome is None:
+                return None
             step.set_attribute("sarvex.webhook_delivery", delivery.id)
             if outcome.status:
                 step.set_attribute("http.response.status_code", outcome.status)
@@ -161,3 +165,21 @@ def _send(delivery: WebhookDelivery) -> WebhookAttempt | None:
     finally:
         connection.close()
     return None
+
+
+def _post(
+    delivery: WebhookDelivery, *, now: datetime, traceparent: str
+) -> tuple[dict[str, str], Outcome | None]:
+    """Return the request's headers and its outcome, which is None if nothing needs sending."""
+    if not delivery.endpoint.platform:
+        headers = signed_headers(delivery, now=now, traceparent=traceparent)
+    else:
+        try:
+            signed = prepare(delivery, now=now)
+        except NotSendable as error:
+            return {}, Outcome(error=f"Not sent. {error}"[:200], duration_ms=0)
+        if signed is None:
+            return {}, None
+        headers = common_headers() | signed
+        connection.close()
+    return headers, post(delivery.endpoint.url, delivery.request_body.encode(), headers)

@@ -14,9 +14,10 @@ from orders.webhooks.send import send
 def send_now(delivery: WebhookDelivery) -> None:
     """Send a delivery that is due, unless its endpoint is disabled or a sender has it in hand.
 
-    Returns when there is an answer, after 15 seconds at the latest. No connection is held.
+    Returns when there is an answer, after 15 seconds at the latest. No connection is held. A
+    platform's delivery is left to the sender, which keeps an order's deliveries in sequence.
     """
-    if delivery.endpoint.disabled_at is not None:
+    if delivery.endpoint.disabled_at is not None or delivery.endpoint.platform:
         return
     free = WebhookDelivery.objects.filter(id=delivery.id, status=WebhookDelivery.Status.PENDING)
     free = free.exclude(lease_until__gt=Now())

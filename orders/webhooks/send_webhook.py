@@ -14,10 +14,11 @@ from audit.record import record
 from idempotency.models import new_event_id
 from orders.base.json_documents import time_text
 from orders.core.audit_lines import noted
-from orders.errors import NotFound
+from orders.errors import Invalid, NotFound
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.models.merchant_events import KEPT
 from orders.webhooks.claims import make_due
+from orders.webhooks.platform_events import events_for_platform
 from orders.webhooks.webhook_endpoints import lock_endpoint
 
 TEST = "webhook.test"
@@ -26,8 +27,14 @@ BATCH = 1000  # events that are made due in one transaction
 
 @transaction.atomic
 def send_test_event(*, merchant_id: str, endpoint_id: str, now: datetime) -> WebhookDelivery:
-    """Send an event to one endpoint that tells of nothing; it has no number. Raises `NotFound`."""
+    """Send an event to one endpoint that tells of nothing; it has no number.
+
+    Raises:
+        NotFound, Invalid
+    """
     endpoint = lock_endpoint(merchant_id, endpoint_id)
+    if endpoint.platform:
+        raise Invalid("A platform's endpoint accepts only orders. Resend a delivery to test it.")
     facts = {
         "object": "webhook_endpoint",
         "id": endpoint.id,
@@ -97,7 +104,9 @@ def events_since(endpoint: WebhookEndpoint, since: datetime) -> QuerySet[Merchan
         created_at__gte=since,
         created_at__gt=Now() - KEPT,
     )
-    if endpoint.event_types:
+    if endpoint.platform:
+        events = events_for_platform(events, endpoint)
+    elif endpoint.event_types:
         events = events.filter(type__in=endpoint.event_types)
     return events.only("id", "sequence")
 
@@ -109,7 +118,12 @@ def _redeliver_batch(endpoint: WebhookEndpoint, events: Sequence[MerchantEvent])
     deliveries = endpoint.deliveries.filter(event__in=events)
     sent = set(deliveries.values_list("event_id", flat=True))
     missing = [
-        WebhookDelivery(merchant_id=endpoint.merchant_id, endpoint=endpoint, event=event)
+        WebhookDelivery(
+            merchant_id=endpoint.merchant_id,
+            endpoint=endpoint,
+            event=event,
+            order_id=getattr(event, "order_id", ""),
+        )
         for event in events
         if event.id not in sent
     ]

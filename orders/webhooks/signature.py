@@ -9,6 +9,10 @@ from standardwebhooks import Webhook
 from orders.models import WebhookDelivery
 
 
+def common_headers() -> dict[str, str]:
+    return {"content-type": "application/json", "user-agent": "Sarvex-Webhooks/1.0"}
+
+
 def signed_headers(delivery: WebhookDelivery, *, now: datetime, traceparent: str) -> dict[str, str]:
     """Return the headers of a webhook: Standard Webhooks 1.0, signed with every valid secret.
 
@@ -22,8 +26,7 @@ def signed_headers(delivery: WebhookDelivery, *, now: datetime, traceparent: str
     ]
     trace = {"traceparent": traceparent} if traceparent else {}
     return {
-        "content-type": "application/json",
-        "user-agent": "Sarvex-Webhooks/1.0",
+        **common_headers(),
         "webhook-id": event.event_id,
         "webhook-timestamp": str(int(now.timestamp())),
         "webhook-signature": " ".join(signatures),

@@ -110,6 +110,10 @@ class WebhookEndpointDocument(Document):
     failing_since: datetime | None
     previous_secret_until: datetime | None
     created_at: datetime
+    platform: Annotated[
+        str | None, "Set if the URL is an agent platform's, which receives only its own orders."
+    ]
+    actor: Annotated[str | None, "The agent whose orders a platform's endpoint receives."]
 
 
 class NewWebhookEndpointDocument(WebhookEndpointDocument):

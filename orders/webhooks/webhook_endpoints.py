@@ -23,10 +23,11 @@ from orders.models.webhooks import new_endpoint_id, new_webhook_secret
 from orders.webhooks.address_guard import AddressRefused, checked_url
 from orders.webhooks.claims import make_due
 
-MOST_ENDPOINTS = 16  # of one merchant
+MOST_ENDPOINTS = 16  # of one merchant, without those of its agents' platforms
 # For so long the previous secret signs beside the new one.
 BOTH_SIGN = timedelta(days=1)
 MOST_PREVIOUS = 8  # secrets that sign beside the newest
+CANNOT_ROTATE = "Sarvex issues no secret for a platform's endpoint, so it cannot rotate one."
 
 
 @transaction.atomic
@@ -47,17 +48,14 @@ def create_endpoint(
         Invalid: webhooks are not sent to such a URL, or the merchant has too many endpoints.
         NotFound: the id is another merchant's.
     """
-    try:
-        checked_url(url)
-    except AddressRefused as refusal:
-        raise Invalid(f"url: {refusal}", errors={"url": [str(refusal)]}) from refusal
+    refuse_url(url)
     merchant = locks.merchant(merchant_id)
     assert merchant is not None, "merchants stay"
     if created := WebhookEndpoint.objects.filter(id=endpoint_id).first():
-        if created.merchant_id != merchant_id:
+        if created.merchant_id != merchant_id or created.platform:
             raise NotFound("No such webhook endpoint.")
         return created, decrypt(created.secret_sealed)
-    if merchant.webhook_endpoints.filter(deleted_at=None).count() >= MOST_ENDPOINTS:
+    if merchant.webhook_endpoints.filter(deleted_at=None, platform="").count() >= MOST_ENDPOINTS:
         raise Invalid(f"A merchant can have at most {MOST_ENDPOINTS} webhook endpoints.")
     secret = new_webhook_secret()
     endpoint = WebhookEndpoint(
@@ -68,8 +66,16 @@ def create_endpoint(
         secret_sealed=encrypt(secret),
     )
     endpoint.save(force_insert=True)
-    _note("create_webhook_endpoint", endpoint, actor=actor, now=now)
+    note_endpoint("create_webhook_endpoint", endpoint, actor=actor, now=now)
     return endpoint, secret
+
+
+def refuse_url(url: str) -> None:
+    """Raise `Invalid` unless webhooks may be sent to the URL."""
+    try:
+        checked_url(url)
+    except AddressRefused as refusal:
+        raise Invalid(f"url: {refusal}", errors={"url": [str(refusal)]}) from refusal
 
 
 @transaction.atomic(durable=True)
@@ -78,7 +84,7 @@ def delete_endpoint(*, merchant_id: str, endpoint_id: str, actor: str, now: date
     endpoint = lock_endpoint(merchant_id, endpoint_id)
     endpoint.deleted_at = now
     endpoint.save(update_fields=["deleted_at"])
-    _note("delete_webhook_endpoint", endpoint, actor=actor, now=now)
+    note_endpoint("delete_webhook_endpoint", endpoint, actor=actor, now=now)
 
 
 @transaction.atomic
@@ -92,9 +98,11 @@ def rotate_secret(
     replaced already, nothing changes, and the present one is returned.
 
     Raises:
-        NotFound
+        NotFound, Invalid
     """
     endpoint, secret = lock_endpoint(merchant_id, endpoint_id), new_webhook_secret()
+    if endpoint.platform:
+        raise Invalid(CANNOT_ROTATE)
     if replaces and replaces != digest_of_secret(endpoint):
         return endpoint, decrypt(endpoint.secret_sealed)
     endpoint.previous_secret_sealed = encrypt(" ".join(endpoint.secrets_at(now)[:MOST_PREVIOUS]))
@@ -103,7 +111,7 @@ def rotate_secret(
     endpoint.save(
         update_fields=["secret_sealed", "previous_secret_sealed", "previous_secret_until"]
     )
-    _note("rotate_webhook_secret", endpoint, actor=actor, now=now)
+    note_endpoint("rotate_webhook_secret", endpoint, actor=actor, now=now)
     return endpoint, secret
 
 
@@ -126,7 +134,9 @@ def disable_endpoint(
     if endpoint.disabled_at is None:
         endpoint.disabled_at, endpoint.disabled_reason = now, reason
         endpoint.save(update_fields=["disabled_at", "disabled_reason"])
-        _note("disable_webhook_endpoint", endpoint, actor=actor, now=now, reason=reason.value)
+        note_endpoint(
+            "disable_webhook_endpoint", endpoint, actor=actor, now=now, reason=reason.value
+        )
     return endpoint
 
 
@@ -141,7 +151,7 @@ def enable_endpoint(
     endpoint.save(update_fields=["disabled_at", "disabled_reason", "failing_since", "rests_until"])
     # What was never tried is due already, however much of it there is.
     make_due(_undelivered(endpoint).filter(attempts__gt=0))
-    _note("enable_webhook_endpoint", endpoint, actor=actor, now=now)
+    note_endpoint("enable_webhook_endpoint", endpoint, actor=actor, now=now)
     return endpoint
 
 
@@ -159,7 +169,7 @@ def _undelivered(endpoint: WebhookEndpoint) -> QuerySet[WebhookDelivery]:
     return endpoint.deliveries.exclude(status=Inline(WebhookDelivery.Status.DELIVERED))
 
 
-def _note(
+def note_endpoint(
     verb: str, endpoint: WebhookEndpoint, *, actor: str, now: datetime, **details: str
 ) -> None:
     facts = {"webhook_endpoint_id": endpoint.id, **details}

@@ -17,7 +17,7 @@ from orders.models import (
     WebhookEndpoint,
 )
 from orders.models.secrets import encrypt
-from orders.models.webhooks import new_webhook_secret
+from orders.models.webhooks import PLATFORM_ORDERS, new_webhook_secret
 from tests.audit.rules import Violation, sql
 from tests.orders.models.rows import a_merchant
 
@@ -101,6 +101,11 @@ def one_delivery_twice() -> None:
     a_delivery(event=first.event, endpoint=first.endpoint)
 
 
+def one_platform_twice() -> None:
+    facts = {"platform": "ACP", "secret_sealed": "", "event_types": [PLATFORM_ORDERS]}
+    an_endpoint(merchant=an_endpoint(**facts).merchant, **facts)
+
+
 def a_changed_body() -> None:
     sql("UPDATE orders_merchantevent SET body = '' WHERE id = %s", a_merchant_event().id)
 
@@ -142,6 +147,10 @@ VIOLATIONS = [
     Violation(
         "only_failing_endpoints_rest", "a rest without need", partial(an_endpoint, rests_until=NOW)
     ),
+    Violation(
+        "platforms_get_no_merchant_events", "all events", partial(an_endpoint, platform="ACP")
+    ),
+    Violation("one_endpoint_per_agent_and_platform", "a second one", one_platform_twice),
     Violation("one_delivery_per_event_and_endpoint", "a second one", one_delivery_twice),
     Violation("delivered_webhooks_say_when", "no time", partial(a_delivery, status="delivered")),
     Violation("delivered_webhooks_say_when", "no end", partial(a_delivery, delivered_at=NOW)),
