@@ -8,6 +8,7 @@ from django.views.generic import RedirectView
 from drf_spectacular.views import SpectacularSwaggerSplitView
 
 from orders.admin.office import back_office
+from orders.api.buyer_page import buyer_page
 from orders.api.hand_offs import hand_off
 from orders.api.problems import refusal_response
 from orders.pages import errors as pages
@@ -32,6 +33,7 @@ urlpatterns = [
     path("", include("orders.api.mcp.urls")),
     path("", include("orders.api.urls")),
     re_path(r"^pay/(?P<link>\w+)(?P<returning>/return)?$", hand_off),
+    re_path(r"^buyer(?:/(?P<link>[\s\S]*))?$", buyer_page),
     path("healthz", health.healthz),
     path("readyz", health.readyz),
     path("metrics", metrics),

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from contextlib import suppress
 
+from django.db import InterfaceError, OperationalError
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
-from django.template.loader import render_to_string
 from django.views.decorators.http import require_safe
 
+from orders.api.buyer_responses import HEADERS, failure_page, page
 from orders.api.capacity import slow_request
 from orders.clock import database_now
 from orders.errors import ServiceUnavailable
@@ -20,34 +21,35 @@ from orders.models import Operation
 from orders.payments import hand_offs, reconcile
 
 ACTOR = "system:hand-off"
-HEADERS = {"Cache-Control": "no-store", "Referrer-Policy": "no-referrer"}
 
 
 @require_safe
 def hand_off(request: HttpRequest, link: str, returning: str = "") -> HttpResponse:
     """Redirect to the challenge while it is open, and afterwards to the agent's `return_url`."""
+    try:
+        return _hand_off(link, returning=bool(returning))
+    except (OperationalError, InterfaceError) as error:
+        return failure_page(error, request)
+
+
+def _hand_off(link: str, *, returning: bool) -> HttpResponse:
     charge = hand_offs.find_charge(link)
     if charge is None:
-        return _page(404)
+        return page("not_found", status=404)
     with suppress(ServiceUnavailable), slow_request(charge.merchant_id):
         if not returning and _is_open(charge):
             outcome = reconcile.ask(charge)
             if outcome.action_url:
                 return HttpResponseRedirect(outcome.action_url, headers=HEADERS)
             if outcome.waiting_for == BUYER:
-                return _page(200)  # a shared payment token: the agent's platform authenticates
+                return page("hand_off")  # a shared payment token: the platform authenticates
         reconcile.look_up(charge.id, actor=ACTOR, now=database_now())
         charge.refresh_from_db()
     if returning or charge.is_final or charge.waiting_for == PROVIDER:
         return HttpResponseRedirect(charge.handler_request["return_url"], headers=HEADERS)
-    return _page(503)
+    return page("unavailable", status=503)
 
 
 def _is_open(charge: Operation) -> bool:
     is_unresolved = charge.status == Operation.Status.INDETERMINATE
     return is_unresolved and database_now() < hand_offs.deadline(charge)
-
-
-def _page(status: int) -> HttpResponse:
-    body = render_to_string("buyer/hand_off.html", {"status": status})
-    return HttpResponse(body, status=status, headers=HEADERS)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from typing import Any
 from zoneinfo import ZoneInfo
 
 from orders.core.line_items import line_subtotal
@@ -13,29 +14,15 @@ from orders.core.purchase_words import FREE_ORDER
 from orders.currencies import format_amount
 from orders.mails.notices import name_of
 from orders.mails.write import Letter
-from orders.models import Mail, Operation, Order
+from orders.models import CheckoutSession, Mail, Operation, Order
 
 
 def receipt(order: Order) -> Letter:
     """Return the receipt of a captured order as it stands now."""
-    checkout = order.checkout
 
     def money(amount: int) -> str:
         return format_amount(amount, order.currency)
 
-    items = [
-        {
-            "name": item.get("name") or item.get("sku") or "Item",
-            "quantity": item["quantity"],
-            "amount": money(line_subtotal(item)),
-        }
-        for item in order.line_items
-    ]
-    extras = [
-        ("Shipping", checkout.shipping_amount),
-        ("Tax", checkout.tax_amount),
-        ("Discount", -checkout.discount_amount),
-    ]
     position = money_position(order)
     paid = [
         ("Paid", position.captured),
@@ -55,13 +42,34 @@ def receipt(order: Order) -> Letter:
             "number": name_of(order),
             "bought_on": f"{bought_at:%-d %B %Y}",
             "buyer": order.buyer.get("name") or "",
-            "items": items,
-            "extras": [(words, money(amount)) for words, amount in extras if amount],
-            "total": money(order.amount_total),
+            **basket_lines(order),
             "paid": [(words, money(amount)) for words, amount in paid if amount],
             "card": FREE_ORDER if order.is_free else _card_of(order),
         },
     )
+
+
+def basket_lines(purchase: Order | CheckoutSession) -> dict[str, Any]:
+    """Return the formatted `items`, `extras` and `total`."""
+    checkout = purchase.checkout if isinstance(purchase, Order) else purchase
+    currency = purchase.currency
+    extras = [
+        ("Shipping", checkout.shipping_amount),
+        ("Tax", checkout.tax_amount),
+        ("Discount", -checkout.discount_amount),
+    ]
+    return {
+        "items": [
+            {
+                "name": item.get("name") or item.get("sku") or "Item",
+                "quantity": item["quantity"],
+                "amount": format_amount(line_subtotal(item), currency),
+            }
+            for item in purchase.line_items
+        ],
+        "extras": [(words, format_amount(amount, currency)) for words, amount in extras if amount],
+        "total": format_amount(purchase.amount_total, currency),
+    }
 
 
 def _card_of(order: Order) -> str:

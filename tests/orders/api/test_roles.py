@@ -122,6 +122,7 @@ OPEN_TO_ALL = {
     "handlers/<slug:handler>/<merchant:merchant_id>/authorizations",  # likewise
     "onboarding/return",  # a static page
     r"^pay/(?P<link>\w+)(?P<returning>/return)?$",  # the link is the buyer's secret
+    r"^buyer(?:/(?P<link>[\s\S]*))?$",  # likewise
     "^mcp(?P<subpath>/.*)?$",  # each tool checks the role: see tests/protocols
     "healthz",
     "readyz",
