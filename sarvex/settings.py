@@ -328,6 +328,11 @@ SARVEX_WEBHOOK_ALLOW_PRIVATE = switch(
     "SARVEX_WEBHOOK_ALLOW_PRIVATE",
     default=bool(sandbox_url(SARVEX_HOME, database_url=DATABASE_URL)),
 )
+# How orders are sent to agents' platforms: see `orders.webhooks.platform_formats`.
+WEBHOOK_FORMATS = {
+    "acp": "orders.api.acp.webhooks.OrderWebhooks",
+    "ucp": "orders.api.ucp.webhooks.OrderWebhooks",
+}
 
 # --- Apps, middleware, templates ----------------------------------------------------------------
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from datetime import datetime
 from typing import Any
 
@@ -10,6 +9,7 @@ import structlog
 from django.conf import settings
 from urllib3.util import parse_url
 
+from orders.api.protocols.caches import ExpiringCache
 from orders.api.protocols.calls import Call
 from orders.api.public_url import public_url
 from orders.api.signatures.sign import signature_headers
@@ -23,11 +23,8 @@ from orders.webhooks.platform_endpoints import Subscription
 
 log = structlog.get_logger(__name__)
 
-CACHE_SECONDS = 60
-MAX_CACHED = 4096
-
-# (merchant, actor, platform): the last subscription, and when to check it again.
-_subscribed: dict[tuple[str, str, str], tuple[Subscription, float]] = {}
+# By merchant, actor and platform.
+_subscribed: ExpiringCache[tuple[str, str, str], Subscription] = ExpiringCache(seconds=30)
 
 
 def subscribe(
@@ -54,8 +51,7 @@ def subscribe(
         },
     )
     audience = (merchant_id, actor, call.platform)
-    cached, expires = _subscribed.get(audience, (None, 0.0))
-    if cached == subscription and time.monotonic() < expires:
+    if _subscribed.get(audience) == subscription:
         return
     try:
         platform_endpoints.subscribe(subscription, actor=actor, now=call.now)
@@ -67,9 +63,7 @@ def subscribe(
             platform=call.platform,
             reason=refusal.detail,
         )
-    if len(_subscribed) >= MAX_CACHED:
-        _subscribed.clear()
-    _subscribed[audience] = (subscription, time.monotonic() + CACHE_SECONDS)
+    _subscribed.put(audience, subscription)
 
 
 def _webhook_url(profile: dict[str, Any], version: str) -> str:
