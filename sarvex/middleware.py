@@ -80,7 +80,7 @@ class RequestContext:
             response = self.get_response(request)
             response.headers["Request-Id"] = request_id
             if key := key_to_echo(request):
-                response.headers["Idempotency-Key"] = key
+                response.headers.setdefault("Idempotency-Key", key)
             _say_how_long(response)
             route, seconds = route_of(request), time.perf_counter() - began
             count_request(request, response, route=route, key=key, seconds=seconds)

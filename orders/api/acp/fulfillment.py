@@ -1,0 +1,50 @@
+"""The fulfilment options of a session. One option applies to all of its items."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from orders.api.acp.errors import InvalidField
+from orders.models import CheckoutSession
+from orders.stores.quotes import Quote, ShippingRate
+
+# Platforms expect an option, so a store that has none to choose from is shown with one of these.
+STANDARD, DIGITAL = "standard", "digital"
+
+
+def render_options(checkout: CheckoutSession, quote: Quote) -> tuple[list[dict[str, Any]], str]:
+    """Return the options, and the id of the selected one or an empty string."""
+    if not _has_no_choice(quote):
+        return [_option(rate) for rate in quote.shipping_options], quote.shipping_option
+    if checkout.shipping_address or quote.shipping_amount:
+        rate = ShippingRate(id=STANDARD, name="Standard delivery", amount=quote.shipping_amount)
+        return [_option(rate)], STANDARD
+    rate = ShippingRate(id=DIGITAL, name="No shipping required", amount=0)
+    return [_option(rate, kind="digital")], DIGITAL
+
+
+def native_option(selections: list[dict[str, Any]], quote: Quote) -> str | None:
+    """Return the store's option for `selected_fulfillment_options`; None lets the store choose."""
+    shipped = [selection for selection in selections if selection["type"] != "digital"]
+    ids: set[str] = {selection["option_id"] for selection in shipped or selections}
+    if len(ids) > 1:
+        reason = "Select the same option for all items."
+        raise InvalidField("$.selected_fulfillment_options", reason, code="unsupported")
+    if ids <= {STANDARD, DIGITAL} and _has_no_choice(quote):
+        return None
+    return ids.pop() if ids else None
+
+
+def _has_no_choice(quote: Quote) -> bool:
+    needs_address = any(message.field == "shipping_address" for message in quote.messages)
+    return not quote.shipping_options and not needs_address
+
+
+def _option(rate: ShippingRate, *, kind: str = "shipping") -> dict[str, Any]:
+    return {
+        "type": kind,
+        "id": rate.id,
+        "title": rate.name,
+        **({"description": rate.description} if rate.description else {}),
+        "totals": [{"type": "total", "display_text": "Shipping", "amount": rate.amount}],
+    }

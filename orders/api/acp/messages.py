@@ -1,0 +1,81 @@
+"""The `messages` of a session. ACP allows only the codes that it lists."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from orders.api.acp.paths import json_path
+from orders.api.protocols.sessions import Session
+from orders.stores import quotes
+
+ERROR_CODES = {
+    "address_required": "missing",
+    "address_undeliverable": "region_restricted",
+    "out_of_stock": "out_of_stock",
+}
+# A store gives its reason for rejecting a discount code only as text.
+DISCOUNT_REASONS = {
+    "discount_code_expired": re.compile("has expired"),
+    "discount_code_minimum_not_met": re.compile("subtotal of at least|minimum spend"),
+    "discount_code_usage_limit_reached": re.compile("usage limit"),
+}
+AWAITS_BUYER = (
+    "The buyer must authenticate the payment. For a Stripe shared payment token, Stripe sends the"
+    " challenge to the platform that issued the token. For other tokens, send the buyer to"
+    " continue_url. Then retry the completion with the same Idempotency-Key and body."
+)
+PRICE_CHANGED = (
+    "The store's prices have changed, so nothing was charged. If the buyer accepts the new total,"
+    " complete the session with a new Idempotency-Key."
+)
+UNUSED = "This field is not supported. It has no effect and does not reach the merchant."
+
+
+def render_messages(
+    session: Session, *, errors: Iterable[quotes.Message], unused: Iterable[str]
+) -> list[dict[str, Any]]:
+    """`errors` are the store's, and `unused` the paths of request fields without an effect."""
+    messages = [
+        _message(
+            "error",
+            error.message.replace("shipping_options", "fulfillment_options"),
+            code=ERROR_CODES.get(error.code, "invalid"),
+            param=json_path(error.field, {}),
+            resolution="recoverable",
+        )
+        for error in errors
+    ]
+    if session.payment_error:
+        fields = {"param": "$.payment_data", "resolution": "recoverable"}
+        messages.append(_message("error", session.payment_error, code="payment_declined", **fields))
+    if session.awaits_buyer:
+        fields = {"param": "$.continue_url", "resolution": "requires_buyer_input"}
+        messages.append(_message("error", AWAITS_BUYER, code="intervention_required", **fields))
+    if session.price_changed:
+        fields = {"param": "$.totals", "resolution": "requires_buyer_review"}
+        messages.append(_message("warning", PRICE_CHANGED, code="price_change", **fields))
+    for index, code in rejected_codes(session.discount_codes, session.messages):
+        path = f"$.discounts.codes[{index}]"
+        messages.append(_message("warning", code["message"], code=code["reason"], param=path))
+    return messages + [_message("info", UNUSED, param=path) for path in unused]
+
+
+def rejected_codes(
+    codes: list[str], messages: Iterable[quotes.Message]
+) -> Iterator[tuple[int, dict[str, str]]]:
+    """Yield the index and the `discounts.rejected` entry of each code that the store rejected."""
+    for message in messages:
+        for index, code in enumerate(codes):
+            prefix = quotes.discount_code_invalid(code, "").message
+            if message.message.startswith(prefix):
+                text = message.message.removeprefix(prefix).lower()
+                reasons = (name for name, words in DISCOUNT_REASONS.items() if words.search(text))
+                reason = next(reasons, "discount_code_invalid")
+                yield index, {"code": code, "reason": reason, "message": message.message}
+
+
+def _message(kind: str, content: str, **fields: str) -> dict[str, Any]:
+    given = {name: value for name, value in fields.items() if value}
+    return {"type": kind, **given, "content_type": "plain", "content": content}

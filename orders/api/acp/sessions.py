@@ -1,0 +1,161 @@
+"""Render a checkout as an ACP session."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import orjson
+
+from orders.api.acp.contacts import Fields, render_buyer, render_details
+from orders.api.acp.discovery import DISCOUNT_EXTENSION, VERSION
+from orders.api.acp.fulfillment import render_options
+from orders.api.acp.inputs import unused_fields
+from orders.api.acp.messages import rejected_codes, render_messages
+from orders.api.acp.sellers import render_handlers, render_links, seller_of
+from orders.api.protocols.sessions import Session, Status
+from orders.api.protocols.shops import Shop
+from orders.base.json_documents import time_text
+from orders.models import CheckoutSession, Order
+from orders.stores.quotes import Message, Quote, QuotedLine
+
+NAMESPACE = "acp"
+
+
+def kept_fields(checkout: CheckoutSession, *, actor: str) -> Fields:
+    """Return what earlier ACP requests left in the checkout, unless they were another agent's."""
+    if checkout.belongs_to_other_agent_than(actor):
+        return {}
+    kept: Fields = (checkout.client_data or {}).get(NAMESPACE, {})
+    return kept
+
+
+def render_session(
+    session: Session,
+    *,
+    actor: str,
+    shop: Shop,
+    body: Fields,
+    errors: Sequence[Message] = (),
+) -> Fields:
+    """`body` is the request's. `errors` replace those that the store last reported."""
+    checkout, quote = session.checkout, session.quote
+    kept = kept_fields(checkout, actor=actor)
+    # A completion's replay is rendered again, and must not change with the merchant's settings.
+    seller = (session.status == Status.COMPLETED and kept.get("seller")) or seller_of(shop)
+    errors = errors or [message for message in session.messages if message.type == "error"]
+    line_items = [_line_item(number, line) for number, line in enumerate(quote.lines, start=1)]
+    options, selected_id = render_options(checkout, quote)
+    uses_discounts = kept.get("uses_discounts") or session.discount_codes or quote.discounts
+    unused = sorted({*kept.get("unused", ()), *unused_fields(body)})
+    optional = {
+        "buyer": render_buyer(session.buyer, body.get("buyer") or kept.get("buyer")),
+        "fulfillment_details": render_details(
+            checkout.shipping_address, kept.get("fulfillment_details")
+        ),
+        "selected_fulfillment_options": [
+            {
+                "type": option["type"],
+                "option_id": selected_id,
+                "item_ids": [item["id"] for item in line_items],
+            }
+            for option in options
+            if option["id"] == selected_id
+        ],
+        "discounts": uses_discounts and _discounts(session.discount_codes, quote),
+        "locale": kept.get("locale"),
+        "timezone": kept.get("timezone"),
+        "metadata": orjson.loads(kept.get("metadata", "{}")),
+        "continue_url": session.awaits_buyer and session.buyer_url,
+        "order": session.order_id and _order(session),
+    }
+    return {
+        "id": checkout.id,
+        "protocol": {"version": VERSION},
+        "status": _status(session, has_errors=bool(errors)),
+        "currency": checkout.currency,
+        "capabilities": {
+            "payment": {"handlers": render_handlers(seller)},
+            "interventions": {"supported": []},
+            # An empty list would fail the published schema.
+            **({"extensions": [DISCOUNT_EXTENSION]} if uses_discounts else {}),
+        },
+        "line_items": line_items,
+        "fulfillment_options": options,
+        "totals": _totals(quote, has_shipping=bool(selected_id)),
+        "messages": render_messages(session, errors=errors, unused=unused),
+        "links": render_links(seller),
+        "expires_at": time_text(checkout.expires_at),
+        **{name: value for name, value in optional.items() if value},
+    }
+
+
+def _status(session: Session, *, has_errors: bool) -> str:
+    if session.status == Status.OPEN:
+        return "not_ready_for_payment" if has_errors else "ready_for_payment"
+    if session.status == Status.COMPLETING:
+        return "requires_escalation" if session.awaits_buyer else "complete_in_progress"
+    return str(session.status)
+
+
+def _line_item(number: int, line: QuotedLine) -> Fields:
+    line_id, subtotal = f"li_{number}", line.subtotal - line.discount
+    return {
+        "id": line_id,
+        "item": {"id": line.sku or line_id},
+        "quantity": line.quantity,
+        "name": line.name or line.sku,
+        "unit_amount": line.unit_amount,
+        "totals": [
+            _total("items_base_amount", "Price", line.subtotal),
+            *([_total("items_discount", "Discount", line.discount)] if line.discount else []),
+            _total("subtotal", "Subtotal", subtotal),
+            _total("tax", "Tax", line.tax),
+            _total("total", "Total", subtotal + line.tax),
+        ],
+    }
+
+
+def _totals(quote: Quote, *, has_shipping: bool) -> list[Fields]:
+    """Discounts are positive. `subtotal` is after the items' discounts and before the order's."""
+    of_items = sum(line.discount for line in quote.lines)
+    of_order = quote.discount_amount - of_items
+    shipping = _total("fulfillment", "Shipping", quote.shipping_amount)
+    return [
+        _total("items_base_amount", "Items", quote.subtotal),
+        *([_total("items_discount", "Item discounts", of_items)] if of_items else []),
+        _total("subtotal", "Subtotal", quote.subtotal - of_items),
+        *([_total("discount", "Discount", of_order)] if of_order else []),
+        *([shipping] if has_shipping or quote.shipping_amount else []),
+        _total("tax", "Tax", quote.tax_amount),
+        _total("total", "Total", quote.total),
+    ]
+
+
+def _total(kind: str, label: str, amount: int) -> Fields:
+    return {"type": kind, "display_text": label, "amount": amount}
+
+
+def _discounts(codes: list[str], quote: Quote) -> Fields:
+    applied: list[dict[str, Any]] = [
+        {
+            "id": f"di_{number}",
+            "code": discount.code,
+            "coupon": {"id": discount.code, "name": discount.code},
+            "amount": discount.amount,
+        }
+        for number, discount in enumerate(quote.discounts, start=1)
+    ]
+    rejected = [entry for _, entry in rejected_codes(codes, quote.messages)]
+    return {"codes": codes, "applied": applied, "rejected": rejected}
+
+
+def _order(session: Session) -> Fields:
+    # ACP has no status for a refunded order, which will not be shipped any more.
+    is_canceled = session.order_status in (Order.Status.CANCELLED, Order.Status.REFUNDED)
+    return {
+        "id": session.order_id,
+        "checkout_session_id": session.checkout.id,
+        "permalink_url": session.buyer_url,
+        "status": "canceled" if is_canceled else session.order_status,
+    }
