@@ -75,7 +75,10 @@ def from_jwk(jwk: Mapping[str, Any]) -> PublicKey:
             return ec.EllipticCurvePublicNumbers(x, y, ec.SECP256R1()).public_key()
     except (KeyError, TypeError, ValueError):
         raise InvalidKey(DAMAGED) from None
-    raise UnsupportedKey(UNSUPPORTED)
+    raise UnsupportedKey(
+        f"{UNSUPPORTED} The JWK's kty, crv and optional alg must be OKP, Ed25519 and EdDSA, or EC,"
+        " P-256 and ES256."
+    )
 
 
 def to_jwk(key: PublicKey) -> dict[str, str]:

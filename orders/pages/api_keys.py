@@ -76,6 +76,7 @@ def _listed(
             "actor": key.actor,
             "is_agent": key.role == ApiKey.Role.AGENT,
             "requires_mandate": key.requires_mandate,
+            "requires_signature": key.requires_signature,
             "created": told(key.created_at),
             "used": told(key.last_used_at),
             "revoked": told(key.revoked_at),

@@ -11,6 +11,7 @@ from orders.pages import (
     api_keys,
     onboarding,
     password_reset,
+    public_keys,
     redirects,
     settings,
     team,
@@ -128,6 +129,18 @@ urlpatterns = [
         "keys/<key-prefix:prefix>/waive-mandate",
         for_viewers(StepView(WaiveMandate, _key)),
         name="waive-mandate",
+    ),
+    path("keys/<key-prefix:prefix>/signing", public_keys.public_keys, name="public-keys"),
+    path("keys/<key-prefix:prefix>/signing/add", public_keys.add, name="add-public-key"),
+    path(
+        "keys/<key-prefix:prefix>/signing/stop",
+        for_viewers(StepView(public_keys.AllowUnsigned, _key)),
+        name="allow-unsigned",
+    ),
+    path(
+        "keys/public/<int:public_key_id>/revoke",
+        for_viewers(StepView(public_keys.RevokePublicKey, public_keys.find_public_key)),
+        name="revoke-public-key",
     ),
     # The API's `approval_url`.
     path("confirmations/<ci-id:intent_id>", for_viewers(approval_page), name="confirmation"),

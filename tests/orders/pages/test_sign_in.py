@@ -20,7 +20,15 @@ from django.test import Client
 from django.urls import URLPattern
 
 from audit.models import MutationAttempt
-from orders.models import ApiKey, Member, Merchant, Order, WebhookDelivery, WebhookEndpoint
+from orders.models import (
+    ApiKey,
+    ClientPublicKey,
+    Member,
+    Merchant,
+    Order,
+    WebhookDelivery,
+    WebhookEndpoint,
+)
 from orders.pages import urls
 from orders.pages.store.urls import STORE
 from orders.people.sign_in.hashing import PRIORITY
@@ -38,6 +46,7 @@ ONLY_POSTED = {
     "export",
     "follow-up",
     "create-key",
+    "add-public-key",
     "invite-member",
     "invitations",
     "test-purchase",
@@ -69,6 +78,8 @@ MANAGERS = (ONLY_POSTED - {"export"}) | {
     "change-role",
     "remove-member",
     "revoke-key",
+    "revoke-public-key",
+    "allow-unsigned",
     "require-mandate",
     "waive-mandate",
     *STEPS,
@@ -93,6 +104,7 @@ def addresses(shop: Shop, order_id: str) -> dict[str, str]:
         "<comment-id:comment_id>": f"com_{'0' * 32}",
         "<verb:verb>/<intent:intent>": f"refund/{'a' * 32}",
         "<int:view_id>": "0",
+        "<int:public_key_id>": str(_public_key(shop).id),
         "<int:member_id>": str(
             Member.objects.get(user__username=member_of(shop, "viewer").username).id
         ),
@@ -113,6 +125,11 @@ def addresses(shop: Shop, order_id: str) -> dict[str, str]:
         assert "<" not in path
         found[str(pattern.name)] = f"/orders/{path}"
     return found
+
+
+def _public_key(shop: Shop) -> ClientPublicKey:
+    fields = {"role": "agent", "name": "default", "key_id": "k1", "jwk": {"crv": "Ed25519"}}
+    return ClientPublicKey.objects.get_or_create(merchant_id=shop.id, **fields)[0]
 
 
 def _checkout_of(order_id: str) -> str:

@@ -1,0 +1,172 @@
+"""List, add and revoke the public keys with which an API key must sign its requests."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from django import forms
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.urls import reverse
+from django.utils import timezone
+from django.views.decorators.http import require_POST, require_safe
+
+from idempotency.answers import Claim
+from orders.base.public_keys import InvalidKey
+from orders.errors import NotFound
+from orders.merchants.public_keys import (
+    InvalidKeyId,
+    TooManyKeys,
+    add_public_key,
+    allow_unsigned_requests,
+    revoke_public_key,
+)
+from orders.models import ApiKey, ClientPublicKey, Member
+from orders.models.client_keys import public_keys_of
+from orders.pages.members import actor_of, for_managers, for_members
+from orders.pages.rendering import page
+from orders.people.forms.steps import Step
+from orders.people.times import Clock
+from orders.people.viewer import Viewer
+
+
+class PublicKeyForm(forms.Form):
+    public_key = forms.CharField(
+        widget=forms.Textarea(attrs={"rows": 5, "spellcheck": "false", "autocomplete": "off"}),
+        help_text="An Ed25519 or P-256 public key, as PEM or JWK. Never paste a private key.",
+    )
+    key_id = forms.CharField(
+        label="Key ID",
+        required=False,
+        help_text="The keyid in the client's signatures. If you leave it empty, Sarvex uses the"
+        " JWK's kid or the key's thumbprint.",
+    )
+
+
+@require_safe
+@for_members
+def public_keys(request: HttpRequest, member: Member, prefix: str) -> HttpResponse:
+    return _page(request, member, _api_key(member, prefix), PublicKeyForm())
+
+
+@require_POST
+@for_managers
+def add(request: HttpRequest, member: Member, prefix: str) -> HttpResponse:
+    api_key, form = _api_key(member, prefix), PublicKeyForm(request.POST.copy())
+    if form.is_valid():
+        try:
+            key = add_public_key(
+                api_key,
+                text=form.cleaned_data["public_key"],
+                key_id=form.cleaned_data["key_id"],
+                actor=actor_of(member),
+                now=timezone.now(),
+            )
+        except InvalidKeyId as error:
+            form.add_error("key_id", str(error))
+        except (InvalidKey, TooManyKeys) as error:
+            form.add_error("public_key", str(error))
+        else:
+            messages.success(
+                request,
+                f"The public key {key.key_id} was added. {api_key.actor} must sign every request.",
+            )
+            return redirect("pages:public-keys", prefix=prefix)
+    if form.has_error("public_key"):
+        # It may be a private key, so it is not sent back.
+        form.data["public_key"] = ""  # type: ignore[index]
+    return _page(request, member, api_key, form, status=400)
+
+
+def _api_key(member: Member, prefix: str) -> ApiKey:
+    api_key = ApiKey.objects.filter(merchant_id=member.merchant_id, prefix=prefix).first()
+    if api_key is None:
+        raise NotFound("No such key.")
+    return api_key
+
+
+def _page(
+    request: HttpRequest, member: Member, api_key: ApiKey, form: PublicKeyForm, *, status: int = 200
+) -> HttpResponse:
+    clock = Clock.of(member.merchant.time_zone)
+    active = [
+        {"key": key, "added": clock.brief(key.created_at)}
+        for key in public_keys_of(api_key).filter(revoked_at=None)
+    ]
+    context = {"api_key": api_key, "active": active, "form": form}
+    return page(request, member, "public_keys.html", context, section="keys", status=status)
+
+
+def find_public_key(viewer: Viewer, public_key_id: int) -> ClientPublicKey:
+    key = ClientPublicKey.objects.filter(merchant=viewer.merchant, id=public_key_id).first()
+    if key is None:
+        raise NotFound("No such public key.")
+    return key
+
+
+class RevokePublicKey(Step[ClientPublicKey]):
+    route, permission, section = "revoke_public_key", "orders.change_apikey", "keys"
+    title, button_words, is_grave = "Revoke public key", "Revoke public key", True
+    about = "Request signing"
+
+    def __init__(self, viewer: Viewer, row: ClientPublicKey) -> None:
+        super().__init__(viewer, row)
+        api_keys = ApiKey.objects.filter(merchant_id=row.merchant_id, role=row.role, name=row.name)
+        self.api_key = api_keys.latest("id")
+
+    @property
+    def back(self) -> str:
+        return reverse("pages:public-keys", kwargs={"prefix": self.api_key.prefix})
+
+    def obstacles(self) -> list[str]:
+        return ["This public key is already revoked."] if self.row.revoked_at else []
+
+    def facts(self) -> list[tuple[str, Any]]:
+        return [("Key ID", self.row.key_id), ("Role and name", self.api_key.actor)]
+
+    def notice(self) -> str:
+        if public_keys_of(self.api_key).filter(revoked_at=None).exclude(id=self.row.id).exists():
+            return ""
+        return (
+            f"This is the last public key. Every request of {self.api_key.actor} will fail until"
+            " you add another or stop requiring signatures."
+        )
+
+    def sentences(self) -> list[str]:
+        return ["Requests signed with this key will fail within 5 seconds."]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        # An old form must not revoke a newer key with the same ID.
+        if not self.row.revoked_at:
+            with suppress(InvalidKeyId):  # revoked in the meantime
+                revoke_public_key(
+                    self.api_key, key_id=self.row.key_id, actor=claim.actor, now=timezone.now()
+                )
+        return f"The public key {self.row.key_id} is revoked."
+
+
+class AllowUnsigned(Step[ApiKey]):
+    route, permission, section = "allow_unsigned_requests", "orders.change_apikey", "keys"
+    title, button_words, is_grave = "Stop requiring signatures", "Allow unsigned requests", True
+    about = "Request signing"
+
+    @property
+    def back(self) -> str:
+        return reverse("pages:public-keys", kwargs={"prefix": self.row.prefix})
+
+    def obstacles(self) -> list[str]:
+        return [] if self.row.requires_signature else ["Signatures are not required."]
+
+    def sentences(self) -> list[str]:
+        return [
+            (
+                f"Anyone who has an API key of {self.row.actor} can then use it without a"
+                " signature. Its public keys are revoked."
+            )
+        ]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> str:
+        allow_unsigned_requests(self.row, actor=claim.actor, now=timezone.now())
+        return f"{self.row.actor} can send unsigned requests within 5 seconds."
