@@ -28,6 +28,7 @@ from orders.models.merchants import hash_api_key
 REMEMBERED_FOR = 3.0
 MOST_REMEMBERED = 10_000
 LAST_USE_RESOLUTION = timedelta(minutes=1)
+VERIFIED = "sarvex.verified_signature"
 
 
 class _Client(NamedTuple):
@@ -87,7 +88,11 @@ def _bearer_token(request: HttpRequest) -> str:
 
 def _verified(request: HttpRequest, client: _Client, signed_headers: Sequence[str]) -> Principal:
     if client.principal.requires_signature:
-        verify_request(request, client.public_keys.get, signed_headers=signed_headers)
+        # A view may authenticate a request more than once.
+        check = (client.principal.api_key_id, *signed_headers)
+        if request.META.get(VERIFIED) != check:
+            verify_request(request, client.public_keys.get, signed_headers=signed_headers)
+            request.META[VERIFIED] = check
     return client.principal
 
 

@@ -7,7 +7,7 @@ from tests.signing import Signer, pem_of, row_of
 
 def test_a_manager_adds_and_revokes_a_public_key(acme, manager):
     manager.follow("API keys")
-    manager.follow(f"Signing for {row_of(acme.keys['agent']).prefix}: Off")
+    manager.follow(f"Off (signing for {row_of(acme.keys['agent']).prefix})")
     manager.fill("Public key", pem_of(Signer().key))
     manager.press("Add public key")
     manager.see("agent:default must sign every request")

@@ -84,7 +84,7 @@ class TestOverHttp:
 
         assert result.returncode == 0, result.stderr
         [order] = acme.orders()
-        assert order["id"] in result.stdout
+        assert order["order_id"] in result.stdout
 
 
 class TestRotation:
@@ -135,10 +135,8 @@ class TestPrincipalOf:
     def test_requires_the_caller_s_further_headers(self, acme):
         signer = Signer().register(acme.keys["agent"])
         headers = signer.sign("GET", "http://testserver/") | {"UCP-Agent": "profile"}
+        request, api_key = RequestFactory().get("/", headers=headers), acme.keys["agent"]
 
+        assert authentication.principal_of(request, api_key=api_key).requires_signature
         with pytest.raises(ComponentNotCovered, match="ucp-agent"):
-            authentication.principal_of(
-                RequestFactory().get("/", headers=headers),
-                api_key=acme.keys["agent"],
-                signed_headers=["ucp-agent"],
-            )
+            authentication.principal_of(request, api_key=api_key, signed_headers=["ucp-agent"])
