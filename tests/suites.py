@@ -9,6 +9,7 @@ SYSTEM = (
     # These need Chromium, PgBouncer, Prometheus, curl, git or a package index.
     "tests/journeys/",
     "tests/metrics/",
+    "tests/orders/api/acp/test_documentation.py",
     "tests/orders/test_sandbox_recipes.py",
     "tests/sarvex/test_pooler.py",
     "tests/upgrades/",
