@@ -118,6 +118,8 @@ class Stack:
         }
         if working_folder() != IMPORT_ROOT:
             own_values["PYTHONSAFEPATH"] = "1"  # import nothing from the user's folder
+        if self.wants_demo and not inherited.get("SARVEX_DEFAULT_MERCHANT"):
+            own_values["SARVEX_DEFAULT_MERCHANT"] = demo.MERCHANT
         if self.wants_mailbox:
             own_values["EMAIL_HOST"] = "127.0.0.1"
             own_values["EMAIL_PORT"] = mailbox_port

@@ -37,6 +37,10 @@ DECLINED = (
     " another `payment`. The same payment returns this error again; if the buyer has solved the"
     " problem, wait a minute and send it with a new idempotency_key."
 )
+UNKNOWN_KEY = (
+    "Call get_checkout if you have the checkout_id. Otherwise, repeat the original call with the"
+    " same arguments and key."
+)
 RETRY = "Wait a few seconds, then call the same tool again with the same arguments."
 CHANGE_CART = "Tell the buyer. Change the checkout with update_checkout, or call cancel_checkout."
 ASK_OWNER = "Call get_mandate to see what is allowed, and tell the person you are acting for."

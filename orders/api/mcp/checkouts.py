@@ -15,10 +15,10 @@ from orders.api.inputs import NothingInput, validated
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.protocols.checkouts import unless_lost
+from orders.api.protocols.shops import shop_of
 from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
 from orders.core.checkouts import checkout_as_seen_by
-from orders.handlers.registry import capabilities_of, configured_handlers
 from orders.models import CheckoutSession, Operation
 
 Status = CheckoutSession.Status
@@ -77,8 +77,8 @@ def current_checkout(caller: Caller, checkout_id: str) -> dict[str, Any]:
 
 def payment_handlers(merchant_id: str) -> list[dict[str, Any]]:
     return [
-        {"handler": handler, "methods": list(capabilities_of(handler).payment_methods)}
-        for handler in configured_handlers(merchant_id)
+        {"handler": handler, "methods": list(settings.payment_methods)}
+        for handler, settings in shop_of(merchant_id).handlers.items()
     ]
 
 

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from django.db.models import Q
-
 from idempotency import arrivals
-from idempotency.models import Arrival, IdempotencyRecord
 from orders.api.inputs import NothingInput, validated
+from orders.api.mcp import advice
 from orders.api.mcp.arguments import (
+    CHECKOUT_ID,
     Arguments,
     Caller,
     MandateQuery,
@@ -23,19 +22,21 @@ from orders.api.products import product_page
 from orders.api.protocols.checkouts import unless_lost
 from orders.clock import database_now
 from orders.core import access
+from orders.core.access import Principal
 from orders.core.documents import order_document
 from orders.core.mandate_documents import mandate_document
 from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
+from orders.core.sent_keys import uses_of
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Operation
+from orders.purchases.keys import key_as_seen_by
 from orders.purchases.purchases import merchant_order_document
 
 Status = CheckoutSession.Status
 
-COMPLETE = "complete_checkout"
-ROUTES = ("create_checkout", "update_checkout", COMPLETE, "cancel_checkout")
-MAX_USES = 100
+# The outcomes of a retry under a new key, whose checkout an earlier call was paying for.
+TOO_LATE = ("refused:checkout_already_completed", "refused:checkout_in_progress")
 
 
 def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
@@ -84,7 +85,7 @@ def get_request_status(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     if not key:
         raise invalid("idempotency_key", "This field is required.")
     with unless_lost(caller.call(), ""):
-        tool, checkout_id = _use_of(caller, key)
+        checkout_id = _checkout_of(caller.principal, key)
     checkout = current_checkout(caller, checkout_id)
     status, next_step = checkout["status"], checkout.pop("next_step")
     operation = checkout["operation"] or {}
@@ -93,37 +94,22 @@ def get_request_status(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     elif status == Status.OPEN and operation.get("status") == Operation.Status.FAILED:
         status = "payment_failed"
         next_step = f"The last payment failed: see `checkout.operation.error`. {next_step}"
-    result = {"idempotency_key": key, "tool": tool, "status": status, "checkout_id": checkout_id}
+    result = {"idempotency_key": key, "status": status, "checkout_id": checkout_id}
     result |= {name: checkout[name] for name in ("order_id", "action_url") if checkout.get(name)}
     return result | {"checkout": checkout, "next_step": next_step}
 
 
-def _use_of(caller: Caller, key: str) -> tuple[str, str]:
-    """Return the tool and checkout of a key's latest use; a completion takes precedence.
-
-    A key that only repeated another key's attempt has an arrival but no record.
-    """
-    principal = caller.principal
-    scope = Q(merchant=principal.merchant_id, route__in=ROUTES) & (Q(sent_key=key) | Q(key=key))
-    if principal.is_agent:
-        scope &= Q(actor=principal.actor)
-    records = IdempotencyRecord.objects.filter(scope).order_by("-id")
-    uses = [
-        (route, subject or result_id)
-        for route, subject, result_id in records.values_list("route", "subject", "result_id")[
-            :MAX_USES
-        ]
-    ]
-    if all(route != COMPLETE for route, _ in uses):
-        arrivals.flush_and_wait()
-        later = Arrival.objects.filter(scope).exclude(subject="").order_by("-id")
-        uses += later.exclude(outcome="refused:not_found").values_list("route", "subject")[
-            :MAX_USES
-        ]
-    if not uses:
-        raise NotFound(
-            "No call with this idempotency_key is recorded. It may still be on its way.",
-            next_step="Call get_checkout if you have the checkout_id. Otherwise, repeat the"
-            " original call with the same arguments and key.",
-        )
-    return next((use for use in uses if use[0] == COMPLETE), uses[0])
+def _checkout_of(principal: Principal, key: str) -> str:
+    """Return the checkout that a key was sent for; one that it paid for takes precedence."""
+    arrivals.flush_and_wait()
+    try:
+        subject = key_as_seen_by(principal, key)["subject"] or ""
+    except NotFound as error:
+        actor = principal.actor if principal.is_agent else ""
+        for use in uses_of(key, merchants=[principal.merchant_id], actor=actor):
+            if use.outcome in TOO_LATE:
+                return use.subject
+        raise NotFound(error.detail, next_step=advice.UNKNOWN_KEY) from error
+    if not CHECKOUT_ID.fullmatch(subject):
+        raise invalid("idempotency_key", "This key was not used for a checkout.")
+    return subject

@@ -180,7 +180,6 @@ MANDATES = _result(
 REQUEST_STATUS = _result(
     {
         "idempotency_key": _text(),
-        "tool": _text("The tool that the key was sent to."),
         "status": _text(
             "The purchase's status: open, pending, requires_action, payment_failed, completed,"
             " canceled or expired."
