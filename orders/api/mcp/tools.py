@@ -27,9 +27,9 @@ Action = Callable[[Caller, Arguments], dict[str, Any]]
 NULLABLE = ("shipping_address", "shipping_option")
 
 INSTRUCTIONS = """\
-These tools buy from the merchant {name}. Call find_products, then create_checkout. Use update_checkout \
-for the address, shipping option and discount codes. When the buyer agrees to the total, call \
-complete_checkout. Amounts are integers in the currency's minor unit: 1500 usd is $15.00.
+These tools buy from the merchant {name}. Call find_products, then create_checkout. Use \
+update_checkout for the address, shipping option and discount codes. When the buyer agrees to the \
+total, call complete_checkout. Amounts are integers in minor units: 1500 usd is $15.00.
 
 A checkout is charged at most once. If complete_checkout times out, fails to respond or returns \
 `pending`, call it again with the same checkout_id. Never create a second checkout to retry: that \
