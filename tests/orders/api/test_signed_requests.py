@@ -13,7 +13,7 @@ import pytest
 import requests
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 from django.db import connection
-from django.test import RequestFactory
+from django.test import Client, RequestFactory
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
@@ -85,6 +85,36 @@ class TestOverHttp:
         assert result.returncode == 0, result.stderr
         [order] = acme.orders()
         assert order["order_id"] in result.stdout
+
+
+@pytest.mark.parametrize(
+    ("path", "message", "status"),
+    [
+        ("/mcp", {"jsonrpc": "2.0", "id": 1, "method": "tools/list"}, 200),
+        (
+            "/mcp",
+            {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "get_order"}},
+            200,
+        ),
+        (f"/acp/checkout_sessions/cs_{'0' * 32}/cancel", {}, 404),
+    ],
+)
+def test_other_protocols_need_the_signature_too(acme, path, message, status):
+    signer, body = Signer().register(acme.keys["agent"]), json.dumps(message).encode()
+    headers = {
+        "Authorization": f"Bearer {acme.keys['agent']}",
+        "Accept": "application/json, text/event-stream",
+        "API-Version": "2026-04-17",
+        "Idempotency-Key": new_key(),
+    }
+
+    def post(omit):
+        signed = signer.sign("POST", f"http://testserver{path}", headers, body, omit=omit)
+        return Client().post(path, body, content_type="application/json", headers=signed)
+
+    rejected = post(omit=["content-digest"])
+    assert (rejected.status_code, "must also cover content-digest" in rejected.text) == (401, True)
+    assert post(omit=[]).status_code == status
 
 
 class TestRotation:
