@@ -27,6 +27,7 @@ SYSTEM = (
     "tests/dev/",
     "tests/idempotency/test_later.py::TestProcess",
     "tests/idempotency/test_stopping.py",
+    "tests/orders/api/test_signed_requests.py::TestOverHttp::test_the_manual",
     "tests/orders/payments/test_lost_commits.py",
     "tests/orders/sandbox/test_journal.py",
     "tests/orders/sandbox/test_real_time.py::test_state_survives",
