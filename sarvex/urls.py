@@ -33,6 +33,7 @@ urlpatterns = [
     path("", include("orders.api.mcp.urls")),
     path("", include("orders.api.acp.urls")),
     path("", include("orders.api.urls")),
+    path("", include("orders.api.ucp.urls")),
     re_path(r"^pay/(?P<link>\w+)(?P<returning>/return)?$", hand_off),
     re_path(r"^buyer(?:/(?P<link>[\s\S]*))?$", buyer_page),
     path("healthz", health.healthz),

@@ -1,0 +1,124 @@
+"""Authenticate a platform, load its profile and negotiate with it."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Any
+
+from django.http import HttpRequest
+
+from orders.api.authentication import principal_of
+from orders.api.protocols import platforms
+from orders.api.protocols.shops import Shop, merchant_of_host, shop_of
+from orders.api.signatures.errors import UnknownKey
+from orders.api.signatures.verify import is_signed, jwk_resolver, verify_request
+from orders.api.ucp.capabilities import Agreement, negotiate
+from orders.api.ucp.errors import ProtocolError
+from orders.api.ucp.platform_profiles import KEY_LISTS, ProfileError, platform_profile
+from orders.core.access import Principal
+from orders.errors import Unauthenticated
+from orders.models import ApiKey
+from orders.platforms.profiles import check_profile_url
+
+SIGNED_HEADERS = ("content-type", "ucp-agent", "signature-agent")
+# An RFC 8941 dictionary, but earlier versions of UCP also put the profile after a product name.
+PROFILE = re.compile(r'(?:^|[\s,;])profile="([^"]*)"')
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Caller:
+    request: HttpRequest
+    principal: Principal
+    shop: Shop
+    profile_url: str
+    profile: dict[str, Any]
+    agreement: Agreement
+
+
+def profile_url_of(request: HttpRequest) -> str:
+    """Return the profile URL in the UCP-Agent header. Raises `ProtocolError`."""
+    urls = set(PROFILE.findall(request.META.get("HTTP_UCP_AGENT", "")))
+    if len(urls) != 1:
+        content = 'Send one profile URL, as in UCP-Agent: profile="https://example.com/profile".'
+        raise ProtocolError(400, "invalid_profile_url", content)
+    return str(urls.pop())
+
+
+def identify(request: HttpRequest, profile_url: str) -> Caller:
+    """Return the caller. Only a valid API key or a registered URL causes a profile fetch.
+
+    Raises:
+        ProtocolError, or a `Refusal` that `protocol_error` translates.
+    """
+    try:
+        check_profile_url(profile_url)
+    except ValueError as error:
+        raise ProtocolError(400, "invalid_profile_url", str(error)) from error
+    if request.META.get("HTTP_AUTHORIZATION") or request.META.get("HTTP_X_API_KEY"):
+        principal = _key_holder(request, profile_url)
+        must_verify = is_signed(request) and not principal.requires_signature
+    else:
+        principal, must_verify = _registered_platform(request, profile_url)
+    profile = _profile(profile_url, principal)
+    if must_verify:
+        try:
+            _verify(request, profile)
+        except UnknownKey:  # the platform may have just rotated its keys
+            profile = _profile(profile_url, principal, refresh=True)
+            _verify(request, profile)
+    return Caller(
+        request=request,
+        principal=principal,
+        shop=shop_of(principal.merchant_id),
+        profile_url=profile_url,
+        profile=profile,
+        agreement=negotiate(profile),
+    )
+
+
+def _key_holder(request: HttpRequest, profile_url: str) -> Principal:
+    """Return the API key's principal, if the profile is not another party's."""
+    api_key = request.META.get("HTTP_X_API_KEY", "").strip()
+    principal = principal_of(request, api_key=api_key, signed_headers=SIGNED_HEADERS)
+    if principal.role == ApiKey.Role.OPERATOR:
+        content = "This request requires an API key with the agent or merchant role."
+        raise ProtocolError(403, "forbidden", content)
+    platforms.refuse_if_disabled(principal)
+    own = platforms.platform_of(principal)
+    if own and own.profile_url:
+        is_own_profile = own.profile_url == profile_url
+    else:
+        is_own_profile = not platforms.platform_with_profile(principal.merchant_id, profile_url)
+    if not is_own_profile:
+        content = "The API key does not belong to the platform with this profile URL."
+        raise ProtocolError(403, "profile_not_trusted", content)
+    return principal
+
+
+def _registered_platform(request: HttpRequest, profile_url: str) -> tuple[Principal, bool]:
+    """Return the principal of a request without an API key, and whether a signature must hold."""
+    merchant_id = merchant_of_host(request)
+    platform = platforms.platform_with_profile(merchant_id, profile_url) if merchant_id else None
+    if platform is None and is_signed(request):
+        content = "The merchant has not registered a platform with this profile URL."
+        raise ProtocolError(403, "profile_not_trusted", content)
+    if platform is None or not platform.accepts_signature:
+        raise Unauthenticated(
+            "Send your API key as `Authorization: Bearer <api key>` or in the X-API-Key header."
+        )
+    principal = platforms.principal_of_platform(platform)
+    is_open = platform.accepts_anonymous and not principal.requires_signature
+    return principal, is_signed(request) or not is_open
+
+
+def _profile(url: str, principal: Principal, *, refresh: bool = False) -> dict[str, Any]:
+    try:
+        return platform_profile(url, merchant_id=principal.merchant_id, refresh=refresh)
+    except ProfileError as error:
+        raise ProtocolError(error.status, error.code, str(error)) from error
+
+
+def _verify(request: HttpRequest, profile: dict[str, Any]) -> None:
+    jwks = (jwk for name in KEY_LISTS for jwk in profile.get(name, ()))
+    verify_request(request, jwk_resolver(jwks), signed_headers=SIGNED_HEADERS)

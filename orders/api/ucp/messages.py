@@ -1,0 +1,114 @@
+"""UCP's business outcomes: the messages in a checkout, or in place of one."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from orders.api.protocols.sessions import Session, Status
+from orders.api.ucp.fulfillment import OPTION, Shipping, shipping_of
+from orders.errors import Refusal
+from orders.stores.quotes import Message
+
+INSTRUMENTS = "$.payment.instruments"
+CODES = {
+    "address_required": "missing",
+    "shipping_option_unavailable": "invalid",
+    "invalid_request": "invalid",
+    "checkout_not_ready": "invalid",
+    "payment_method_unknown": "payment_failed",
+    "payment_method_unusable": "payment_failed",
+    "provider_rejected": "payment_failed",
+}
+PATHS = {
+    "buyer.name": "$.buyer",
+    "buyer.phone": "$.buyer.phone_number",
+    "shipping_option": OPTION,
+    "discount_codes": "$.discounts.codes",
+    "amount_total": "$.totals",
+}
+
+
+def error(code: str, content: str, path: str = "", severity: str = "recoverable") -> dict[str, Any]:
+    message = {"type": "error", "code": code, "content": content, "severity": severity}
+    return message | {"path": path} if path else message
+
+
+def json_path(native_field: str, shipping: Shipping) -> str:
+    """Return where UCP has a native field, such as `line_items.0.sku`; empty if nowhere."""
+    field = re.sub(r"\.(\d+)", r"[\1]", native_field)
+    if field in PATHS:
+        return PATHS[field]
+    if field.startswith("shipping_address"):
+        return shipping.path
+    if field.startswith("payment"):
+        return INSTRUMENTS
+    if field.startswith(("line_items", "buyer")):
+        return f"$.{field.replace('.sku', '.item.id')}"
+    return ""
+
+
+def session_messages(session: Session, shipping: Shipping) -> list[dict[str, Any]]:
+    """Return what the platform must know about the checkout's current state."""
+    messages = [_store_message(message, session, shipping) for message in session.messages]
+    needs_address = any(message.code == "address_required" for message in session.messages)
+    if shipping.problem and not needs_address and session.status == Status.OPEN:
+        path, reason = shipping.problem
+        content = f"The checkout has no shipping address, and the store needs none. {reason}"
+        messages.append(
+            {"type": "warning", "code": "address_not_saved", "content": content, "path": path}
+        )
+    if session.payment_error:
+        messages.append(error("payment_failed", session.payment_error, INSTRUMENTS))
+    if session.price_changed:
+        content = (
+            "The store's prices have changed, and nothing was charged. If the buyer accepts the new"
+            " total, complete the checkout again with a new idempotency key."
+        )
+        messages.append(error("price_changed", content, "$.totals"))
+    if session.awaits_buyer:
+        content = "The buyer must authenticate the payment at continue_url. Do not pay again."
+        messages.append(error("requires_3ds", content, INSTRUMENTS, "requires_buyer_input"))
+    return messages
+
+
+def refusal_messages(refusal: Refusal, session: Session | None = None) -> list[dict[str, Any]]:
+    """Return an error for each field that a refusal names, unless the session already has it."""
+    code, by_field = CODES.get(refusal.code, refusal.code), refusal.members.get("errors", {})
+    if code == "payment_failed" or any(field.startswith("payment") for field in by_field):
+        return [error(code, refusal.detail, INSTRUMENTS)]
+    if not by_field:
+        return [error(code, refusal.detail)]
+    shipping = shipping_of(session.checkout) if session else Shipping()
+    known = {message.message for message in session.messages} if session else set()
+    return [
+        error(
+            "item_unavailable" if field.endswith(".sku") else code,
+            _in_ucp_terms(text),
+            json_path(field, shipping),
+        )
+        for field, texts in by_field.items()
+        for text in texts
+        if text not in known
+    ]
+
+
+def _store_message(message: Message, session: Session, shipping: Shipping) -> dict[str, Any]:
+    code, content = CODES.get(message.code, message.code), _in_ucp_terms(message.message)
+    path = json_path(message.field, shipping)
+    if message.code == "address_required":
+        path, content = shipping.problem or (path, content)
+    if message.code == "discount_code_invalid":
+        for index, sent in enumerate(session.discount_codes):
+            if repr(sent) in content:
+                path = f"$.discounts.codes[{index}]"
+    if message.type == "error":
+        return error(code, content, path)
+    warning = {"type": "warning", "code": code, "content": content}
+    return warning | {"path": path} if path else warning
+
+
+def _in_ucp_terms(text: str) -> str:
+    return text.replace("one of shipping_options", "one of the group's options").replace(
+        "address's state", "address_region"
+    )

@@ -1,0 +1,224 @@
+"""UCP's operations, for any transport.
+
+Each returns a business outcome: a checkout, an order, or an error envelope. Whatever one raises is
+a protocol error; see `errors.protocol_error`. `key` is the idempotency key as sent, and `content` a
+digest of the request under the transport's rule for "the same request".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import timedelta
+from functools import partial, wraps
+from typing import Any, Concatenate, ParamSpec
+
+from rest_framework.exceptions import ValidationError
+
+from idempotency.answers import Answer
+from orders.api.problems import flat_errors
+from orders.api.protocols import checkouts, completion
+from orders.api.protocols.calls import Call
+from orders.api.protocols.sessions import Session
+from orders.api.public_url import public_url
+from orders.api.ucp import messages, webhooks
+from orders.api.ucp.callers import Caller
+from orders.api.ucp.capabilities import CHECKOUT, ORDER
+from orders.api.ucp.carts import read_cart
+from orders.api.ucp.checkouts import render_checkout
+from orders.api.ucp.errors import ProtocolError, invalid_field
+from orders.api.ucp.fulfillment import Shipping
+from orders.api.ucp.orders import render_order
+from orders.api.ucp.payments import UnknownHandler, read_payment
+from orders.api.ucp.profile import business_profile_url
+from orders.core import access
+from orders.core.answers import done
+from orders.core.checkout_rules import CheckoutInProgress, OutOfStock
+from orders.errors import NotFound, Refusal
+
+Arguments = ParamSpec("Arguments")
+Operation = Callable[Concatenate[Caller, Arguments], Answer]
+
+KEY_WINDOW = timedelta(hours=48)
+CHECKOUT_LIFETIME = 6 * 3600  # seconds
+# Refusals that are protocol errors. So are those that ask for a retry of the same request.
+PROTOCOL_CODES = frozenset(
+    {
+        "idempotency_key_reused",
+        "checkout_already_completed",
+        "checkout_canceled",
+        "checkout_expired",
+        "merchant_order_already_paid",
+        "forbidden",
+    }
+)
+NOT_READY_CODES = ("out_of_stock", "checkout_not_ready")
+
+
+def _operation(capability: str) -> Callable[[Operation[Arguments]], Operation[Arguments]]:
+    """Require a capability, and report a missing resource in the error envelope."""
+
+    def decorate(function: Operation[Arguments]) -> Operation[Arguments]:
+        @wraps(function)
+        def run(caller: Caller, /, *args: Arguments.args, **kwargs: Arguments.kwargs) -> Answer:
+            if capability not in caller.agreement.capabilities:
+                content = (
+                    f"The platform's profile must list {capability} at version"
+                    f" {caller.agreement.version}."
+                )
+                return _failure(caller, [messages.error("capabilities_incompatible", content)])
+            try:
+                return function(caller, *args, **kwargs)
+            except (NotFound, CheckoutInProgress) as error:  # the latter: lost in a restore
+                return _failure(caller, [messages.error(error.code, error.detail)])
+            except Refusal as error:
+                if _is_protocol_error(error):
+                    raise
+                return _failure(caller, messages.refusal_messages(error))
+
+        return run
+
+    return decorate
+
+
+@_operation(CHECKOUT)
+def create(caller: Caller, checkout: Any, *, key: str, content: str) -> Answer:
+    cart = read_cart(checkout, merchant_id=caller.shop.id, current=None)
+    call = _call(caller, "create", key, content)
+    call = replace(call, render=partial(_render_unless_sold_out, call.render))
+    fields = cart.fields | {"expires_in": CHECKOUT_LIFETIME}
+    try:
+        return checkouts.create(call, fields, client_data=cart.client_data)
+    except ValidationError as error:
+        raise _invalid(error, cart.shipping) from error
+
+
+@_operation(CHECKOUT)
+def get(caller: Caller, checkout_id: str) -> Answer:
+    call = _call(caller)
+    return call.respond(checkouts.read(call, _resource_id(checkout_id)))
+
+
+@_operation(CHECKOUT)
+def update(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content: str) -> Answer:
+    call = _call(caller, "update", key, content)
+    with checkouts.unless_lost(call, checkout_id):
+        current = access.checkout(caller.principal, _resource_id(checkout_id))
+    cart = read_cart(checkout, merchant_id=caller.shop.id, current=current)
+    try:
+        return checkouts.update(call, checkout_id, cart.fields, client_data=cart.client_data)
+    except ValidationError as error:
+        raise _invalid(error, cart.shipping) from error
+    except Refusal as error:
+        # The checkout is not what the platform asked for, so it must not look ready.
+        return _refused(caller, call, checkout_id, error, is_incomplete=current.pricing is not None)
+
+
+@_operation(CHECKOUT)
+def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content: str) -> Answer:
+    call, checkout_id = _call(caller, "complete", key, content), _resource_id(checkout_id)
+    try:
+        fields = read_payment(checkout, caller.shop)
+    except UnknownHandler as error:
+        return _refused(caller, call, checkout_id, error)
+    webhooks.subscribe(
+        call,
+        profile=caller.profile,
+        version=caller.agreement.version,
+        business_profile_url=business_profile_url(caller.request, caller.shop),
+    )
+    try:
+        return completion.complete(call, checkout_id, fields)
+    except completion.OutcomeUnknown as unknown:
+        return call.respond(unknown.session)
+    except ValidationError as error:
+        raise _invalid(error, Shipping()) from error
+    except Refusal as error:
+        is_incomplete = error.code in NOT_READY_CODES
+        return _refused(caller, call, checkout_id, error, is_incomplete=is_incomplete)
+
+
+@_operation(CHECKOUT)
+def cancel(caller: Caller, checkout_id: str, *, key: str) -> Answer:
+    call, checkout_id = _call(caller, "cancel", key), _resource_id(checkout_id)
+    try:
+        return checkouts.cancel(call, checkout_id)
+    except Refusal as error:
+        return _refused(caller, call, checkout_id, error)
+
+
+@_operation(ORDER)
+def get_order(caller: Caller, order_id: str) -> Answer:
+    with checkouts.unless_lost(_call(caller), order_id):
+        order = access.order(caller.principal, _resource_id(order_id))
+    version, base_url = caller.agreement.version, public_url(caller.request)
+    return done(render_order(order, version=version, base_url=base_url))
+
+
+def _call(caller: Caller, operation: str = "", key: str = "", content: str = "") -> Call:
+    return Call(
+        request=caller.request,
+        principal=caller.principal,
+        protocol="ucp",
+        platform=f"UCP {caller.profile_url}",
+        render=partial(render_checkout, shop=caller.shop, agreement=caller.agreement),
+        sent_key=key,
+        key_scope=operation,
+        content=content,
+        min_window=KEY_WINDOW,
+    )
+
+
+def _resource_id(text: str) -> str:
+    """Return the id, unless no row can have it. A URL can contain NUL, and a query cannot."""
+    if not (text.isascii() and text.isprintable() and 0 < len(text) <= 40):
+        raise NotFound("No such resource.")
+    return text
+
+
+def _render_unless_sold_out(
+    render: Callable[[Session], dict[str, Any]], session: Session
+) -> dict[str, Any]:
+    """Roll back a new checkout of which nothing can be bought, as UCP requires."""
+    if all(line.stock is not None and line.stock <= 0 for line in session.quote.lines):
+        errors = {m.field: [m.message] for m in session.messages if m.code == "out_of_stock"}
+        if errors:
+            raise OutOfStock("All items are out of stock.", errors=errors)
+    return render(session)
+
+
+def _is_protocol_error(refusal: Refusal) -> bool:
+    is_transient = refusal.kind.retryable and refusal.code != CheckoutInProgress.code
+    return is_transient or refusal.code in PROTOCOL_CODES
+
+
+def _refused(
+    caller: Caller, call: Call, checkout_id: str, refusal: Refusal, *, is_incomplete: bool = False
+) -> Answer:
+    """Return the unchanged checkout with the reason. The key is not used up."""
+    if isinstance(refusal, NotFound) or _is_protocol_error(refusal):
+        raise refusal
+    session = replace(checkouts.read(call, checkout_id), payment_error="")
+    document = render_checkout(
+        session,
+        shop=caller.shop,
+        agreement=caller.agreement,
+        errors=messages.refusal_messages(refusal, session),
+        is_incomplete=is_incomplete,
+    )
+    return done(document)
+
+
+def _failure(caller: Caller, errors: list[dict[str, Any]]) -> Answer:
+    """Return the error envelope. Without a checkout to change, no error is recoverable."""
+    return done(
+        {
+            "ucp": {"version": caller.agreement.version, "status": "error"},
+            "messages": [error | {"severity": "unrecoverable"} for error in errors],
+        }
+    )
+
+
+def _invalid(error: ValidationError, shipping: Shipping) -> ProtocolError:
+    field, problems = next(iter(flat_errors(error.detail).items()))
+    return invalid_field(messages.json_path(field, shipping) or "$", " ".join(problems))

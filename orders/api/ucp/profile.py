@@ -1,0 +1,74 @@
+"""A merchant's business profile, the document at /.well-known/ucp."""
+
+from __future__ import annotations
+
+from typing import Any
+from urllib.parse import urlsplit
+
+from django.http import HttpRequest
+
+from orders.api.protocols.shops import Shop, merchant_of_host
+from orders.api.public_url import public_url
+from orders.api.ucp.capabilities import (
+    CAPABILITIES,
+    CHECKOUT,
+    CHECKOUT_EXTENSIONS,
+    LATEST,
+    PREVIOUS,
+)
+from orders.api.ucp.payments import payment_handlers
+from orders.platforms.signing_keys import published_jwks
+
+PATH = "/.well-known/ucp"
+# Each transport's path and its service description.
+TRANSPORTS = {"rest": ("/ucp", "rest.openapi.json"), "mcp": ("/ucp/mcp", "mcp.openrpc.json")}
+
+
+def business_profile(request: HttpRequest, shop: Shop, version: str) -> dict[str, Any]:
+    base_url, specs = _base_url(request, shop), f"https://ucp.dev/{version}"
+    services = [
+        {
+            "version": version,
+            "transport": transport,
+            "endpoint": base_url + path,
+            "spec": f"{specs}/specification/overview",
+            "schema": f"{specs}/services/shopping/{schema}",
+        }
+        for transport, (path, schema) in TRANSPORTS.items()
+    ]
+    ucp = {
+        "version": version,
+        "services": {"dev.ucp.shopping": services},
+        "capabilities": {name: [_capability(name, version)] for name in CAPABILITIES},
+        "payment_handlers": payment_handlers(shop),
+    }
+    if version == PREVIOUS:
+        return {"ucp": ucp, "signing_keys": published_jwks(shop.id)}
+    ucp["supported_versions"] = {PREVIOUS: f"{base_url}{PATH}/{PREVIOUS}"}
+    return {"ucp": ucp, "keys": published_jwks(shop.id)}
+
+
+def business_profile_url(request: HttpRequest, shop: Shop) -> str:
+    return _base_url(request, shop) + PATH
+
+
+def _base_url(request: HttpRequest, shop: Shop) -> str:
+    """Return a URL that serves this merchant: without an API key, only the host selects it."""
+    url = public_url(request)
+    if not shop.hosts or urlsplit(url).hostname in shop.hosts:
+        return url
+    scheme = urlsplit(url).scheme
+    if merchant_of_host(request) == shop.id:
+        return f"{scheme}://{request.get_host()}"
+    return f"{scheme}://{shop.hosts[0]}"
+
+
+def _capability(name: str, version: str) -> dict[str, str]:
+    topic, is_extension = name.rpartition(".")[2], name in CHECKOUT_EXTENSIONS
+    section = "shopping/" if version == LATEST and not is_extension else ""
+    capability = {
+        "version": version,
+        "spec": f"https://ucp.dev/{version}/specification/{section}{topic}",
+        "schema": f"https://ucp.dev/{version}/schemas/shopping/{topic}.json",
+    }
+    return capability | {"extends": CHECKOUT} if is_extension else capability

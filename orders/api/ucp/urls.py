@@ -1,0 +1,18 @@
+"""UCP's routes."""
+
+from __future__ import annotations
+
+from django.urls import path, re_path
+
+from orders.api.ucp import views
+
+urlpatterns = [
+    path(".well-known/ucp", views.profile),
+    path(".well-known/ucp/<version>", views.profile),
+    path("ucp/checkout-sessions", views.create),
+    path("ucp/checkout-sessions/<checkout_id>", views.checkout),
+    path("ucp/checkout-sessions/<checkout_id>/complete", views.complete),
+    path("ucp/checkout-sessions/<checkout_id>/cancel", views.cancel),
+    path("ucp/orders/<order_id>", views.order),
+    re_path(r"^ucp(?:/|$)", views.not_found),
+]
