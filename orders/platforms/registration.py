@@ -20,8 +20,7 @@ MAX_PLATFORMS = 100  # per merchant; each web process keeps them all in memory
 SETTINGS = ("profile_url", "authentication", "is_enabled")
 ANONYMOUS_WARNING = (
     "Anyone who knows the profile URL can act as this platform: create and pay checkouts, test"
-    " stolen cards, use its mandates, and read its checkouts with buyers' addresses if they have"
-    " the ID."
+    " stolen cards, use its mandates, and read buyers' details if they have a checkout's ID."
 )
 
 
@@ -68,6 +67,13 @@ def agent_key_names(merchant_id: str) -> set[str]:
     """Return the names of the merchant's active agent keys."""
     keys = ApiKey.objects.filter(merchant=merchant_id, role=ApiKey.Role.AGENT, revoked_at=None)
     return set(keys.values_list("name", flat=True))
+
+
+def summary_of(platform: Platform) -> str:
+    """Describe a platform in one line, for commands."""
+    state = "enabled" if platform.is_enabled else "disabled"
+    profile = f"profile {platform.profile_url}" if platform.profile_url else "no profile URL"
+    return f"platform {platform.name}: {state}, authentication {platform.authentication}, {profile}"
 
 
 def _new_platform(merchant: Merchant, name: str) -> Platform:

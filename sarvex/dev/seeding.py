@@ -48,7 +48,9 @@ def _service_url() -> str:
 
 
 def _connect(demonstration: Demo, handlers: list[str]) -> None:
-    from sarvex.dev.demo_providers import connect, prepare_spending  # imports models
+    # Both import models.
+    from sarvex.dev.demo_agents import seed_agent_settings
+    from sarvex.dev.demo_providers import connect, prepare_spending
 
     sandbox, service_url = _sandbox(), _service_url()
     demonstration.handlers = [
@@ -56,6 +58,7 @@ def _connect(demonstration: Demo, handlers: list[str]) -> None:
     ]
     if "stripe" in demonstration.handlers:
         prepare_spending(sandbox, demonstration, service_url=service_url)
+    seed_agent_settings(simulates_stripe="stripe" in demonstration.handlers)
 
 
 def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:

@@ -1,0 +1,78 @@
+"""set_agent_settings MERCHANT: show or change what a merchant publishes to agent platforms."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.conf import settings
+from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.http.request import validate_host
+from django.utils import timezone
+
+from orders.errors import Invalid
+from orders.merchants.lookup import NoSuchMerchant
+from orders.models import AgentSettings, MerchantHost, Platform
+from orders.platforms.agent_settings import LINKS, flat_values, set_agent_settings, setting_names
+from orders.platforms.registration import summary_of
+
+
+class Command(BaseCommand):
+    help = (
+        "Change a merchant's hosts, legal links and public payment settings, then print them with"
+        " its platforms. An empty value removes a setting. Changes apply within 5 seconds."
+    )
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
+        for name, label in LINKS.items():
+            parser.add_argument(f"--{name}", metavar="URL", help=f"link to the {label.lower()}")
+        payment = ", ".join(name for name in setting_names() if name not in LINKS)
+        repeatable: dict[str, Any] = {"action": "append", "default": []}
+        parser.add_argument(
+            "--payment", metavar="NAME=VALUE", help=f"repeatable; one of {payment}", **repeatable
+        )
+        parser.add_argument(
+            "--add-host",
+            metavar="HOST",
+            help="serve this merchant's /.well-known/ucp at the host; repeatable",
+            **repeatable,
+        )
+        parser.add_argument(
+            "--remove-host", metavar="HOST", help="stop serving it there; repeatable", **repeatable
+        )
+
+    def handle(self, *args: Any, **options: Any) -> None:
+        merchant_id = options["merchant_id"]
+        values = {name: options[name] for name in LINKS if options[name] is not None}
+        for pair in options["payment"]:
+            name, equals, value = pair.partition("=")
+            if not equals:
+                raise CommandError("--payment takes NAME=VALUE, such as stripe.account_id=acct_1")
+            values[name.strip()] = value
+        try:
+            set_agent_settings(
+                merchant_id=merchant_id,
+                values=values,
+                add_hosts=options["add_host"],
+                remove_hosts=options["remove_host"],
+                actor="system:command",
+                now=timezone.now(),
+            )
+        except NoSuchMerchant as error:
+            raise CommandError(str(error)) from error
+        except Invalid as error:
+            raise CommandError(f"{error} Nothing was changed.") from error
+        self._show(merchant_id)
+
+    def _show(self, merchant_id: str) -> None:
+        hosts = [
+            row.host for row in MerchantHost.objects.filter(merchant=merchant_id).order_by("id")
+        ]
+        self.stdout.write(f"hosts: {', '.join(hosts) or 'none'}")
+        for name, value in sorted(flat_values(AgentSettings.of(merchant_id)).items()):
+            self.stdout.write(f"{name}: {value}")
+        for platform in Platform.objects.filter(merchant=merchant_id).order_by("name"):
+            self.stdout.write(summary_of(platform))
+        for host in hosts:
+            if not validate_host(host, settings.ALLOWED_HOSTS):
+                self.stderr.write(f"warning: {host} is not served until it is in ALLOWED_HOSTS")

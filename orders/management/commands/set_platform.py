@@ -1,0 +1,70 @@
+"""set_platform MERCHANT NAME: register, change or remove an agent platform."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.utils import timezone
+
+from orders.errors import Refusal
+from orders.merchants.lookup import NoSuchMerchant
+from orders.models import Platform
+from orders.platforms.registration import (
+    ANONYMOUS_WARNING,
+    SETTINGS,
+    agent_key_names,
+    remove_platform,
+    set_platform,
+    summary_of,
+)
+
+
+class Command(BaseCommand):
+    help = (
+        "Register or change the platform that acts as agent:NAME. Options that are left out keep"
+        " their values. Changes apply within 5 seconds."
+    )
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("merchant_id", metavar="MERCHANT", help="merchant id, such as acme")
+        parser.add_argument("name", metavar="NAME", help="the name of the agent's API key")
+        parser.add_argument(
+            "--profile-url",
+            metavar="URL",
+            type=str.strip,
+            help="the URL in its UCP-Agent header; empty to remove it",
+        )
+        parser.add_argument(
+            "--authentication",
+            choices=Platform.Authentication.values,
+            help="the least that a UCP request needs: the API key (default), a signature by a key"
+            " in the profile, or nothing, which lets anyone act as this platform",
+        )
+        state = parser.add_mutually_exclusive_group()
+        enabled: dict[str, Any] = {"dest": "is_enabled", "action": "store_const"}
+        state.add_argument("--enable", const=True, help="accept its requests", **enabled)
+        state.add_argument("--disable", const=False, help="reject its requests", **enabled)
+        state.add_argument("--remove", action="store_true", help="delete it; its API keys stay")
+
+    def handle(self, *args: Any, **options: Any) -> None:
+        merchant_id, name = options["merchant_id"], options["name"]
+        changes = {
+            setting: options[setting] for setting in SETTINGS if options[setting] is not None
+        }
+        if options["remove"] and changes:
+            raise CommandError("--remove cannot be combined with other options")
+        common = {"merchant_id": merchant_id, "name": name, "actor": "system:command"}
+        try:
+            if options["remove"]:
+                remove_platform(**common, now=timezone.now())
+                self.stdout.write(f"platform {name} is removed")
+                return
+            platform = set_platform(**common, changes=changes, now=timezone.now())
+        except (NoSuchMerchant, Refusal) as error:
+            raise CommandError(str(error)) from error
+        self.stdout.write(summary_of(platform))
+        if platform.accepts_anonymous and platform.is_enabled:
+            self.stderr.write(f"warning: {ANONYMOUS_WARNING}")
+        if not platform.accepts_signature and name not in agent_key_names(merchant_id):
+            self.stderr.write(f"warning: {merchant_id} has no active agent key named {name!r}")

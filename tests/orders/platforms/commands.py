@@ -1,0 +1,21 @@
+"""Run a management command as an operator would."""
+
+from io import BytesIO, StringIO
+from unittest.mock import patch
+
+from django.core.management import call_command
+
+from orders.api.protocols import caches
+
+
+def run(*arguments, stdin=b""):
+    """Return what the command printed, once its change applies to this process."""
+    output = StringIO()
+    with patch("sys.stdin", BytesIO(stdin)):
+        call_command(*arguments, stdout=output, stderr=output)
+    caches.forget()
+    return output.getvalue()
+
+
+def audited(shop, mutation_type):
+    return [entry["handler_response"] for entry in shop.mutations(mutation_type=mutation_type)]
