@@ -18,7 +18,7 @@ from orders.admin.showing import as_json, code, link_to, moment, narrowed, state
 from orders.admin.steps import offers, step_paths
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
-from orders.people.forms.webhook_states import WHY_DISABLED, Reason, of_endpoint
+from orders.people.forms.webhook_states import WHY_DISABLED, Reason, audience_of, of_endpoint
 from orders.people.forms.webhook_steps import Disable, Enable, RedeliverSince, RedeliverWebhook
 
 # How an endpoint is doing, by the columns that say so.
@@ -33,11 +33,17 @@ DELIVERY_STEPS = {"redeliver": RedeliverWebhook}
 # The merchant's own secrets, where its name is read.
 OF_MERCHANT = ("merchant__stripe_secret_key_sealed", "merchant__stripe_webhook_secret_sealed")
 # It proves who sent a webhook, for as long as the receiver takes its time for the present.
-SIGNATURE = "webhook-signature"
+SIGNATURE = "signature"
 
 
 def _why_disabled(endpoint: WebhookEndpoint) -> str:
     return WHY_DISABLED[Reason(endpoint.disabled_reason)] if endpoint.disabled_reason else ""
+
+
+def _events_of(endpoint: WebhookEndpoint) -> str:
+    if endpoint.platform:
+        return f"orders placed by {audience_of(endpoint)}"
+    return ", ".join(endpoint.event_types) or "all events"
 
 
 def url_of(endpoint: WebhookEndpoint) -> SafeString:
@@ -62,7 +68,7 @@ class WebhookEndpoints(Looking):
     columns = ("short_url", "merchant", "state", "since", "created")
     filters = EndpointFilters
     joined = ("merchant",)
-    unread = ("secret_sealed", "previous_secret_sealed", *OF_MERCHANT)
+    unread = ("secret_sealed", "previous_secret_sealed", "shared_secret_sealed", *OF_MERCHANT)
     facts = (
         "whole_url",
         "merchant",
@@ -81,7 +87,7 @@ class WebhookEndpoints(Looking):
     state = column("State", lambda row: state(of_endpoint(row).word.lower()))
     why = column("Why", lambda row: _why_disabled(row))
     since = column("Since", lambda row: moment(row.disabled_at or row.failing_since))
-    wanted = column("Events", lambda row: ", ".join(row.event_types) or "all events")
+    wanted = column("Events", _events_of)
     created = column("Created", lambda row: moment(row.created_at))
     secret_until = column("Previous secret until", lambda row: moment(row.previous_secret_until))
     deliveries = column(
@@ -133,6 +139,7 @@ class WebhookDeliveries(Looking):
         "event__body",
         "endpoint__secret_sealed",
         "endpoint__previous_secret_sealed",
+        "endpoint__shared_secret_sealed",
         *OF_MERCHANT,
     )
     row_template = "admin/webhook_delivery.html"
@@ -185,14 +192,14 @@ class WebhookDeliveries(Looking):
         """Return the request, each answer to it, and whether it may be sent again."""
         return {
             "offers": offers(request, row, DELIVERY_STEPS),
-            "body": as_json(json.loads(row.event.body)),
+            "body": as_json(json.loads(row.request_body)) if row.request_body else "Not sent.",
             "attempts": [
                 {
                     "at": moment(attempt.attempted_at),
                     "response": attempt.response_status or attempt.error,
                     "ms": attempt.duration_ms,
                     "headers": [
-                        (name, "not shown here" if name == SIGNATURE else value)
+                        (name, "not shown here" if name.endswith(SIGNATURE) else value)
                         for name, value in attempt.request_headers.items()
                     ],
                     "body": attempt.response_body,

@@ -148,6 +148,7 @@ urlpatterns = [
     path(f"{BENEFICIARY}/check", onboarding.check, name="check-beneficiary"),
     path("webhooks", webhooks.webhooks, name="webhooks"),
     path("webhooks/new", webhooks.create, name="create-webhook"),
+    path("webhooks/platform", webhooks.register_platform, name="register-platform-webhook"),
     path(ENDPOINT, webhooks.webhook, name="webhook"),
     path(f"{ENDPOINT}/test", webhook_steps.test, name="test-webhook"),
     path(f"{ENDPOINT}/enable", webhook_steps.enable, name="enable-webhook"),

@@ -45,7 +45,7 @@ def log_of(endpoint: WebhookEndpoint, clock: Clock, asked: Mapping[str, str]) ->
         rows = rows.exclude(status=Inline(WebhookDelivery.Status.DELIVERED))
         order = ("-event_id",)
     attempts = WebhookAttempt.objects.defer("request_headers", "response_body")
-    rows = rows.select_related("endpoint", "event").defer("event__body")
+    rows = rows.select_related("endpoint", "event").defer("body", "event__body")
     rows = rows.prefetch_related(Prefetch("log", attempts))
     try:
         shown, end = page_of(rows, order=order, size=AT_ONCE, after=[older] if older else [])
@@ -65,6 +65,7 @@ def _row(delivery: WebhookDelivery, clock: Clock) -> dict[str, Any]:
     return {
         "id": delivery.id,
         "type": delivery.event.type,
+        "order_id": delivery.order_id,
         "sequence": delivery.event.sequence,
         "state": of_delivery(delivery),
         "at": clock.brief(last.attempted_at if last else delivery.created_at),
@@ -79,6 +80,7 @@ def _row(delivery: WebhookDelivery, clock: Clock) -> dict[str, Any]:
 def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResponse:
     """Show one event on its way to an endpoint: the request, and each answer to it."""
     shown, clock = delivery_of(member, delivery_id), Clock.of(member.merchant.time_zone)
+    body = shown.request_body
     context = {
         "delivery": shown,
         "endpoint": shown.endpoint,
@@ -87,7 +89,7 @@ def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResp
         "is_being_sent": is_being_sent(shown),
         "created": clock.exact(shown.created_at),
         "next": next_try(shown, clock),
-        "body": json.dumps(json.loads(shown.event.body), indent=2, ensure_ascii=False),
+        "body": body and json.dumps(json.loads(body), indent=2, ensure_ascii=False),
         "attempts": [
             {
                 "at": clock.exact(attempt.attempted_at),

@@ -8,6 +8,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST
 
+from orders.errors import Invalid
 from orders.models import Member, WebhookDelivery, WebhookEndpoint
 from orders.pages.members import actor_of, for_managers
 from orders.pages.rendering import page
@@ -20,6 +21,7 @@ from orders.webhooks.send_webhook import (
 )
 from orders.webhooks.webhook_endpoints import (
     BOTH_SIGN,
+    CANNOT_ROTATE,
     digest_of_secret,
     disable_endpoint,
     enable_endpoint,
@@ -33,9 +35,13 @@ ASKS = require_http_methods(["GET", "HEAD", "POST"])
 @for_managers
 def test(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
     """Send a test event, and show what the shop answers."""
-    delivery = send_test_event(
-        merchant_id=member.merchant_id, endpoint_id=endpoint_id, now=timezone.now()
-    )
+    try:
+        delivery = send_test_event(
+            merchant_id=member.merchant_id, endpoint_id=endpoint_id, now=timezone.now()
+        )
+    except Invalid as refusal:
+        messages.info(request, refusal.detail)
+        return redirect("pages:webhook", endpoint_id=endpoint_id)
     return _answer_to(delivery)
 
 
@@ -90,6 +96,9 @@ def disable(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespo
 def rotate(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
     """Ask whether it is meant, and on POST show a new secret, once."""
     endpoint, now = endpoint_of(member, endpoint_id), timezone.now()
+    if endpoint.platform:
+        messages.info(request, CANNOT_ROTATE)
+        return redirect("pages:webhook", endpoint_id=endpoint_id)
     if request.method != "POST":
         clock = Clock.of(member.merchant.time_zone)
         context = {

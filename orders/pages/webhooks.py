@@ -17,6 +17,7 @@ from orders.errors import Invalid, NotFound
 from orders.models import Member, WebhookEndpoint
 from orders.models.webhooks import new_endpoint_id
 from orders.pages.members import actor_of, for_managers, for_members
+from orders.pages.platform_webhooks import PlatformEndpointForm
 from orders.pages.rendering import page
 from orders.pages.webhook_deliveries import log_of
 from orders.people.forms.webhook_states import (
@@ -24,9 +25,11 @@ from orders.people.forms.webhook_states import (
     WHAT_TO_DO,
     WHY_DISABLED,
     Reason,
+    audience_of,
     of_endpoint,
 )
 from orders.people.times import Clock
+from orders.webhooks.platform_endpoints import register
 from orders.webhooks.webhook_endpoints import create_endpoint
 
 # A form that is sent twice shows its secret twice, within this time: a double click, no more.
@@ -56,11 +59,16 @@ class EndpointForm(forms.Form):
 @for_members
 def webhooks(request: HttpRequest, member: Member) -> HttpResponse:
     """List the endpoints; managers find the form for a new one below."""
-    return _listed(request, member, EndpointForm(initial={"endpoint_id": new_endpoint_id()}))
+    return _listed(request, member)
 
 
 def _listed(
-    request: HttpRequest, member: Member, form: EndpointForm, *, status: int = 200
+    request: HttpRequest,
+    member: Member,
+    form: EndpointForm | None = None,
+    *,
+    platform_form: PlatformEndpointForm | None = None,
+    status: int = 200,
 ) -> HttpResponse:
     clock = Clock.of(member.merchant.time_zone)
     endpoints = member.merchant.webhook_endpoints.filter(deleted_at=None).order_by("-id")
@@ -68,13 +76,18 @@ def _listed(
         {
             "id": endpoint.id,
             "url": endpoint.url,
+            "audience": audience_of(endpoint),
             "state": of_endpoint(endpoint),
             "events": _events_of(endpoint),
             "created": clock.brief(endpoint.created_at),
         }
         for endpoint in endpoints
     ]
-    context = {"endpoints": rows, "form": form}
+    context = {
+        "endpoints": rows,
+        "form": form or EndpointForm(initial={"endpoint_id": new_endpoint_id()}),
+        "platform_form": platform_form or PlatformEndpointForm(member.merchant_id),
+    }
     return page(request, member, "webhooks.html", context, section="webhooks", status=status)
 
 
@@ -106,6 +119,28 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
     return secret_page(request, member, endpoint, secret)
 
 
+@require_POST
+@for_managers
+def register_platform(request: HttpRequest, member: Member) -> HttpResponse:
+    """Create or update the endpoint of an agent's platform."""
+    form = PlatformEndpointForm(member.merchant_id, request.POST)
+    if form.is_valid():
+        try:
+            endpoint = register(
+                merchant_id=member.merchant_id,
+                **form.cleaned_data,
+                actor=actor_of(member),
+                now=timezone.now(),
+            )
+        except Invalid as refusal:
+            for name, problems in refusal.members.get("errors", {"url": refusal.detail}).items():
+                form.add_error(name, problems)
+        else:
+            messages.success(request, "The platform's endpoint is saved.")
+            return redirect("pages:webhook", endpoint_id=endpoint.id)
+    return _listed(request, member, platform_form=form, status=400)
+
+
 def secret_page(
     request: HttpRequest, member: Member, endpoint: WebhookEndpoint, secret: str
 ) -> HttpResponse:
@@ -127,6 +162,7 @@ def webhook(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespo
     context = {
         "endpoint": endpoint,
         "state": of_endpoint(endpoint),
+        "audience": audience_of(endpoint),
         "events": [EVENT_TYPES.get(name, name) for name in endpoint.event_types],
         "created": clock.exact(endpoint.created_at),
         **_trouble(endpoint, clock),
@@ -148,6 +184,8 @@ def endpoint_of(member: Member, endpoint_id: str) -> WebhookEndpoint:
 
 
 def _events_of(endpoint: WebhookEndpoint) -> str:
+    if endpoint.platform:
+        return "Its own orders"
     number = len(endpoint.event_types)
     if not number:
         return "All events"

@@ -58,6 +58,7 @@ DELIVERY = {
     Status.PARKED: State("Failed", "bad", "cross"),
 }
 NOT_SENT = State("Not sent", "idle", "cross")
+SKIPPED = State("No change", "idle", "check")
 SENDING = State("Sending", "busy", "ring")
 RETRYING = State("Retrying", "warn", "half")
 HELD = State("Pending", "idle", "ring")
@@ -72,8 +73,15 @@ def of_endpoint(endpoint: WebhookEndpoint) -> State:
     return FAILING if endpoint.failing_since is not None else ENABLED
 
 
+def audience_of(endpoint: WebhookEndpoint) -> str:
+    """Return whose platform an endpoint is; nothing for the merchant's own."""
+    return f"{endpoint.actor} via {endpoint.platform}" if endpoint.platform else ""
+
+
 def of_delivery(delivery: WebhookDelivery) -> State:
     """Return how far a delivery has come."""
+    if delivery.was_skipped:
+        return SKIPPED
     if delivery.status != Status.PENDING:
         return DELIVERY[Status(delivery.status)]
     if delivery.endpoint.deleted_at is not None:

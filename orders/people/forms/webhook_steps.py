@@ -111,6 +111,14 @@ class Delete(EndpointStep):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
+        if self.row.platform:
+            return [
+                (
+                    "Pending deliveries are dropped. A platform whose profile names a webhook URL"
+                    " gets a new endpoint with a later purchase."
+                ),
+                "To stop its webhooks, disable the endpoint instead.",
+            ]
         return [
             "Deliveries stop permanently, and its signing secret can no longer be used.",
             "To pause deliveries and keep the events, disable it instead.",
@@ -166,6 +174,8 @@ class RedeliverSince(EndpointStep):
 
     def sentences(self) -> list[str]:
         """Say what follows."""
+        if self.row.platform:
+            return ["Resends the platform's orders that changed since then, in their latest state."]
         return [
             (
                 "Resends every subscribed event since that time, including delivered ones. Each"

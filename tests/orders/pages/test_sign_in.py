@@ -56,6 +56,7 @@ ONLY_POSTED = {
     "onboarding-link",
     "check-beneficiary",
     "create-webhook",
+    "register-platform-webhook",
     "test-webhook",
     "enable-webhook",
     "disable-webhook",
