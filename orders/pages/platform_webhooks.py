@@ -16,9 +16,7 @@ class PlatformEndpointForm(forms.Form):
 
     agent = forms.ChoiceField(help_text="The name of the agent's API key.")
     format_name = forms.ChoiceField(label="Protocol")
-    url = forms.CharField(
-        label="Platform's address", max_length=MAX_URL_LENGTH, widget=forms.URLInput
-    )
+    url = forms.CharField(label="Platform URL", max_length=MAX_URL_LENGTH, widget=forms.URLInput)
     secret = forms.CharField(
         label="Shared secret",
         widget=forms.PasswordInput(attrs={"autocomplete": "new-password"}),

@@ -24,7 +24,7 @@ def test_registers_a_platform_and_sees_its_order(acme, manager, monkeypatch):
     add_product(acme)
     with receiver() as platform:
         manager.follow("Webhooks")
-        manager.fill("Platform's address", platform.url)
+        manager.fill("Platform URL", platform.url)
         manager.fill("Shared secret", "short")
         manager.press("Save")
         manager.see("Must be 16 to 500 printable characters")
