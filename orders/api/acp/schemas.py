@@ -15,6 +15,7 @@ from django.utils.dateparse import parse_datetime
 from orders.api.acp.shapes import Array, Object, Shape, Value, choice, is_integer, text
 from orders.base.emails import validate_email
 
+MAX_EMAIL_LENGTH = 254
 RFC_3339 = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)", re.ASCII)
 
 
@@ -30,7 +31,7 @@ def _is_timestamp(value: Any) -> bool:
 
 
 def _is_email(value: Any) -> bool:
-    if not isinstance(value, str):
+    if not isinstance(value, str) or len(value) > MAX_EMAIL_LENGTH:
         return False
     try:
         validate_email(value)
