@@ -80,7 +80,7 @@ def webhooks_of(events: Iterable[OutboxEvent]) -> defaultdict[str, list[WebhookD
     """Return the deliveries of events to the merchant's endpoints, by the event's id."""
     found: defaultdict[str, list[WebhookDelivery]] = defaultdict(list)
     deliveries = WebhookDelivery.objects.filter(
-        event__event_id__in=[event.event_id for event in events]
+        event__event_id__in=[event.event_id for event in events], order_id=""
     )
     for delivery in deliveries.select_related("endpoint", "event").prefetch_related("log"):
         found[delivery.event.event_id].append(delivery)

@@ -12,6 +12,7 @@ from django.urls import NoReverseMatch, reverse
 from django.utils.safestring import SafeString
 from django.views.decorators.http import require_safe
 
+from idempotency.models import IdempotencyRecord
 from orders.base.id_formats import LONGEST
 from orders.core.purchase_signs import Sign
 from orders.core.purchase_states import PurchaseState
@@ -112,8 +113,14 @@ def _others(result: SearchResult) -> dict[str, str]:
     named = result.named
     rows: list[Model] = [*result.merchants, *named.keys, *named.operations]
     rows += [*named.movements, *named.others]
-    addresses = {f"{_kind(row)} {row}": _office_address(row) for row in rows}
+    addresses = {f"{_kind(row)} {_name(row)}": _office_address(row) for row in rows}
     return {words: address for words, address in addresses.items() if address}
+
+
+def _name(row: Model) -> str:
+    if isinstance(row, IdempotencyRecord) and row.sent_key:
+        return f"{row.sent_key} ({row.platform}), stored as {row}"
+    return str(row)
 
 
 def _kind(row: Model) -> str:

@@ -10,7 +10,6 @@ from django.test import Client
 from django.utils import timezone
 
 from audit.masking import mask
-from orders.api.protocols.completion import OutcomeUnknown
 from orders.core.buyer_links import buyer_url, read_link
 from orders.core.purchase_signs import Sign
 from orders.core.purchase_states import UTC
@@ -19,9 +18,8 @@ from orders.purchases.buyer_status import buyer_status, order_status
 from orders.purchases.purchase_conditions import ORDER_SIGNS
 from tests.orders.core.test_purchase_states import PAID
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
-from tests.protocol_calls import Caller
+from tests.protocols.acp import Acp
 from tests.restores import lose_checkout, lose_purchase
-from tests.shop import new_key
 from tests.stores import add_product
 
 CHALLENGED = "pm_card_threeDSecure2Required"
@@ -31,7 +29,7 @@ CONFIRMING = "<h1>Payment being confirmed</h1>"
 @pytest.fixture
 def ada(acme):
     add_product(acme)
-    return Caller(acme)
+    return Acp(acme, acme.another_key("agent", "ada"))
 
 
 def visit(checkout_id, actor="agent:ada"):
@@ -40,8 +38,8 @@ def visit(checkout_id, actor="agent:ada"):
 
 class TestLink:
     def test_is_private(self, ada):
-        session = ada.create()
-        path = urlsplit(session["url"]).path
+        session = ada.complete(ada.open()).json()
+        path = urlsplit(session["order"]["permalink_url"]).path
 
         response = Client().get(path)
 
@@ -67,19 +65,19 @@ class TestPage:
     def test_follows_a_purchase_for_its_own_buyer_only(self, acme, ada):
         Merchant.objects.filter(id=acme.id).update(name="<b>Acme", support_email="help@acme.test")
         AgentSettings.objects.create(merchant_id=acme.id, links={"terms": "https://acme.test/t"})
-        checkout = ada.create(discount_codes=["NOPE"])["id"]
+        checkout = ada.open(discounts={"codes": ["NOPE"]})
         page = visit(checkout).text
         for text in ("Not paid yet", "2 × The mug", "NOPE", "&lt;b&gt;Acme", "help@acme.test"):
             assert text in page
         assert 'href="https://acme.test/t"' in page
 
-        ada.complete(checkout, new_key(), "pm_card_chargeDeclinedStolenCard")
+        ada.complete(checkout, "pm_card_chargeDeclinedStolenCard")
         page = visit(checkout).text
         assert "Your card was declined. No money was taken." in page
         assert "stolen" not in page.lower()
         assert "declined" not in visit(checkout, "agent:bob").text
 
-        order_id = ada.complete(checkout, new_key())["order_id"]
+        order_id = ada.complete(checkout).json()["order"]["id"]
         acme.ask(order_id, "ship", {"carrier": "DHL", "tracking_number": "JD0146"})
         acme.ask(order_id, "refund", {"amount": 500})
         page, others = visit(checkout).text, visit(checkout, "agent:bob").text
@@ -88,19 +86,17 @@ class TestPage:
         assert "Checkout completed" in others
 
     def test_offers_authentication_to_the_payer_only(self, ada):
-        checkout = ada.create()["id"]
-        with pytest.raises(OutcomeUnknown):
-            ada.complete(checkout, new_key(), CHALLENGED)
+        checkout = ada.open()
+        ada.complete(checkout, CHALLENGED)
 
         assert f"/pay/{checkout}_secret_" in visit(checkout).text
         others = visit(checkout, "agent:bob").text
         assert (CONFIRMING in others, "/pay/" in others) == (True, False)
 
     def test_refreshes_while_the_outcome_is_unknown(self, acme, stripe, ada):
-        checkout = ada.create()["id"]
+        checkout = ada.open()
         stripe.fault("drop_after", account=acme.account, method="POST")
-        with pytest.raises(OutcomeUnknown):
-            ada.complete(checkout, new_key())
+        ada.complete(checkout)
 
         response = visit(checkout)
 
@@ -108,10 +104,10 @@ class TestPage:
         assert "Do not pay again." in response.text
 
     def test_says_that_a_declined_checkout_has_ended(self, acme, ada):
-        session = ada.create()
-        ada.complete(session["id"], new_key(), "pm_card_chargeDeclined")
+        session = ada.create().json()
+        ada.complete(session["id"], "pm_card_chargeDeclined")
         checkout = CheckoutSession.objects.get(id=session["id"])
-        link = read_link(session["url"].rpartition("/")[2])
+        link = read_link(buyer_url(checkout.id, actor="agent:ada", base_url="").rpartition("/")[2])
 
         later = buyer_status(checkout, link, now=checkout.expires_at + timedelta(seconds=1))
         acme.call("POST", f"/checkout/{checkout.id}/cancel", role="merchant")
@@ -120,8 +116,8 @@ class TestPage:
         assert "<h1>Checkout cancelled</h1>" in visit(checkout.id).text
 
     def test_never_denies_a_payment_after_a_restore(self, acme, ada):
-        checkout = ada.create()["id"]
-        ada.complete(checkout, new_key())
+        checkout = ada.open()
+        ada.complete(checkout)
         lose_purchase(checkout)
         merchant = Merchant.objects.filter(id=acme.id)
         merchant.update(restored_since=timezone.now(), closed_at=timezone.now())

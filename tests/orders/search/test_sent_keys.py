@@ -1,21 +1,23 @@
 """A purchase through an agent protocol is found by the key as the agent sent it."""
 
-from dataclasses import replace
-
 import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from idempotency import arrivals
 from idempotency.models import IdempotencyRecord
 from orders.anomalies.anomalies import anomalies
-from orders.core.checkout_rules import CheckoutAlreadyCompleted
+from orders.base.inline import planned_for_a_page
+from orders.core.sent_keys import uses_of
 from orders.models import Order
 from orders.purchases.request_status import what_happened
 from orders.reports.purchase_evidence import purchase_evidence
 from orders.search.search import search
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import member_of, staff_of
-from tests.protocol_calls import Caller
+from tests.protocols.acp import Acp
+from tests.protocols.mcp import Mcp
 from tests.restores import lose_purchase
 from tests.shop import new_key
 from tests.stores import add_product
@@ -26,7 +28,7 @@ DECLINED = "pm_card_chargeDeclined"
 @pytest.fixture
 def ada(acme):
     add_product(acme)
-    return Caller(acme)
+    return Acp(acme, acme.another_key("agent", "ada"))
 
 
 def look_up(shop, key, **how):
@@ -40,14 +42,14 @@ def found(key, shop=None):
 class TestSentKey:
     def test_finds_the_purchase_for_its_merchant_and_its_agent_only(self, acme, rival, ada):
         key = new_key()
-        checkout = ada.create(key)["id"]
-        order_id = ada.complete(checkout, key)["order_id"]
-        ada.complete(checkout, key)
+        checkout = ada.open(key=key)
+        order_id = ada.complete(checkout, key=key).json()["order"]["id"]
+        ada.complete(checkout, key=key)
 
         document = look_up(acme, key, token=acme.another_key("agent", "ada")).json()
 
         assert (document["order_id"], document["sent_key"]) == (order_id, key)
-        assert [each["platform"] for each in document["arrivals"]] == [ada.platform] * 2
+        assert [each["platform"] for each in document["arrivals"]] == ["ACP"] * 2
         assert [each["route"] for each in document["other_requests"]] == ["create_checkout"]
         assert look_up(acme, key, token=acme.another_key("agent", "bob")).status == 404
         assert look_up(rival, key, role="merchant").status == 404
@@ -59,13 +61,13 @@ class TestSentKey:
         attempt = acme.get(f"/checkout/{checkout}").json()["complete_attempts"][0]
         evidence = purchase_evidence(Order.objects.get(id=order_id), now=timezone.now())
         for request in (attempt, evidence["requests"][0]):
-            assert (request["sent_key"], request["platform"]) == (key, ada.platform)
+            assert (request["sent_key"], request["platform"]) == (key, "ACP")
         assert anomalies(acme.id, now=timezone.now(), anew=True) == []
 
     def test_reports_the_payment_among_newer_requests_that_moved_nothing(self, acme, ada):
-        key, bob = new_key(), replace(ada, name="bob")
-        order_id = ada.complete(ada.create()["id"], key)["order_id"]
-        bob.complete(bob.create(key)["id"], key, DECLINED)
+        key, bob = new_key(), Acp(acme, acme.another_key("agent", "bob"))
+        order_id = ada.complete(ada.open(), key=key).json()["order"]["id"]
+        bob.complete(bob.open(key=key), DECLINED, key=key)
         assert acme.complete(acme.checkout(), key, DECLINED).status == 402
 
         status = what_happened(key, merchant_id=acme.id)
@@ -76,10 +78,9 @@ class TestSentKey:
         assert len(found(key, acme)) == 3
 
     def test_finds_the_checkout_of_a_rejected_request(self, acme, ada):
-        checkout, key = ada.create()["id"], "clé 2"
-        ada.complete(checkout, new_key())
-        with pytest.raises(CheckoutAlreadyCompleted):
-            ada.complete(checkout, key)
+        checkout, key = ada.open(), new_key()
+        ada.complete(checkout)
+        assert ada.complete(checkout, key=key).status == 409
 
         detail = look_up(acme, key, role="merchant").json()["detail"]
 
@@ -88,10 +89,23 @@ class TestSentKey:
         assert found(key, acme) == [checkout]
         assert what_happened(key, merchant_id=acme.id).verdict == "once"
 
+    def test_finds_the_order_by_a_key_that_a_retry_invented(self, acme, ada):
+        mcp, first, second = Mcp(acme), new_key(), new_key()
+        checkout = mcp.create()
+        order_id = mcp.complete(checkout, first)["order_id"]
+        mcp.complete(checkout, second)
+
+        for key in (first, second):
+            document = look_up(acme, key).json()
+            assert (document["order_id"], document["platform"]) == (order_id, "MCP test-client")
+            assert found(key) == [checkout]
+            assert [order["order_id"] for order in acme.orders(idempotency_key=key)] == [order_id]
+        assert anomalies(acme.id, now=timezone.now(), anew=True) == []
+
     def test_does_not_deny_a_payment_that_a_restore_lost(self, acme, ada):
         key, other_key = new_key(), new_key()
-        checkout = ada.create(key)["id"]
-        ada.complete(checkout, key)
+        checkout = ada.open(key=key)
+        ada.complete(checkout, key=key)
         lose_purchase(checkout)
         reconciled(acme)
 
@@ -99,25 +113,36 @@ class TestSentKey:
         assert "were lost" in look_up(acme, other_key, role="merchant").json()["detail"]
         assert what_happened(key, merchant_id=acme.id).verdict not in ("no_money", "not_at_all")
 
+    def test_is_looked_up_by_its_indexes_whatever_the_value(self):
+        with CaptureQueriesContext(connection) as queries:
+            uses_of("any", merchants=None)
+        [query] = queries
+        with planned_for_a_page(), connection.cursor() as cursor:
+            cursor.execute(f"EXPLAIN (GENERIC_PLAN) {query['sql']}".replace("'any'", "$1"))
+            plan = str(cursor.fetchall())
+
+        assert "records_by_sent_key" in plan
+        assert "arrivals_by_sent_key" in plan
+
 
 class TestPages:
     def test_show_the_key_and_the_platform(self, acme, ada):
         opening, declined, paying = new_key(), new_key(), new_key()
-        checkout = ada.create(opening)["id"]
-        ada.complete(checkout, declined, DECLINED)
-        ada.complete(checkout, paying)
+        checkout = ada.open(key=opening)
+        ada.complete(checkout, DECLINED, key=declined)
+        ada.complete(checkout, key=paying)
         arrivals.flush_and_wait()
         staff, record = staff_of("support"), IdempotencyRecord.objects.get(sent_key=paying)
         keys = "/admin/idempotency/idempotencyrecord/"
 
         page = member_of(acme, "viewer").see(f"/orders/what-happened?q={opening}")
 
-        assert f"<dt>Platform</dt><dd>{ada.platform}</dd>" in page
+        assert "<dt>Platform</dt><dd>ACP</dd>" in page
         assert all(key in page for key in (opening, declined, paying))
         assert record.key not in page
         for path in (f"{keys}{record.id}/", f"/admin/orders/operation/{record.operation_id}/"):
             page = staff.see(path)
-            assert (paying in page, ada.platform in page) == (True, True)
+            assert (paying in page, "ACP" in page) == (True, True)
         assert f"{keys}{record.id}/" in staff.see(f"{keys}?key={paying}")
         assert ":response" not in staff.see(f"{keys}?merchant={acme.id}")
         trail = staff.see(f"/admin/audit/mutationattempt/?idempotency_key={paying}")
