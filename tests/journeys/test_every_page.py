@@ -130,6 +130,9 @@ class TestEveryPage:
         someone.go("/orders/keys")
         someone.page.get_by_role("link", name="Revoke").first.click()
         stop("key-revoke")
+        someone.go("/orders/keys")
+        someone.page.get_by_role("link", name="signing for").first.click()
+        stop("key-signing")
 
     def test_of_a_viewer_of_an_empty_shop_can_be_used_by_everybody(
         self, shop: Shop, seen: tuple[Visitor, Stop]
