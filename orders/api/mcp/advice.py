@@ -17,8 +17,9 @@ PENDING = (
     " charges twice. Do not create another checkout or pay another way."
 )
 NEEDS_REVIEW = (
-    "The buyer may have paid. Do not create another checkout or pay another way. Tell the buyer"
-    " that the merchant must review the payment, and call get_checkout later."
+    "The buyer may have paid. Do not create another checkout or pay another way. If you first"
+    " called complete_checkout with another idempotency_key, repeat that call unchanged. Otherwise,"
+    " tell the buyer that the merchant must review the payment, and call get_checkout later."
 )
 NEEDS_BUYER = (
     "The buyer must approve this payment. Give them `action_url` to open in a browser. Afterwards,"
