@@ -14,14 +14,12 @@ from django.db import OperationalError
 
 from idempotency.models import IdempotencyRecord
 from orders.api import cart_inputs, inputs
-from orders.api.mcp import advice, schemas
+from orders.api.mcp import schemas
 from orders.api.mcp.tools import TOOLS
 from orders.models import ApiKey, CheckoutSession, Product
 from orders.payments import keyless
 from tests.mandates import new_mandate
-from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.protocols.mcp import Mcp
-from tests.restores import lose_purchase
 from tests.shop import new_key
 from tests.stores import add_product, change_cart, items
 from tests.threads import at_once
@@ -246,17 +244,6 @@ class TestRetries:
         assert checkout in refused["error"]["message"]
         assert model.status("key")["checkout_id"] == checkout
         assert model.complete(again["id"], "another key")["status"] == "completed"
-
-    def test_do_not_pay_again_after_a_database_restore(self, model, charges):
-        checkout = model.create()
-        order_id = model.complete(checkout, "a")["order_id"]
-        lose_purchase(checkout)
-        reconciled(model.shop)
-
-        held = model.complete(checkout, "b")
-
-        assert (held["status"], held["next_step"]) == ("pending", advice.NEEDS_REVIEW)
-        assert (model.complete(checkout, "a")["order_id"], charges()) == (order_id, 1)
 
     @pytest.mark.parametrize("failing", ["tools.principal_of", "completion.complete_once"])
     def test_during_a_database_outage_are_pending(self, model, monkeypatch, failing):

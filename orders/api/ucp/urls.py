@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from django.urls import path, re_path
 
-from orders.api.ucp import views
+from orders.api.mcp.transport import serve
+from orders.api.ucp import tools, views
 
 urlpatterns = [
     path(".well-known/ucp", views.profile),
@@ -14,5 +15,6 @@ urlpatterns = [
     path("ucp/checkout-sessions/<checkout_id>/complete", views.complete),
     path("ucp/checkout-sessions/<checkout_id>/cancel", views.cancel),
     path("ucp/orders/<order_id>", views.order),
+    re_path(r"^ucp/mcp(?P<subpath>/.*)?$", serve, {"server": tools.SERVER}),
     re_path(r"^ucp(?:/|$)", views.not_found),
 ]

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from orders.api.mcp.advice import NEEDS_REVIEW
 from orders.models import CheckoutSession, OrphanCharge
 from orders.purchases.request_status import what_happened
 from orders.purchases.verdicts import Verdict, checkout_verdict
@@ -14,6 +15,7 @@ from tests.orders.api.intents import charge_at
 from tests.orders.api.late_money import let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of
+from tests.protocols.mcp import Mcp
 from tests.restores import bought, lose_purchase, lose_refunds
 from tests.shop import Shop, new_key, open_shop
 
@@ -197,3 +199,17 @@ class TestAKeyOfOursWhoseLostChargeAPersonHasGivenUp:
             200,
             f"sarvex:checkout:{checkout}:2",
         )
+
+
+class TestAnMcpRetry:
+    def test_waits_under_a_new_key_and_gets_the_order_under_the_first(self, acme, stripe):
+        model, checkout = Mcp(acme), acme.checkout()
+        order_id = model.complete(checkout, "first")["order_id"]
+        lose_purchase(checkout)
+        reconciled(acme)
+
+        held = model.complete(checkout, "second")
+
+        assert (held["status"], held["next_step"]) == ("pending", NEEDS_REVIEW)
+        assert model.complete(checkout, "first")["order_id"] == order_id
+        assert len(stripe.requests(account=acme.account, method="POST")) == 1
