@@ -20,6 +20,8 @@ from orders.models.secrets import decrypt
 # The only event type of a platform's endpoint. No event has it, so a release that knows nothing
 # of platforms queues nothing for that endpoint.
 PLATFORM_ORDERS = "platform.orders"
+# A merchant is warned when these stop, but not about the endpoints that platforms subscribed.
+SET_UP_BY_MERCHANT = Q(platform="") | ~Q(shared_secret_sealed="")
 
 
 def new_endpoint_id() -> str:
@@ -126,12 +128,16 @@ class WebhookEndpoint(models.Model):
     def disabled_by_failures(cls) -> models.QuerySet[WebhookEndpoint]:
         """Return the endpoints that nobody wanted to be disabled."""
         reasons = [cls.DisabledReason.GONE, cls.DisabledReason.FAILING]
-        return cls.objects.filter(disabled_reason__in=reasons, deleted_at=None)
+        return cls.objects.filter(SET_UP_BY_MERCHANT, disabled_reason__in=reasons, deleted_at=None)
 
     @property
     def is_open(self) -> bool:
         """Whether anything is sent to it."""
         return self.disabled_at is None and self.deleted_at is None
+
+    @property
+    def is_set_up_by_merchant(self) -> bool:
+        return not self.platform or bool(self.shared_secret_sealed)
 
     def secrets_at(self, now: datetime) -> list[str]:
         """Return the secrets that sign, newest first; raises `SecretUnreadable`."""

@@ -11,6 +11,7 @@ from django.template.loader import render_to_string
 from django.urls import reverse
 
 from orders.models import Member, Merchant, WebhookEndpoint
+from orders.models.webhooks import SET_UP_BY_MERCHANT
 from orders.pages.setup.notices import notices_context
 from orders.people.menu import Menu, MenuItem
 from orders.people.spending.approvals import pending
@@ -79,7 +80,9 @@ def _menu(approvals: int) -> Menu:
 
 def _stopped_webhooks(merchant: Merchant) -> QuerySet[WebhookEndpoint]:
     """Return the endpoints that nobody of the merchant's has disabled, and that get nothing."""
-    endpoints = merchant.webhook_endpoints.filter(deleted_at=None, disabled_at__isnull=False)
+    endpoints = merchant.webhook_endpoints.filter(
+        SET_UP_BY_MERCHANT, deleted_at=None, disabled_at__isnull=False
+    )
     return endpoints.exclude(disabled_reason=WebhookEndpoint.DisabledReason.MERCHANT).order_by("id")
 
 

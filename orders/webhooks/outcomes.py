@@ -107,7 +107,8 @@ def _note_failure(
             facts=facts,
             merchant_id=endpoint.merchant_id,
         )
-        write([line, *webhook_disabled(endpoint, by=ACTOR)])
+        mails = webhook_disabled(endpoint, by=ACTOR) if endpoint.is_set_up_by_merchant else []
+        write([line, *mails])
         log.error("webhook_endpoint_disabled", merchant=endpoint.merchant_id, **facts)
     endpoint.save(update_fields=["failing_since", "rests_until", "disabled_at", "disabled_reason"])
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from typing import Any
 
 from django.db.models import Exists, OuterRef, QuerySet, Subquery
 
@@ -54,7 +55,7 @@ def events_for_platform(
     return about_orders.filter(Exists(own_order))
 
 
-def _with_platform() -> QuerySet[Order]:
+def _with_platform() -> QuerySet[Any]:
     """Return orders with the platform label of the request that completed their checkout."""
     completion = IdempotencyRecord.objects.filter(
         merchant=OuterRef("merchant_id"),
