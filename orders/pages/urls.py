@@ -19,6 +19,7 @@ from orders.pages import (
     webhook_steps,
     webhooks,
 )
+from orders.pages.agents.urls import AGENTS
 from orders.pages.evidence import evidence
 from orders.pages.invitation import invitation_page
 from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
@@ -90,6 +91,7 @@ BENEFICIARY = "spending/beneficiaries/<ben-id:beneficiary_id>"
 urlpatterns = [
     *shared_paths(for_viewers),
     *(path(route, for_viewers(view), name=name) for route, name, view in STORE),
+    *AGENTS,
     path("sign-in", SignIn.as_view(), name="sign-in"),
     path("sign-in/code", ShowCode.as_view(), name="second-step"),
     path("second-factor", SetUpSecondFactor.as_view(), name="second-factor"),

@@ -26,10 +26,12 @@ from orders.models import (
     Member,
     Merchant,
     Order,
+    Platform,
     WebhookDelivery,
     WebhookEndpoint,
 )
 from orders.pages import urls
+from orders.pages.agents.urls import AGENTS
 from orders.pages.store.urls import STORE
 from orders.people.sign_in.hashing import PRIORITY
 from orders.people.spending.urls import SPENDING
@@ -74,6 +76,7 @@ MANAGERS = (ONLY_POSTED - {"export"}) | {
     "confirm-repeat",
     "receipt",
     "paid-another-way",
+    *(route.name for route in AGENTS),
     "connect-provider",
     "connect-store",
     "change-role",
@@ -108,6 +111,9 @@ def addresses(shop: Shop, order_id: str) -> dict[str, str]:
         "<int:public_key_id>": str(_public_key(shop).id),
         "<int:member_id>": str(
             Member.objects.get(user__username=member_of(shop, "viewer").username).id
+        ),
+        "<int:platform_id>": str(
+            Platform.objects.get_or_create(merchant_id=shop.id, name="a")[0].id
         ),
         "<slug:handler>": "stripe",
         "<slug:kind>": "woocommerce",
@@ -213,7 +219,8 @@ class TestEveryPage:
         for name, address in addresses(acme, order_id).items():
             response = stranger.post(address) if name in ONLY_POSTED else stranger.get(address)
             if re.search(
-                "<(order|purchase|checkout|endpoint|delivery)-id|<key|:member_id", pattern_of(name)
+                "<(order|purchase|checkout|endpoint|delivery)-id|<key|:(member|platform)_id",
+                pattern_of(name),
             ):
                 assert response.status_code == 404, name
         asked: dict[str, Callable[[str], Any]] = {

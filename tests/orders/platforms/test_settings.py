@@ -10,6 +10,8 @@ from orders.api.authentication import principal_of
 from orders.api.protocols import caches, platforms
 from orders.api.protocols.shops import merchant_of_host, shop_of
 from orders.models import Platform
+from sarvex.dev import demo
+from sarvex.dev.demo_agents import seed_agent_settings
 from tests.orders.platforms.commands import audited, run
 from tests.shop import open_shop
 
@@ -94,6 +96,17 @@ class TestPublicSettings:
                 run("set_agent_settings", acme.id, option)
             assert secret not in str(error.value)
         assert run("set_agent_settings", acme.id) == "hosts: none\n"
+
+    def test_of_the_demo_are_seeded_once(self, alone, stripe):
+        options = ("--name=Demo", "--currency=usd", "--stripe-secret-key=sk_test_demo")
+        run("create_merchant", demo.MERCHANT, *options, "--skip-key-check")
+
+        seed_agent_settings(simulates_stripe=True)
+        run("set_agent_settings", demo.MERCHANT, "--returns=")
+        seed_agent_settings(simulates_stripe=True)
+
+        assert set(shop_of(demo.MERCHANT).links) == {"terms", "privacy"}
+        assert shop_of(demo.MERCHANT).handlers["stripe"].publishable_key == "pk_test_demo"
 
 
 class TestPlatform:

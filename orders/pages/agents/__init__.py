@@ -1,0 +1,1 @@
+"""The page where a manager sets up selling through agent protocols."""

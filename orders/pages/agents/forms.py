@@ -1,0 +1,61 @@
+"""Forms for platforms and public settings. `orders.platforms` validates the values."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+
+from orders.models import Platform
+from orders.people.forms.step_forms import StepForm
+from orders.platforms.registration import ANONYMOUS_WARNING
+
+VERBATIM = {"autocomplete": "off", "autocapitalize": "off", "spellcheck": "false"}
+
+
+def text_field(label: str, help_text: str = "", *, required: bool = False) -> forms.CharField:
+    widget = forms.TextInput(VERBATIM)
+    return forms.CharField(label=label, help_text=help_text, required=required, widget=widget)
+
+
+class SettingsForm(StepForm):
+    """Has the fields that its step names."""
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        self.fields |= self.step.fields()
+
+
+class PlatformForm(StepForm):
+    name = text_field("Name", "The name of its agent API key and its mandates.", required=True)
+    profile_url = text_field(
+        "UCP profile URL", "Optional. Exactly as the platform sends it in the UCP-Agent header."
+    )
+    authentication = forms.ChoiceField(
+        label="UCP requests need",
+        choices=Platform.Authentication.choices,
+        help_text="A signature must be made with a key in the platform's profile. MCP and ACP"
+        " requests always need the API key.",
+    )
+    accepts_risk = forms.BooleanField(
+        label="Allow requests without credentials",
+        required=False,
+        help_text=f"Needed only for “No credentials”. {ANONYMOUS_WARNING}",
+    )
+    status = forms.ChoiceField(
+        label="Status",
+        choices=[("enabled", "Enabled"), ("disabled", "Disabled")],
+        help_text="A disabled platform cannot use MCP, UCP or ACP. To also block the REST API,"
+        " revoke its API keys.",
+    )
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        if self.step.platform:
+            del self.fields["name"]
+
+    def clean(self) -> None:
+        values = self.cleaned_data
+        is_open = values.get("authentication") == Platform.Authentication.NONE
+        if is_open and values.get("status") == "enabled" and not values.get("accepts_risk"):
+            self.add_error("accepts_risk", "Select this to confirm, or require credentials.")

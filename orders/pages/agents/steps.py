@@ -1,0 +1,201 @@
+"""Action forms that change platforms, legal links and public payment settings."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.contrib import messages
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.utils import timezone
+
+from idempotency.answers import Answer, Claim
+from idempotency.claims import ClaimedKey
+from orders.core.answers import done
+from orders.errors import Invalid, NotFound
+from orders.handlers.registry import label_of
+from orders.merchants.lookup import find_merchant
+from orders.models import AgentSettings, Merchant, Platform
+from orders.pages.agents.forms import PlatformForm, SettingsForm, text_field
+from orders.payments.keys import Change, respond_once
+from orders.people.forms.claims import earlier_request, is_intent
+from orders.people.forms.steps import Step, serve
+from orders.people.spending.steps import own_merchant
+from orders.people.viewer import Viewer
+from orders.platforms.agent_settings import LINKS, flat_values, set_agent_settings
+from orders.platforms.payment_settings import FIELDS
+from orders.platforms.registration import remove_platform, set_platform
+
+APPLIES = "The change applies within 5 seconds."
+
+
+class AgentsStep(Step[Merchant]):
+    """Acts once, so a form that is sent again cannot undo a later change."""
+
+    section, about, button_words = "settings", "Agent protocols", "Save"
+
+    def __init__(self, viewer: Viewer) -> None:
+        super().__init__(viewer, own_merchant(viewer))
+
+    @property
+    def merchant_id(self) -> str:
+        return self.row.id
+
+    @property
+    def back(self) -> str:
+        return self.viewer.address("agents")
+
+    def write(self, values: dict[str, Any], **context: Any) -> None:
+        """Apply the form's values. `context` has `merchant_id`, `actor` and `now`."""
+        raise NotImplementedError
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        now = timezone.now()
+
+        def change(key: ClaimedKey | None) -> Change:
+            values = {name: value for name, value in form_data.items() if name != "intent"}
+            self.write(values, merchant_id=self.row.id, actor=claim.actor, now=now)
+            return Change(answer=done({}))
+
+        return respond_once(claim, change, now=now)
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"Saved. {APPLIES}"
+
+
+class SettingsStep(AgentsStep):
+    route, permission, form_class = "set_agent_settings", "orders.set_provider", SettingsForm
+
+    def initial(self) -> dict[str, Any]:
+        return flat_values(AgentSettings.of(self.row.id))
+
+    def write(self, values: dict[str, Any], **context: Any) -> None:
+        set_agent_settings(values=values, **context)
+
+
+class SetLinks(SettingsStep):
+    title = "Legal links"
+
+    def sentences(self) -> list[str]:
+        return ["Platforms show these links to buyers before they pay."]
+
+    def fields(self) -> dict[str, forms.Field]:
+        return {name: text_field(f"{label} URL") for name, label in LINKS.items()}
+
+
+class SetPaymentSettings(SettingsStep):
+    def __init__(self, viewer: Viewer, handler: str) -> None:
+        super().__init__(viewer)
+        self.handler = handler
+
+    @property
+    def title(self) -> str:
+        return f"Public {label_of(self.handler)} settings"
+
+    def sentences(self) -> list[str]:
+        return ["Platforms use these values to create payment tokens. Anyone can read them."]
+
+    def fields(self) -> dict[str, forms.Field]:
+        return {
+            f"{self.handler}.{field.name}": text_field(field.label, field.help)
+            for field in FIELDS[self.handler]
+        }
+
+
+class SavePlatform(AgentsStep):
+    """`platform` is None when one is being added."""
+
+    route, permission, form_class = "set_platform", "orders.change_apikey", PlatformForm
+    template = "pages/platform_form.html"
+
+    def __init__(self, viewer: Viewer, platform: Platform | None) -> None:
+        super().__init__(viewer)
+        self.platform = platform
+
+    @property
+    def title(self) -> str:
+        return f"Edit {self.platform}" if self.platform else "Add a platform"
+
+    def initial(self) -> dict[str, Any]:
+        platform = self.platform or Platform()
+        return {
+            "profile_url": platform.profile_url,
+            "authentication": platform.authentication,
+            "accepts_risk": platform.accepts_anonymous and platform.is_enabled,
+            "status": "enabled" if platform.is_enabled else "disabled",
+        }
+
+    def write(self, values: dict[str, Any], **context: Any) -> None:
+        name = self.platform.name if self.platform else values["name"]
+        platforms = find_merchant(self.row.id, lock=True).platforms
+        if not self.platform and platforms.filter(name=name).exists():
+            message = "A platform with this name already exists."
+            raise Invalid(message, errors={"name": [message]})
+        changes = values | {"is_enabled": values["status"] == "enabled"}
+        set_platform(name=name, changes=changes, **context)
+
+
+class RemovePlatform(AgentsStep):
+    route, permission = "remove_platform", "orders.change_apikey"
+    button_words, is_grave = "Remove the platform", True
+
+    def __init__(self, viewer: Viewer, platform: Platform) -> None:
+        super().__init__(viewer)
+        self.platform = platform
+
+    @property
+    def title(self) -> str:
+        return f"Remove {self.platform}"
+
+    def sentences(self) -> list[str]:
+        return ["It then needs an API key for every request. Its keys, mandates and orders remain."]
+
+    def notice(self) -> str:
+        if self.platform.is_enabled:
+            return ""
+        return "This platform is disabled. If you remove it, its API keys work again."
+
+    def write(self, values: dict[str, Any], **context: Any) -> None:
+        remove_platform(name=self.platform.name, **context)
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"The platform is removed. {APPLIES}"
+
+
+def links(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    return serve(request, SetLinks(viewer))
+
+
+def payment_settings(request: HttpRequest, viewer: Viewer, handler: str) -> HttpResponse:
+    if handler not in FIELDS:
+        raise NotFound("No such payment provider.")
+    return serve(request, SetPaymentSettings(viewer, handler))
+
+
+def add_platform(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    return serve(request, SavePlatform(viewer, None))
+
+
+def edit_platform(request: HttpRequest, viewer: Viewer, platform_id: int) -> HttpResponse:
+    return serve(request, SavePlatform(viewer, _find(viewer, platform_id)))
+
+
+def delete_platform(request: HttpRequest, viewer: Viewer, platform_id: int) -> HttpResponse:
+    try:
+        platform = _find(viewer, platform_id)
+    except NotFound:
+        # A double click or the Back button returns to the form of a platform that is gone.
+        intent = request.POST.get("intent") or request.GET.get("intent", "")
+        if not (is_intent(intent) and earlier_request(viewer, own_merchant(viewer).id, intent)):
+            raise
+        messages.info(request, "The platform is removed.")
+        return redirect(viewer.address("agents"))
+    return serve(request, RemovePlatform(viewer, platform))
+
+
+def _find(viewer: Viewer, platform_id: int) -> Platform:
+    platform = own_merchant(viewer).platforms.filter(id=platform_id).first()
+    if platform is None:
+        raise NotFound("No such platform.")
+    return platform

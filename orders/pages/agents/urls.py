@@ -1,0 +1,22 @@
+"""Routes of the agent protocols page."""
+
+from __future__ import annotations
+
+from django.urls import path
+
+from orders.pages.agents import steps
+from orders.pages.agents.overview import overview
+from orders.pages.members import for_viewers
+
+PLATFORM = "agents/platforms/<int:platform_id>"
+
+AGENTS = [
+    path("agents", overview, name="agents"),
+    path("agents/links", for_viewers(steps.links), name="agent-links"),
+    path(
+        "agents/providers/<slug:handler>", for_viewers(steps.payment_settings), name="agent-payment"
+    ),
+    path("agents/platforms/new", for_viewers(steps.add_platform), name="add-platform"),
+    path(PLATFORM, for_viewers(steps.edit_platform), name="edit-platform"),
+    path(f"{PLATFORM}/remove", for_viewers(steps.delete_platform), name="remove-platform"),
+]
