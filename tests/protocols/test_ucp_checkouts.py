@@ -1,6 +1,7 @@
 """UCP's checkout, fulfilment and discounts over REST."""
 
 import json
+from datetime import datetime, timedelta
 
 import pytest
 from django.db import OperationalError
@@ -9,6 +10,7 @@ from orders.api.ucp import addresses
 from orders.models import CheckoutSession, Operation, Product
 from tests.mandates import new_mandate
 from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, stock_shop
+from tests.shop import open_shop
 from tests.stores import open_cart
 
 METHOD = "$.fulfillment.methods[0]"
@@ -72,6 +74,13 @@ def test_a_purchase_with_google_pay(acme, stripe):
     assert charges(acme) == 1
 
 
+def test_google_pay_through_adyen(stripe):
+    shop = open_shop("acme", handlers=("adyen",))
+    stock_shop(shop, ships=False)
+    ucp, token = Ucp.of(shop), shop.token(amount=3000, method="google_pay")
+    assert ucp.complete(ucp.open(), token, handler="gpay").json()["status"] == "completed"
+
+
 def test_an_update_replaces_everything_and_lines_keep_their_ids(ucp):
     body = cart(address=ADDRESS, codes=["FIVE"], MUG=1, **{"TEE-M": 1})
     checkout_id = ucp.open(body | {"buyer": {"email": "ada@example.com"}})
@@ -116,6 +125,9 @@ def test_keys_are_per_operation_and_compare_bytes(ucp):
     raw = json.dumps(cart()).encode()
     first, again = ucp.create(raw, key="k"), ucp.create(raw, key="k")
     assert (again.status, again.content) == (201, first.content)
+    created_at = CheckoutSession.objects.get(id=first.json()["id"]).created_at
+    kept_for = datetime.fromisoformat(first.headers["Idempotency-Expires"]) - created_at
+    assert round(kept_for / timedelta(hours=1)) == 48
     respaced = ucp.create(raw + b" ", key="k")
     assert (respaced.status, respaced.json()["code"]) == (409, "idempotency_key_reused")
 

@@ -6,6 +6,8 @@ from contextlib import suppress
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from django.db import connection
+
 from orders.api.capacity import slow_request
 from orders.api.protocols.sessions import Session, Status
 from orders.api.ucp import addresses
@@ -135,12 +137,14 @@ def estimate_options(
     checkout's, so no protocol can complete a checkout that needs an address with it.
     """
     changes = fields | {"shipping_address": {"line1": "", **address}, "shipping_option": ""}
-    storefront = storefront_for(Merchant.objects.get(id=merchant_id))
+    merchant = Merchant.objects.select_related("store").get(id=merchant_id)
     with (
         slow_request(merchant_id),
         suppress(StoreUnavailable, UnknownProducts),
         time_limit(QUOTE_TIMEOUT),
     ):
+        storefront = storefront_for(merchant)
+        connection.close()  # no database connection waits for the store
         quote = storefront.quote(changed_cart(Cart(items=()), changes))
         return [asdict(rate) for rate in quote.shipping_options[:MAX_ESTIMATES]]
     return []
