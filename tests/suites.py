@@ -11,6 +11,7 @@ SYSTEM = (
     "tests/metrics/",
     "tests/orders/api/acp/test_documentation.py",
     "tests/orders/test_sandbox_recipes.py",
+    "tests/protocols/test_ucp_example.py",
     "tests/sarvex/test_pooler.py",
     "tests/upgrades/",
     "tests/wheel/",
