@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from tests.crashes.point_names import LOOK_UP, NEVER_ACCEPTED, NEVER_SENT, POINTS, PREPARE
+from tests.crashes.point_names import LOOK_UP, NEVER_ACCEPTED, NEVER_SENT, POINTS, PREPARE, WORKER
 from tests.crashes.spending.table import SPENDING
 from tests.variants import VARIANTS, Variant
 
@@ -67,13 +67,18 @@ HAND_OFFS = {
     "hand-off expired": ENDING,
     "hand-off paid at expiry": ENDING,
 }
+# Scenario → protocol. No protocol can queue a completion, so no worker submits one.
+PROTOCOLS = {f"protocol: {name}": name for name in ("mcp", "ucp", "ucp over mcp", "acp")}
+UNQUEUED = tuple(point for point in POINTS if point not in WORKER)
 
 
 def _scenarios(variant: Variant) -> dict[str, tuple[str, ...]]:
     scenarios = dict.fromkeys(VERBS, POINTS)
     if variant.prepares:
         scenarios["complete"] += PREPARE
-    return scenarios | HAND_OFFS if variant.handler == "stripe" else scenarios
+    if variant.handler == "stripe":
+        scenarios |= HAND_OFFS | dict.fromkeys(PROTOCOLS, UNQUEUED)
+    return scenarios
 
 
 _ALL = [

@@ -5,10 +5,11 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass
 
-from tests.crashes.cells import HAND_OFFS, Cell
+from tests.crashes.cells import HAND_OFFS, PROTOCOLS, Cell
 from tests.crashes.checks import check
 from tests.crashes.hand_offs import run_hand_off
 from tests.crashes.intentions import begin
+from tests.crashes.protocols import run_protocol_cell
 from tests.crashes.spending.run import run_spending_cell
 from tests.crashes.spending.table import SPENDING
 from tests.crashes.stack import CrashStack
@@ -39,6 +40,9 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
     stack.wait_until_up()
     if cell.verb in SPENDING:
         return Verdict(*run_spending_cell(stack, shop, cell))
+    if cell.verb in PROTOCOLS:
+        began = time.monotonic()
+        return Verdict(run_protocol_cell(stack, shop, cell), time.monotonic() - began)
     wanted = begin("complete" if cell.verb in HAND_OFFS else cell.verb, shop, cell.variant)
     come_to_rest(shop)  # so that whoever dies dies of this
     began = time.monotonic()

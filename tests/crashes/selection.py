@@ -13,7 +13,7 @@ from itertools import cycle
 
 from sarvex.dev.servers import CHECKOUT
 from tests import proof
-from tests.crashes.cells import CELLS, FOLLOW_UPS, Cell
+from tests.crashes.cells import CELLS, FOLLOW_UPS, PROTOCOLS, Cell
 from tests.crashes.point_names import POINTS
 from tests.crashes.spending.table import SPENDING
 
@@ -45,6 +45,12 @@ SPENDING_CELLS = (
     Cell("spending: close on revoke", "worker: provider acted", "nobody"),
     Cell("spending: card payment", "web: approved, not answered", "nobody"),
 )
+PROTOCOL_CELLS = (
+    Cell("protocol: mcp", "web: provider acted", "new key"),
+    Cell("protocol: ucp", "web: answered, not settled", "same key"),
+    Cell("protocol: ucp over mcp", "web: settled, not answered", "same key"),
+    Cell("protocol: acp", "web: accepted, not sent", "same key"),
+)
 SAMPLED = 8
 SMOKE = (
     Cell("complete", "web: accepted, not sent", "nobody"),
@@ -73,6 +79,8 @@ def description() -> str:
 def is_always_run(cell: Cell) -> bool:
     if cell.verb in SPENDING:
         return cell in SPENDING_CELLS
+    if cell.verb in PROTOCOLS:
+        return cell in PROTOCOL_CELLS
     if cell.provider != "stripe":
         return (cell.verb, cell.point, cell.follow_up) in OTHER_PROVIDERS
     always = PURCHASES if cell.verb == "complete" else OTHER_SCENARIOS

@@ -1,0 +1,63 @@
+"""Crash cells for purchases through an agent protocol, retried by that protocol's rules."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+import requests
+
+from orders.models import Order
+from tests.crashes.cells import PROTOCOLS, Cell
+from tests.crashes.checks import check
+from tests.crashes.intentions import AMOUNT, VERBS, Intention
+from tests.crashes.stack import CrashStack
+from tests.crashes.steps import come_to_rest, die, let_time_pass, wait_for
+from tests.protocols.buyers import BUYERS, PAID, PENDING, TOO_LATE, Outcome
+from tests.shop import Shop, new_key
+from tests.stores import add_product
+
+
+@dataclass
+class ProtocolPurchase(Intention):
+    buyer: Any = None
+
+    def send(self, key: str, headers: dict[str, str] | None = None) -> Outcome | None:
+        """Return None if no response came. A 5xx response fails the cell."""
+        if key not in self.tokens:
+            self.tokens[key] = self.shop.token()
+        try:
+            return self.buyer.complete(self.subject, key, self.tokens[key])
+        except requests.RequestException:
+            return None
+
+    def final_outcome(self, key: str) -> Outcome:
+        def attempt() -> Outcome | None:
+            outcome = self.send(key)
+            return None if outcome is None or outcome.meaning == PENDING else outcome
+
+        return wait_for(attempt)
+
+
+def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
+    add_product(shop, price=AMOUNT // 2)
+    buyer = BUYERS[PROTOCOLS[cell.verb]](shop)
+    purchase = ProtocolPurchase(shop, VERBS["complete"], buyer.open(), buyer=buyer)
+    die(stack, purchase, cell)
+    let_time_pass(stack, shop)
+    outcome = None
+    if cell.follow_up != "nobody":
+        key = purchase.key if cell.follow_up == "same key" else new_key("other")
+        outcome = purchase.final_outcome(key)
+        let_time_pass(stack, shop)
+    come_to_rest(shop)
+    stack.wait_until_up()
+    check(purchase, cell, None)
+    if outcome is None:
+        return "nothing" if cell.nothing_was_sent else "done"
+    if outcome.meaning == TOO_LATE:
+        assert cell.follow_up == "new key"
+    else:
+        order_id = Order.objects.get(merchant_id=shop.id).id
+        assert (outcome.meaning, outcome.order_id) == (PAID, order_id)
+    return outcome.meaning
