@@ -131,7 +131,9 @@ class TestPage:
         response = visit(checkout)
         assert (response.status_code, "may have gone through" in response.text) == (503, True)
 
-    @pytest.mark.parametrize("path", [buyer_url("cs_1", actor="a", base_url=""), "/pay/cs_1"])
+    @pytest.mark.parametrize(
+        "path", [buyer_url("cs_1", actor="a", base_url=""), "/pay/cs_1"], ids=["page", "hand-off"]
+    )
     def test_does_not_guess_while_the_database_is_down(self, path):
         def fail(*_):
             raise OperationalError
