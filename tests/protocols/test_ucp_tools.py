@@ -99,11 +99,13 @@ def test_protocol_errors_are_json_rpc_errors_and_begin_nothing(tools):
     shop, checkout = tools.ucp.shop, tools.call("create_checkout", checkout=cart())["id"]
     old = UcpTools(Ucp.of(shop, profile("2020-01-01")))
     stranger = UcpTools(Ucp(shop, tools.ucp.profile_url, api_key="wrong"))
+    operator = UcpTools(Ucp(shop, tools.ucp.profile_url, api_key=shop.keys["operator"]))
     invalid, no_key = (400, -32602, "invalid_request"), (400, -32602, "idempotency_key_missing")
     cases = [
         (tools.send("create_checkout", meta=None), (400, -32001, "invalid_profile_url")),
         (old.send("create_checkout", checkout=cart()), (422, -32001, "version_unsupported")),
         (stranger.send("create_checkout", checkout=cart()), (401, -32000, "unauthenticated")),
+        (operator.send("cancel_checkout", "key", id=checkout), (403, -32000, "forbidden")),
         (tools.send("create_checkout"), invalid),
         (tools.send("create_checkout", checkout={"line_items": 1}), invalid),
         (tools.send("get_order", id=7), invalid),

@@ -11,6 +11,8 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
 
+from django.db import connection
+
 from idempotency.answers import Answer, Claim
 from idempotency.models import IdempotencyRecord
 from orders.api.mcp.advice import AdvisedError
@@ -18,6 +20,12 @@ from orders.core.checkout_rules import CheckoutInProgress
 from orders.payments import keys
 
 State = IdempotencyRecord.State
+
+# Every payment runs this, and the ORM would take longer to compile it than PostgreSQL to run it.
+ATTEMPTS = """
+SELECT key, sent_key, fingerprint, state FROM idempotency_idempotencyrecord
+WHERE merchant = %s AND subject = %s AND route = %s AND actor = %s
+"""
 
 
 def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: datetime) -> Answer:
@@ -44,9 +52,9 @@ def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: dat
 
 def _key_for(claim: Claim) -> str:
     """Return the key of a first attempt or of an exact retry, whose result is final; else ""."""
-    attempts = IdempotencyRecord.objects.filter(
-        merchant=claim.merchant, subject=claim.subject, route=claim.route, actor=claim.actor
-    ).values_list("key", "sent_key", "fingerprint", "state")
+    with connection.cursor() as cursor:
+        cursor.execute(ATTEMPTS, [claim.merchant, claim.subject, claim.route, claim.actor])
+        attempts: list[tuple[str, str, str, str]] = cursor.fetchall()
     for key, sent_key, fingerprint, state in attempts:
         if (sent_key, fingerprint, state) == (claim.sent_key, claim.fingerprint, State.ANSWERED):
             return key

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Any
 
 import orjson
-from django.db import InterfaceError, OperationalError
+from django.db import InterfaceError, OperationalError, connection
 
 from idempotency.answers import Answer, Claim
 from orders.api.capacity import slow_request
@@ -25,7 +25,6 @@ from orders.core import access
 from orders.core.checkout_rules import AmountChanged
 from orders.core.checkouts import checkout_as_seen_by
 from orders.core.documents import order_document
-from orders.currencies import format_amount
 from orders.errors import NotFound, Refusal
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import CheckoutSession
@@ -35,6 +34,11 @@ Status = CheckoutSession.Status
 ACCEPTED = 202
 # After these errors, nothing is known about this call's payment or an earlier call's.
 INCONCLUSIVE = ("service_unavailable", "internal_error", "idempotency_request_in_progress")
+# Plain SQL, because the ORM would add a tenth to the CPU time of a payment.
+TOTAL = """
+SELECT amount_total, status = 'open' AND expires_at > %s, pricing ->> 'updated_by'
+FROM orders_checkoutsession WHERE id = %s AND merchant_id = %s
+"""
 
 
 def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
@@ -74,9 +78,10 @@ def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
         payment = replace(payment, return_url=call.buyer_url(claim.subject))
     total, mandate_id = fields.get("expected_amount_total"), fields.get("mandate", "")
     buyer = fields.get("buyer") or None
-    if total is None or buyer or (principal.requires_mandate and not mandate_id):
+    if total is None:
+        total = _known_total(caller, claim.subject)
+    if buyer or (principal.requires_mandate and not mandate_id):
         checkout = access.checkout(principal, claim.subject)
-        total = _known_total(caller, checkout) if total is None else total
         buyer = buyer and checkout.buyer | buyer
         mandate_id = mandate_id or mandate_for(call, checkout)
 
@@ -96,20 +101,20 @@ def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
     return complete_once(claim, complete, now=caller.now)
 
 
-def _known_total(caller: Caller, checkout: CheckoutSession) -> int:
-    """Return the total that the caller was last shown. Raises `AmountChanged` if it is unknown."""
-    actor = caller.principal.actor
-    updated_by = (checkout.pricing or {}).get("updated_by", actor)
-    if updated_by != actor and checkout.status_at(caller.now) == Status.OPEN:
-        total = format_amount(checkout.amount_total, checkout.currency)
+def _known_total(caller: Caller, checkout_id: str) -> int | None:
+    """Return the total, unless the caller may not have seen it. None if there is no checkout."""
+    with connection.cursor() as cursor:
+        cursor.execute(TOTAL, [caller.now, checkout_id, caller.principal.merchant_id])
+        total, is_open, updated_by = cursor.fetchone() or (None, False, None)
+    if is_open and updated_by not in (None, caller.principal.actor):
         raise advice.AdvisedError(
             AmountChanged.code,
-            f"Someone else updated the checkout, and its total is {total}. Nothing was charged.",
+            "Someone else updated the checkout, so its total may be new. Nothing was charged.",
             "Call get_checkout. If the buyer agrees to it, call complete_checkout with its"
             " `amount_total` as `expected_amount_total`.",
-            amount_total=checkout.amount_total,
+            amount_total=total,
         )
-    return checkout.amount_total
+    return total
 
 
 def _completed(caller: Caller, order: dict[str, Any]) -> dict[str, Any]:

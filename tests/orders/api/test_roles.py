@@ -123,7 +123,6 @@ OPEN_TO_ALL = {
     "onboarding/return",  # a static page
     r"^pay/(?P<link>\w+)(?P<returning>/return)?$",  # the link is the buyer's secret
     r"^buyer(?:/(?P<link>[\s\S]*))?$",  # likewise
-    "^mcp(?P<subpath>/.*)?$",  # each tool checks the role: see tests/protocols
     "healthz",
     "readyz",
     "metrics",  # has a token of its own
@@ -131,6 +130,8 @@ OPEN_TO_ALL = {
     "docs",
     "",  # whatever is not found
 }
+# These check the role themselves: see tests/protocols.
+PROTOCOLS = ("^mcp", "ucp/", "^ucp", "acp/", "^acp", ".well-known/")
 PEOPLE = ("admin/", "orders/", "^orders$", "^admin$")
 
 
@@ -147,7 +148,8 @@ def all_routes() -> set[str]:
                 found.add(route)
         return found
 
-    return {one for one in walk(get_resolver().url_patterns, "") if not one.startswith(PEOPLE)}
+    routes = walk(get_resolver().url_patterns, "")
+    return {route for route in routes if not route.startswith(PEOPLE + PROTOCOLS)}
 
 
 class TestARole:
