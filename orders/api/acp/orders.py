@@ -21,14 +21,13 @@ from orders.stores.quotes import QuotedLine
 def render_order(order: Order, *, base_url: str) -> dict[str, Any]:
     """Return the whole order as it is now."""
     placed = placed_order(order.id, base_url=base_url)
-    lines = zip(placed.line_ids, placed.quote.lines, strict=True)
     document = {
         "type": "order",
         "id": order.id,
         "checkout_session_id": order.checkout_id,
         "permalink_url": placed.permalink_url,
         "status": _status(placed),
-        "line_items": [_line(placed, line_id, line) for line_id, line in lines],
+        "line_items": [_line(placed, line_id, line) for line_id, line in _lines(placed)],
         "fulfillments": _fulfillments(placed),
         "adjustments": [_adjustment(placed, adjustment) for adjustment in placed.adjustments],
         "totals": _totals(placed),
@@ -36,6 +35,15 @@ def render_order(order: Order, *, base_url: str) -> dict[str, Any]:
     if placed.order.merchant_order_id:
         document["order_number"] = placed.order.merchant_order_id
     return document
+
+
+def _lines(placed: PlacedOrder) -> list[tuple[str, QuotedLine]]:
+    """Return the lines with the ids that they had in the session."""
+    return [(f"li_{number}", line) for number, line in enumerate(placed.quote.lines, start=1)]
+
+
+def _references(placed: PlacedOrder) -> list[dict[str, Any]]:
+    return [{"id": line_id, "quantity": line.quantity} for line_id, line in _lines(placed)]
 
 
 def _status(placed: PlacedOrder) -> str:
@@ -70,7 +78,7 @@ def _fulfillments(placed: PlacedOrder) -> list[dict[str, Any]]:
         "id": "ful_1",
         "type": "shipping",
         "status": "canceled" if placed.is_called_off else "pending",
-        "line_items": placed.line_references,
+        "line_items": _references(placed),
     }
     if address:
         fulfillment["destination"] = render_details(address, None)["address"]
@@ -93,12 +101,12 @@ def _adjustment(placed: PlacedOrder, adjustment: Adjustment) -> dict[str, Any]:
         "currency": placed.order.currency,
     }
     if adjustment.type == CANCELLATION:
-        document["line_items"] = placed.line_references
+        document["line_items"] = _references(placed)
     return document
 
 
 def _totals(placed: PlacedOrder) -> list[dict[str, Any]]:
-    quote, rest = placed.quote, placed.unitemised_amount
+    quote = placed.quote
     items_discount = min(sum(line.discount for line in quote.lines), quote.discount_amount)
     refunded = sum(
         adjustment.amount
@@ -112,7 +120,6 @@ def _totals(placed: PlacedOrder) -> list[dict[str, Any]]:
         ("discount", "Discount", quote.discount_amount - items_discount),
         ("fulfillment", "Shipping", quote.shipping_amount),
         ("tax", "Tax", quote.tax_amount),
-        ("fee", "Shipping and tax", rest),
         ("total", "Total", placed.order.amount_total),
         ("amount_refunded", "Refunded", refunded),
     ]

@@ -9,15 +9,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
 from hashlib import sha256
-from typing import Any
 
 from audit.models import MutationAttempt
 from audit.snapshot import one_moment
 from orders.api.protocols.sessions import Session
 from orders.core.buyer_links import buyer_url
-from orders.core.line_items import line_subtotal
 from orders.models import ExternalMovement, Operation, Order
-from orders.stores.quotes import Quote, QuotedLine
+from orders.stores.quotes import Quote
 
 PENDING, COMPLETED, FAILED = "pending", "completed", "failed"
 REFUND, DISPUTE, CANCELLATION = "refund", "dispute", "cancellation"
@@ -61,25 +59,11 @@ class PlacedOrder:
         return self.order.status in (Order.Status.CANCELLED, Order.Status.REFUNDED)
 
     @property
-    def unitemised_amount(self) -> int:
-        """The part of the total whose breakdown was lost when the checkout was changed."""
-        return self.order.amount_total - self.quote.total
-
-    @property
     def line_status(self) -> str:
         """The status of every line, since an order ships as a whole."""
         if self.is_called_off:
             return "removed"
         return "fulfilled" if self.shipped_at else "processing"
-
-    @property
-    def line_ids(self) -> list[str]:
-        return [f"li_{number}" for number in range(1, len(self.quote.lines) + 1)]
-
-    @property
-    def line_references(self) -> list[dict[str, Any]]:
-        lines = zip(self.line_ids, self.quote.lines, strict=True)
-        return [{"id": line_id, "quantity": line.quantity} for line_id, line in lines]
 
     @property
     def tracking(self) -> dict[str, str]:
@@ -116,33 +100,11 @@ def placed_order(order_id: str, *, base_url: str) -> PlacedOrder:
     session = Session(checkout=checkout, status=checkout.status, buyer=order.buyer, buyer_url=url)
     return PlacedOrder(
         order=order,
-        quote=session.quote if _has_orders_price(session, order) else _own_quote(order),
+        quote=session.quote,  # a checkout cannot be changed once it has had an order
         permalink_url=url,
         shipped_at=shipped_at,
         adjustments=sorted(adjustments, key=lambda change: (change.occurred_at, change.id)),
     )
-
-
-def _has_orders_price(session: Session, order: Order) -> bool:
-    """A checkout reopens when an authorisation lapses, and can then be changed."""
-    checkout = session.checkout
-    return (checkout.line_items, checkout.amount_total) == (order.line_items, order.amount_total)
-
-
-def _own_quote(order: Order) -> Quote:
-    """Return the order's lines. The rest of its total is known only as one net amount."""
-    lines = tuple(
-        QuotedLine(
-            sku=item.get("sku", ""),
-            name=item.get("name", ""),
-            quantity=item["quantity"],
-            unit_amount=item["unit_amount"],
-            subtotal=line_subtotal(item),
-        )
-        for item in order.line_items
-    )
-    discount = max(sum(line.subtotal for line in lines) - order.amount_total, 0)
-    return Quote(currency=order.currency, lines=lines, discount_amount=discount)
 
 
 def _payment_changes(order: Order, operations: list[Operation]) -> Iterator[Adjustment]:

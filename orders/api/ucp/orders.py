@@ -41,7 +41,7 @@ def render_order(order: Order, *, version: str, base_url: str) -> dict[str, Any]
             "events": _events(placed, references),
         },
         "adjustments": [_adjustment(adjustment, references) for adjustment in placed.adjustments],
-        "totals": _totals(placed),
+        "totals": totals(placed.quote),
     }
     if placed.order.merchant_order_id:
         document["label"] = placed.order.merchant_order_id
@@ -57,13 +57,6 @@ def _line(placed: PlacedOrder, line: dict[str, Any]) -> dict[str, Any]:
         "fulfilled": line["quantity"] if placed.shipped_at else 0,
     }
     return line | {"quantity": quantity, "status": placed.line_status}
-
-
-def _totals(placed: PlacedOrder) -> list[dict[str, Any]]:
-    *parts, total = totals(placed.quote)
-    if rest := placed.unitemised_amount:
-        parts.append({"type": "fee", "display_text": "Shipping and tax", "amount": rest})
-    return [*parts, total | {"amount": placed.order.amount_total}]
 
 
 def _expectations(placed: PlacedOrder, lines: Lines) -> list[dict[str, Any]]:

@@ -1,0 +1,48 @@
+"""Orders in each state that a platform can see."""
+
+from orders.models import Order
+
+ADDRESS = {"name": "Ada Byron", "line1": "12 Mill Lane", "country": "US"}
+
+
+def order_states(shop, stripe):
+    """Yield a name and an order each time that an order of 35.00 reaches another state."""
+
+    def state(name):
+        shop.catch_up()
+        return name, Order.objects.get(id=order_id)
+
+    def ask(verb, **body):
+        response = shop.ask(order_id, verb, body)
+        assert response.status in (200, 202), response.content
+        return response.json()
+
+    order_id = shop.bought(capture="manual", shipping_address=ADDRESS)
+    yield state("authorised")
+    ask("capture", amount=3000)
+    yield state("partly captured")
+    ask("ship", carrier="UPS", tracking_number="1Z9")
+    yield state("shipped")
+    payment = shop.order(order_id)["payment"]["reference"]
+    stripe.dashboard_refund(payment, 200, account=shop.account)
+    yield state("refunded elsewhere")
+    dispute = stripe.dispute(payment, reason="inquiry", amount=1000, account=shop.account)
+    yield state("inquiry")
+    stripe.move_dispute(dispute["id"], "needs_response")
+    yield state("disputed")
+    stripe.move_dispute(dispute["id"], "won")
+    yield state("dispute won")
+
+    order_id = shop.bought(capture="manual", shipping_address=ADDRESS)
+    ask("void")
+    yield state("voided")
+
+    order_id = shop.bought("pm_card_pendingRefund")
+    refund = ask("refund", amount=500, reason="fraudulent")
+    yield "refund pending", Order.objects.get(id=order_id)
+    stripe.end_refund(refund["reference"], "failed")
+    yield state("refund failed")
+
+    order_id = shop.bought(tax_amount=100, discount_amount=100)
+    ask("refund")
+    yield state("refunded")
