@@ -16,9 +16,11 @@ from ucp_sdk.models.schemas.shopping import discount, fulfillment
 from ucp_sdk.models.schemas.shopping.order import Order
 
 from orders.api.ucp.capabilities import CHECKOUT, LATEST, ORDER, PREVIOUS, VERSIONS
-from orders.models import CheckoutSession, DiscountCode, Product
+from orders.models import CheckoutSession, DiscountCode, Product, Store
+from orders.stores.connect import set_store
 from tests.mandates import new_mandate
 from tests.protocols.ucp import ADDRESS, Ucp, cart, profile, stock_shop
+from tests.stores import stop_calling
 
 FOLDER = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "protocols"
 ERROR = {LATEST: "common/types/error_response.json", PREVIOUS: "shopping/types/error_response.json"}
@@ -132,6 +134,28 @@ def test_every_state(acme, version):
     check(ucp.create(cart(NOPE=1)), None, "item_unavailable")
     check(ucp.create(cart(**{"SOLD-OUT": 1})), None, "out_of_stock")
     check(Ucp.of(acme, profile(version, [ORDER])).create(), None, "capabilities_incompatible")
+
+
+def test_a_woocommerce_store(acme, woo):
+    woo.configure(prices_include_tax=True)
+    woo.add_tax_rate("20")
+    woo.add_shipping("Standard", "4.13")
+    woo.add_coupon("save", "3.00", discount_type="fixed_cart")
+    woo.add_product("MUG", "9.99", stock=10)
+    options, now = woo.credentials(), timezone.now()
+    set_store(merchant_id=acme.id, kind="woocommerce", options=options, actor="system:t", now=now)
+    ucp = Ucp.of(acme)
+    try:
+        created = ucp.create(cart(address=ADDRESS | {"street_address": None}))
+        assert checked(created, LATEST) == ("incomplete", "missing")
+        (option,) = created.json()["fulfillment"]["methods"][0]["groups"][0]["options"]
+        body = cart(address=ADDRESS, option=option["id"], codes=["SAVE"], MUG=3)
+        assert checked(ucp.update(created.json()["id"], body), LATEST) == ("ready_for_complete",)
+        completed = ucp.complete(created.json()["id"])
+        assert checked(completed, LATEST) == ("completed",)
+        assert completed.json()["totals"][-1]["amount"] == 3193
+    finally:
+        stop_calling(Store.objects.filter(merchant=acme.id))
 
 
 def test_the_example_purchase(acme, stripe):

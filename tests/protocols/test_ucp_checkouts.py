@@ -94,6 +94,15 @@ def test_an_update_replaces_everything_and_lines_keep_their_ids(ucp):
     assert [line["id"] for line in ucp.order(order_id).json()["line_items"]] == ["li_2"]
 
 
+def test_only_a_single_code_is_allocated_to_lines(ucp):
+    one = ucp.create(cart(codes=["FIVE"])).json()
+    two = ucp.create(cart(codes=["FIVE", "WELCOME10"])).json()
+    allocations = [{"path": "$.line_items[0]", "amount": 500}]
+    assert one["discounts"]["applied"][0]["allocations"] == allocations
+    assert totals(one) == {"subtotal": 3000, "items_discount": -500, "total": 2500}
+    assert totals(two) == {"subtotal": 3000, "discount": -800, "total": 2200}
+
+
 def test_a_partial_address_gets_options_but_cannot_be_paid_for(acme):
     stock_shop(acme)
     ucp = Ucp.of(acme)

@@ -76,8 +76,7 @@ def applied_discounts(quote: Quote) -> list[dict[str, Any]]:
     rest = quote.discount_amount - sum(discount.amount for discount in quote.discounts)
     if rest > 0:
         applied.append({"title": "Discount", "amount": rest, "automatic": True})
-    # Stores do not say how several discounts are split over the lines.
-    if len(applied) == 1 and applied[0]["amount"] == _items_discount(quote) > 0:
+    if _items_discount(quote):
         applied[0]["allocations"] = [
             {"path": f"$.line_items[{index}]", "amount": line.discount}
             for index, line in enumerate(quote.lines)
@@ -87,5 +86,7 @@ def applied_discounts(quote: Quote) -> list[dict[str, Any]]:
 
 
 def _items_discount(quote: Quote) -> int:
+    """UCP wants each item discount's share of each line, which is known only for a single code."""
     discount = sum(line.discount for line in quote.lines)
-    return discount if discount <= quote.discount_amount else 0
+    is_allocated = [code.amount for code in quote.discounts] == [discount]
+    return discount if is_allocated and discount <= quote.discount_amount else 0
