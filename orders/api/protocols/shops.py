@@ -21,7 +21,6 @@ class Shop:
 
     id: str
     name: str
-    currency: str
     hosts: tuple[str, ...]
     links: Mapping[str, str]
     handlers: Mapping[str, PaymentSettings]
@@ -53,7 +52,6 @@ def _read_shop(merchant_id: str) -> Shop:
     return Shop(
         id=merchant.id,
         name=merchant.name,
-        currency=merchant.currency,
         hosts=tuple(merchant.hosts.order_by("id").values_list("host", flat=True)),
         links=stored.links,
         handlers=payment_settings_of(merchant, stored.payment),

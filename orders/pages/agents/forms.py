@@ -45,8 +45,8 @@ class PlatformForm(StepForm):
     status = forms.ChoiceField(
         label="Status",
         choices=[("enabled", "Enabled"), ("disabled", "Disabled")],
-        help_text="A disabled platform cannot use MCP, UCP or ACP. To also block the REST API,"
-        " revoke its API keys.",
+        help_text="A disabled platform cannot use MCP, UCP or ACP. To cut it off entirely,"
+        " also revoke its API keys and disable its webhook endpoint.",
     )
 
     def __init__(self, *args: Any, **named: Any) -> None:
