@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
 
 from django.db.models import QuerySet
 
+from orders.core.compiled import Statement, first_row, next_object
 from orders.errors import NotFound
 from orders.models import ApiKey, CheckoutSession, Mandate, Operation, Order
 
@@ -30,10 +32,17 @@ class Principal:
 
 def checkout(principal: Principal, checkout_id: str) -> CheckoutSession:
     """Return the merchant's checkout. Raises `NotFound`."""
-    rows = CheckoutSession.objects.filter(merchant_id=principal.merchant_id, id=checkout_id).first()
-    if rows is None:
+    ids = {":merchant": principal.merchant_id, ":checkout": checkout_id}
+    values = first_row(_checkout_statement(), ids)
+    if values is None:
         raise NotFound("No such checkout.")
-    return rows
+    return next_object(CheckoutSession, values)
+
+
+@cache
+def _checkout_statement() -> Statement:
+    rows = CheckoutSession.objects.filter(merchant_id=":merchant", id=":checkout")
+    return rows.query.sql_with_params()
 
 
 def orders(principal: Principal) -> QuerySet[Order]:

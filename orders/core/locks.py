@@ -4,26 +4,22 @@ An operation's subject is its checkout, card, beneficiary or payout.
 
 They are NO KEY locks: a row that is written elsewhere and refers to a locked one (an operation to
 its checkout) shares its key, which nobody changes, and does not wait. It would wait out of order.
-
-The statements that purchases need are compiled once for the process: the ORM would
-compile them anew for every request, for longer than PostgreSQL takes to answer them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import lru_cache
 from itertools import islice
-from typing import Any, TypeVar
 
 import orjson
-from django.db import connection, models
+from django.db import connection
 from django.db.models import Exists, F, FilteredRelation, Q
 
 from idempotency.models import IdempotencyRecord
 from idempotency.rows import remembered
+from orders.core.compiled import Statement, first_row, next_object
 from orders.models import (
     CheckoutSession,
     Mandate,
@@ -34,9 +30,6 @@ from orders.models import (
     ProviderCredential,
     RefundRequest,
 )
-
-Row = TypeVar("Row", bound=models.Model)
-Statement = tuple[str, tuple[Any, ...]]
 
 # What the statements are compiled with, in the place of ids.
 CHECKOUT, MERCHANT, OPERATION, PLANNED_ORDER = ":checkout", ":merchant", ":operation", ":order"
@@ -56,8 +49,8 @@ def mandate(*, merchant_id: str, mandate_id: str) -> Mandate | None:
     """Lock a merchant's mandate; None when there is no such mandate. An empty id costs no query."""
     if not mandate_id:
         return None
-    values = _first_row(_mandate_statement(), {MANDATE: mandate_id, MERCHANT: merchant_id})
-    return None if values is None else _next_object(Mandate, values)
+    values = first_row(_mandate_statement(), {MANDATE: mandate_id, MERCHANT: merchant_id})
+    return None if values is None else next_object(Mandate, values)
 
 
 def merchant(merchant_id: str) -> Merchant | None:
@@ -105,12 +98,12 @@ def checkout_to_pay(
     The same statement reads the merchant's credentials for `handler`.
     """
     ids = {PLANNED_ORDER: planned_order_id, CHECKOUT: checkout_id, MERCHANT: merchant_id}
-    values = _first_row(_checkout_statement(), ids | {HANDLER: handler})
+    values = first_row(_checkout_statement(), ids | {HANDLER: handler})
     if values is None:
         return None
-    locked = _next_object(CheckoutSession, values)
+    locked = next_object(CheckoutSession, values)
     is_taken, has_orphans, credential_id, sealed = islice(values, 4)
-    locked.merchant = _next_object(Merchant, values)
+    locked.merchant = next_object(Merchant, values)
     if handler:
         stored = orjson.loads(sealed or "{}")
         ProviderCredential(id=credential_id, handler=handler, sealed=stored).pin_to(locked.merchant)
@@ -131,14 +124,14 @@ def operation(operation_id: str) -> Operation:
     With a checkout that takes one statement: PostgreSQL locks the rows of one result row in the
     order in which `FOR NO KEY UPDATE OF` names the tables. Raises `Operation.DoesNotExist`.
     """
-    values = _first_row(_operation_statement(), {OPERATION: operation_id})
+    values = first_row(_operation_statement(), {OPERATION: operation_id})
     if values is None:
         return _operation_without_checkout(operation_id)
-    locked = _next_object(Operation, values)
+    locked = next_object(Operation, values)
     # In the order in which the model names them: that is how the ORM selects them.
-    locked.merchant = _next_object(Merchant, values)
-    locked.checkout = _next_object(CheckoutSession, values)
-    locked.record = _next_object(IdempotencyRecord, values)
+    locked.merchant = next_object(Merchant, values)
+    locked.checkout = next_object(CheckoutSession, values)
+    locked.record = next_object(IdempotencyRecord, values)
     return locked
 
 
@@ -211,33 +204,3 @@ def _operation_statement() -> Statement:
         .filter(id=OPERATION, checkout__status__isnull=False)  # an outer join cannot be locked
         .query.sql_with_params()
     )
-
-
-def _first_row(statement: Statement, replacements: dict[str, str]) -> Iterator[Any] | None:
-    """Ask with the given values in place of the names that the statement was compiled with."""
-    sql, parameters = statement
-    with connection.cursor() as cursor:
-        cursor.execute(sql, [replacements.get(parameter, parameter) for parameter in parameters])
-        row = cursor.fetchone()
-    return None if row is None else iter(row)
-
-
-def _next_object(model: type[Row], values: Iterator[Any]) -> Row:
-    """Return an object made of as many values as its model has columns."""
-    names, readers = _columns(model)
-    row = list(islice(values, len(names)))
-    for index, reader in readers:
-        row[index] = reader(row[index], None, connection)
-    return remembered(model.from_db(connection.alias, names, row))
-
-
-@lru_cache
-def _columns(model: type[models.Model]) -> tuple[list[str], list[tuple[int, Any]]]:
-    """Return a model's attributes, and what reads the values that are not taken as they come."""
-    fields = model._meta.concrete_fields
-    readers = [
-        (place, field.from_db_value)
-        for place, field in enumerate(fields)
-        if hasattr(field, "from_db_value")
-    ]
-    return [field.attname for field in fields], readers

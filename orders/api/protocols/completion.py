@@ -23,7 +23,7 @@ from orders.checkouts.complete_checkout import complete_checkout
 from orders.checkouts.offers import PriceChanged
 from orders.checkouts.store_checkout import update_checkout
 from orders.core import access
-from orders.errors import Refusal, ServiceUnavailable
+from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession, Operation
 from orders.payments import keys
 
@@ -61,9 +61,9 @@ def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> Answer:
     try:
         response = keys.cached_answer(claim, now=call.now) or _pay(call, claim, checkout, fields)
     except keys.RequestInProgress as error:
-        raise _unknown(call, _refreshed(checkout)) from error
+        raise _unknown(call, _refreshed(call, checkout)) from error
     except (ServiceUnavailable, OperationalError, InterfaceError) as error:
-        checkout = _refreshed(checkout)
+        checkout = _refreshed(call, checkout)
         if checkout.status in (Status.COMPLETING, Status.COMPLETED):
             raise _unknown(call, checkout) from error
         raise
@@ -109,12 +109,12 @@ def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: An
     document = orjson.loads(response.body)
     if response.status == ACCEPTED:
         awaits_buyer = document.get("waiting_for") == Operation.WaitingFor.BUYER
-        raise _unknown(call, _refreshed(checkout), awaits_buyer=awaits_buyer)
+        raise _unknown(call, _refreshed(call, checkout), awaits_buyer=awaits_buyer)
     if not response.final:
         raise NotCharged(document)
     if document.get("object") == "order":
         session = call.session(
-            _refreshed(checkout),
+            _refreshed(call, checkout),
             status=Status.COMPLETED,
             buyer=document["buyer"],
             order_id=document["order_id"],
@@ -123,7 +123,7 @@ def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: An
         return replace(call.respond(session), replayed=response.replayed)
     if "detail" in document or document.get("object") == "operation":
         reason = document.get("detail") or "The payment was cancelled. Nothing was charged."
-        declined = _decline(call, claim, _refreshed(checkout), reason)
+        declined = _decline(call, claim, _refreshed(call, checkout), reason)
         return replace(declined, replayed=response.replayed)
     return translate_late_replay(call, response)  # stored by `_reprice`
 
@@ -144,8 +144,8 @@ def _unknown(call: Call, checkout: CheckoutSession, *, awaits_buyer: bool = Fals
     return OutcomeUnknown(session)
 
 
-def _refreshed(checkout: CheckoutSession) -> CheckoutSession:
+def _refreshed(call: Call, checkout: CheckoutSession) -> CheckoutSession:
     """Return the checkout as it is now, or as it was read if the database does not respond."""
-    with suppress(CheckoutSession.DoesNotExist, OperationalError, InterfaceError):
-        return CheckoutSession.objects.get(id=checkout.id)
+    with suppress(NotFound, OperationalError, InterfaceError):
+        return access.checkout(call.principal, checkout.id)
     return checkout
