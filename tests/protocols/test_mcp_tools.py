@@ -14,12 +14,13 @@ from django.db import OperationalError
 
 from idempotency.models import IdempotencyRecord
 from orders.api import cart_inputs, inputs
-from orders.api.mcp import schemas
+from orders.api.mcp import advice, schemas
 from orders.api.mcp.tools import TOOLS
 from orders.models import ApiKey, CheckoutSession, Product
 from orders.payments import keyless
 from tests.mandates import new_mandate
 from tests.protocols.mcp import Mcp
+from tests.protocols.ucp import stock_shop
 from tests.shop import new_key
 from tests.stores import add_product, change_cart, items
 from tests.threads import at_once
@@ -109,6 +110,24 @@ class TestPurchase:
             buyer={"email": "ada@example.com"},
         )
         assert (again["status"], again["order_id"]) == ("completed", paid["order_id"])
+
+    def test_is_led_to_an_address_and_a_shipping_option(self, acme):
+        options, model = stock_shop(acme), Model(acme)
+        checkout = model.call("create_checkout", line_items=items(MUG=2), shipping_option=None)
+        assert checkout["next_step"] == advice.NOT_READY
+        assert code_of(model.complete(checkout["id"], "key")) == "checkout_not_ready"
+
+        ready = model.call(
+            "update_checkout",
+            checkout_id=checkout["id"],
+            shipping_address={"line1": "12 Mill Lane", "country": "US"},
+            shipping_option=options["Express"],
+            discount_codes=["FIVE"],
+        )
+
+        assert (ready["next_step"], ready["shipping_amount"]) == (advice.READY, 1200)
+        paid = model.complete(checkout["id"], "key", expected_amount_total=ready["amount_total"])
+        assert paid["order"]["amount_captured"] == ready["amount_total"]
 
     def test_cancels_only_an_unpaid_checkout(self, model, charges):
         unpaid, paid = model.create(), model.create()
