@@ -1,8 +1,9 @@
-"""set_platform_profile MERCHANT URL: enter a platform's UCP profile from standard input."""
+"""set_platform_profile MERCHANT URL [FILE]: enter a platform's UCP profile."""
 
 from __future__ import annotations
 
 import sys
+from pathlib import Path
 from typing import Any
 
 from django.core.management.base import BaseCommand, CommandError, CommandParser
@@ -16,7 +17,7 @@ from orders.platforms.profiles import enter_profile, remove_profile
 class Command(BaseCommand):
     help = (
         "Store a platform's UCP profile for one merchant, so that Sarvex never fetches it:"
-        " set_platform_profile acme https://platform.example/profile.json < profile.json"
+        " set_platform_profile acme https://platform.example/profile.json profile.json"
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -25,13 +26,16 @@ class Command(BaseCommand):
             "url", metavar="URL", type=str.strip, help="the URL in the platform's UCP-Agent header"
         )
         parser.add_argument(
+            "file", metavar="FILE", nargs="?", help="the profile as JSON; default: standard input"
+        )
+        parser.add_argument(
             "--remove",
             action="store_true",
             help="delete the stored profile, so that the next request fetches it",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        merchant_id, url = options["merchant_id"], options["url"]
+        merchant_id, url, path = options["merchant_id"], options["url"], options["file"]
         common = {"merchant_id": merchant_id, "url": url, "actor": "system:command"}
         try:
             if options["remove"]:
@@ -39,7 +43,7 @@ class Command(BaseCommand):
                     raise CommandError(f"{merchant_id} has no stored profile for {url}")
                 self.stdout.write(f"the profile for {url} is removed")
                 return
-            profile = parse_profile(_read_input())
+            profile = parse_profile(_read_file(path) if path else _read_input())
             enter_profile(**common, document=profile, now=timezone.now())
         except NoSuchMerchant as error:
             raise CommandError(str(error)) from error
@@ -50,9 +54,17 @@ class Command(BaseCommand):
         self.stdout.write(f"the profile for {url} is stored: UCP {ucp['version']}, {capabilities}")
 
 
+def _read_file(path: str) -> bytes:
+    try:
+        with Path(path).open("rb") as file:
+            return file.read(MAX_BYTES + 1)
+    except OSError as error:
+        raise CommandError(f"cannot read {path}: {error.strerror}") from error
+
+
 def _read_input() -> bytes:
     is_piped = sys.stdin is not None and not sys.stdin.isatty()
     content = getattr(sys.stdin, "buffer", sys.stdin).read(MAX_BYTES + 1) if is_piped else b""
     if not content.strip():
-        raise CommandError("pipe the profile in as JSON: < profile.json")
+        raise CommandError("name a FILE, or pipe the profile in as JSON")
     return content if isinstance(content, bytes) else content.encode()

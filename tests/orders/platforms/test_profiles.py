@@ -181,9 +181,12 @@ class TestFetchedProfile:
 
 
 class TestEnteredProfile:
-    def test_is_one_merchants_and_is_never_fetched(self, acme, rival, get, host, wait):
-        content = json.dumps(profile("entered")).encode("utf-16")
-        run("set_platform_profile", acme.id, host.url, stdin=content)
+    def test_is_one_merchants_and_is_never_fetched(self, acme, rival, get, host, wait, tmp_path):
+        file = tmp_path / "profile.json"
+        with pytest.raises(CommandError, match="cannot read"):
+            run("set_platform_profile", acme.id, host.url, str(file))
+        file.write_text(json.dumps(profile("entered")), "utf-16")
+        run("set_platform_profile", acme.id, host.url, str(file))
         wait(days=30)
 
         assert get(refresh=True) == profile("entered")
