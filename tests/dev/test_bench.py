@@ -35,6 +35,10 @@ LINES = (
     r"^completion, catalogue-priced: [\d.]+ ms CPU \([+-][\d.]+%\), [1-9]\d*/s, 0 errors$",
     r"^import of 1,000 products: [\d.]+ s, [1-9]\d* progress lines, at most [\d.]+ s apart$",
     r"^import of ten times the products: [\d.]+ times as long",
+    *(
+        rf"^completion, {name}: [\d.]+ ms CPU \([+-][\d.]+%, target: \+20%\), 0 errors$"
+        for name in ("MCP", "UCP", "UCP over MCP", "ACP")
+    ),
     r"^purchase, paced, new mandate: [\d.]+ ms CPU \([+-][\d.]+%\), \d+/s, 0 errors$",
     r"^purchase, saturated, 100 reservations: .* 0 errors$",
     r"^card authorisations on one card, paced: .* [1-9]\d*/s, 0 not approved$",

@@ -36,6 +36,7 @@ def main() -> None:
     parser.add_argument("--webhooks", action="store_true", help="only how fast shops are told")
     parser.add_argument("--spending", action="store_true", help="only mandates and cards")
     parser.add_argument("--stores", action="store_true", help="only stores and the catalogue")
+    parser.add_argument("--protocols", action="store_true", help="only the agent protocols")
     parser.add_argument(
         "--pages", type=int, metavar="N", help="only people's pages, beside N seeded purchases"
     )
@@ -88,6 +89,7 @@ def _measure(running: Stack, size: Size, arguments: argparse.Namespace) -> phase
         "webhooks": phases.measure_webhooks,
         "spending": phases.measure_spending,
         "stores": phases.measure_stores,
+        "protocols": phases.measure_protocols,
         "redis": phases.measure_without_redis,
     }
     chosen = (measure for name, measure in parts.items() if getattr(arguments, name))

@@ -62,7 +62,7 @@ class Goods:
         self.redis = redis.Redis.from_url(stack.redis_url)
         self.database.execute(NAIVE_TABLE)
         api_keys = json.loads(merchant)["api_keys"]
-        self._authorization = f"Bearer {api_keys['agent']}"
+        self.authorization = f"Bearer {api_keys['agent']}"
         self.merchant_authorization = f"Bearer {api_keys['merchant']}"
         self._open: deque[str] = deque()
         self.sent: list[bytes] = []  # requests that completed a checkout, to be repeated
@@ -89,7 +89,7 @@ class Goods:
         while self._open:
             checkout_id = self._open.popleft()
             headers = {
-                "Authorization": self._authorization,
+                "Authorization": self.authorization,
                 "Idempotency-Key": f"key-{checkout_id}",
             }
             request = post(f"/checkout/{checkout_id}/complete", body, headers)
@@ -118,5 +118,5 @@ class Goods:
         """Buy from the naive view, each time under a new key, which only `idemkit` reads."""
         body = json.dumps(PURCHASE).encode()
         while True:
-            headers = {"Authorization": self._authorization, "Idempotency-Key": uuid6.uuid7().hex}
+            headers = {"Authorization": self.authorization, "Idempotency-Key": uuid6.uuid7().hex}
             yield post(path, body, headers)

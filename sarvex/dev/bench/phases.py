@@ -16,6 +16,7 @@ from sarvex.dev.bench import (
     idle,
     outbox,
     people,
+    protocols,
     redis_away,
     spending,
     store_sync,
@@ -83,6 +84,7 @@ class Figures:
     deliveries: outbox.Deliveries | None = None
     webhooks: webhooks.Webhooks | None = None
     stores: Stores | None = None
+    protocols: list[turns.Cost] = field(default_factory=list)  # the first is the native API
     spending: spending.Spending | None = None
     waits: list[people.Wait] = field(default_factory=list)
 
@@ -98,6 +100,7 @@ def measure(stack: Stack, size: Size) -> Figures:
             deliveries=outbox.measure(stack, goods, web, size),
             webhooks=webhooks.measure(stack, goods, size),
             stores=_stores(stack, goods, web, sandbox, size),
+            protocols=protocols.measure(stack, goods, web, size),
             spending=spending.measure(stack, goods, web, sandbox, size),
         )
 
@@ -112,6 +115,12 @@ def measure_stores(stack: Stack, size: Size) -> Figures:
     """Measure only the sync with a store, and the built-in catalogue."""
     with _service(stack) as (goods, web, sandbox):
         return Figures(stores=_stores(stack, goods, web, sandbox, size))
+
+
+def measure_protocols(stack: Stack, size: Size) -> Figures:
+    """Measure only the agent protocols."""
+    with _service(stack) as (goods, web, _):
+        return Figures(protocols=protocols.measure(stack, goods, web, size))
 
 
 def measure_without_redis(stack: Stack, size: Size) -> Figures:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import groupby
 from statistics import median
 
-from sarvex.dev.bench import outbox, people, redis_away, spending, store_sync, webhooks
+from sarvex.dev.bench import outbox, people, redis_away, spending, store_sync, turns, webhooks
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.phases import BURST, IDEMKIT, PROVIDER_MS, Burst, Figures, Memory, Row, Stores
 
@@ -25,6 +25,7 @@ def lines(figures: Figures) -> list[str]:
         *(_outbox(figures.deliveries) if figures.deliveries else []),
         *(_webhooks(figures.webhooks) if figures.webhooks else []),
         *(_stores(figures.stores) if figures.stores else []),
+        *_protocols(figures.protocols),
         *(_spending(figures.spending) if figures.spending else []),
         *_waits(figures.waits),
     ]
@@ -157,6 +158,16 @@ def _stores(figures: Stores) -> list[str]:
             for run in figures.imports
         ),
         f"import of ten times the products: {ratio:.1f} times as long (target: 12)",
+    ]
+
+
+def _protocols(rows: list[turns.Cost]) -> list[str]:
+    """The CPU of a completion through each protocol against a native one."""
+    return [
+        f"completion, {row.name}: {row.cpu_ms:.2f} ms CPU"
+        f" ({row.cpu_ms / (rows[0].cpu_ms or 1.0) - 1:+.1%}, target: +20%),"
+        f" {row.result.errors(replays=False)} errors"
+        for row in rows
     ]
 
 

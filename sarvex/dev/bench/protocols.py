@@ -1,0 +1,139 @@
+"""Measure the CPU that each agent protocol adds to a completion."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Any
+from uuid import uuid4
+
+from sarvex.dev.bench.goods import BUYER, MERCHANT, PAYMENT, Goods
+from sarvex.dev.bench.load import Result, post, pour
+from sarvex.dev.bench.sizes import Size
+from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.bench.turns import SLICES, Cost, run_round
+from sarvex.dev.console import say
+from sarvex.dev.refusals import Refused
+
+RATE = 30  # completions a second
+SKU, TOKEN = "CAP", PAYMENT["payment"]["token"]
+PROFILE_URL = "https://agent.example/profile.json"  # entered by hand, so it is never fetched
+UCP_VERSION = "2026-08-25"
+CHECKOUTS = "SELECT id FROM orders_checkoutsession WHERE created_at >= %s"
+ORDERS = "SELECT count(*) FROM orders_order WHERE checkout_id = ANY(%s)"
+
+# A path, a body and headers.
+Request = tuple[str, dict[str, Any], dict[str, str]]
+
+
+@dataclass(frozen=True)
+class Protocol:
+    """The requests of one purchase, each with a new idempotency key."""
+
+    create: Callable[[], Request]
+    complete: Callable[[str], Request]
+
+
+def _rest(path: str, body: dict[str, Any], headers: dict[str, str]) -> Request:
+    return path, body, {"Idempotency-Key": str(uuid4()), **headers}
+
+
+def _tool(path: str, name: str, **arguments: Any) -> Request:
+    params = {"name": name, "arguments": arguments}
+    body = {"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": params}
+    return path, body, {"MCP-Protocol-Version": "2025-11-25"}
+
+
+def _ucp_tool(name: str, **arguments: Any) -> Request:
+    meta = {"ucp-agent": {"profile": PROFILE_URL}, "idempotency-key": str(uuid4())}
+    return _tool("/ucp/mcp", name, meta=meta, **arguments)
+
+
+CART = {"line_items": [{"sku": SKU, "quantity": 2}], "buyer": BUYER}
+EMAIL = {"email": BUYER["email"]}
+ACP = {"API-Version": "2026-04-17"}
+ACP_CART = {"line_items": [{"id": SKU, "quantity": 2}], "currency": "usd", "buyer": EMAIL}
+CARD = {"type": "card", "credential": {"type": "token", "token": TOKEN}}
+ACP_PAYMENT = {"payment_data": {"handler_id": "stripe", "instrument": CARD}, "buyer": EMAIL}
+UCP = {"UCP-Agent": f'profile="{PROFILE_URL}"'}
+UCP_CART = {"line_items": [{"item": {"id": SKU}, "quantity": 2}], "buyer": EMAIL}
+UCP_PAYMENT = {"payment": {"instruments": [{"id": "card", "handler_id": "stripe", **CARD}]}}
+PROTOCOLS = {
+    "native": Protocol(
+        lambda: _rest("/checkout", CART, {}),
+        lambda id_: _rest(f"/checkout/{id_}/complete", PAYMENT, {}),
+    ),
+    "MCP": Protocol(
+        lambda: _tool("/mcp", "create_checkout", **CART),
+        lambda id_: _tool(
+            "/mcp", "complete_checkout", checkout_id=id_, idempotency_key=str(uuid4()), **PAYMENT
+        ),
+    ),
+    "UCP": Protocol(
+        lambda: _rest("/ucp/checkout-sessions", UCP_CART, UCP),
+        lambda id_: _rest(f"/ucp/checkout-sessions/{id_}/complete", UCP_PAYMENT, UCP),
+    ),
+    "UCP over MCP": Protocol(
+        lambda: _ucp_tool("create_checkout", checkout=UCP_CART),
+        lambda id_: _ucp_tool("complete_checkout", id=id_, checkout=UCP_PAYMENT),
+    ),
+    "ACP": Protocol(
+        lambda: _rest("/acp/checkout_sessions", {**ACP_CART, "capabilities": {}}, ACP),
+        lambda id_: _rest(f"/acp/checkout_sessions/{id_}/complete", ACP_PAYMENT, ACP),
+    ),
+}
+
+
+def measure(stack: Stack, goods: Goods, web: Server, size: Size) -> list[Cost]:
+    """Buy the same catalogue product through each protocol, in turns. The first row is native."""
+    _prepare(stack)
+    count = int(RATE * (size.warm_up + size.rounds * size.seconds)) + 1
+    checkouts = {name: _create(goods, web, name, count) for name in PROTOCOLS}
+    requests: dict[str, Iterator[bytes]] = {
+        name: iter([_encode(goods, PROTOCOLS[name].complete(id_)) for id_ in ids])
+        for name, ids in checkouts.items()
+    }
+    warm_ups = {
+        name: pour(web.port, requests[name], seconds=size.warm_up, rate=RATE) for name in PROTOCOLS
+    }
+    goods.vacuum()
+
+    def send(row: Cost) -> Result:
+        return pour(web.port, requests[row.name], seconds=size.seconds / SLICES, rate=RATE)
+
+    rows = [Cost(name) for name in PROTOCOLS]
+    for _ in range(size.rounds):
+        run_round(stack, web, rows, send)
+    for row in rows:  # these protocols also report errors with a 200
+        [(orders,)] = goods.database.execute(ORDERS, [checkouts[row.name]]).fetchall()
+        sent = warm_ups[row.name].answers + row.result.answers
+        if orders != sent:
+            raise Refused(f"{sent} completions through {row.name} created {orders} orders")
+    say(", ".join(f"{row.name} {row.cpu_ms:.2f} ms" for row in rows))
+    return rows
+
+
+def _prepare(stack: Stack) -> None:
+    """The product's stock is not tracked, which makes the native completion cheapest."""
+    products, profile = stack.home / "cap.csv", stack.home / "profile.json"
+    products.write_text(f"sku,name,price,stock\n{SKU},Black cap,15.00,\n")
+    stack.manage("import_products", MERCHANT, str(products))
+    names = ("checkout", "fulfillment", "discount", "order")
+    capabilities = {f"dev.ucp.shopping.{name}": [{"version": UCP_VERSION}] for name in names}
+    profile.write_text(json.dumps({"ucp": {"version": UCP_VERSION, "capabilities": capabilities}}))
+    stack.manage("set_platform_profile", MERCHANT, PROFILE_URL, str(profile))
+
+
+def _create(goods: Goods, web: Server, name: str, count: int) -> list[str]:
+    [started] = goods.database.execute("SELECT now()")
+    pour(web.port, (_encode(goods, PROTOCOLS[name].create()) for _ in range(count)))
+    ids = [id_ for (id_,) in goods.database.execute(CHECKOUTS, started)]
+    if len(ids) != count:
+        raise Refused(f"{count} requests through {name} created {len(ids)} checkouts")
+    return ids
+
+
+def _encode(goods: Goods, request: Request) -> bytes:
+    path, body, headers = request
+    return post(path, json.dumps(body).encode(), {"Authorization": goods.authorization, **headers})
