@@ -96,7 +96,7 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
             amount_total=quote.total,
             expected_amount_total=checkout.amount_total,
         )
-    checkout.pricing = pricing.pricing_of(
+    checkout.pricing = checkout.pricing | pricing.pricing_of(
         pricing.cart_of(checkout),
         offer.dated,
         store_id=checkout.merchant.store_id,

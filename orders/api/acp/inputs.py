@@ -52,7 +52,10 @@ def update_fields(body: Fields, session: Session, kept: Fields) -> tuple[Fields,
 
 def complete_fields(body: Fields) -> Fields:
     if body.get("authentication_result", {}).get("outcome") in FAILED_AUTHENTICATIONS:
-        reason = "The buyer did not pass authentication. Nothing was charged."
+        reason = (
+            "The buyer did not pass authentication, so this request was not processed. Read the"
+            " session before you pay again: an earlier payment may still succeed."
+        )
         raise InvalidField("$.authentication_result.outcome", reason, code="requires_3ds")
     fields = {"buyer": native_buyer(body["buyer"])} if "buyer" in body else {}
     if payment := _payment(body.get("payment_data", {})):

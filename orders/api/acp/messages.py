@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from orders.api.acp.paths import json_path
-from orders.api.protocols.sessions import Session
+from orders.api.protocols.sessions import LATE_PAYMENT, Session
 from orders.stores import quotes
 
 ERROR_CODES = {
@@ -27,8 +27,8 @@ AWAITS_BUYER = (
     " continue_url. Then retry the completion with the same Idempotency-Key and body."
 )
 PRICE_CHANGED = (
-    "The store's prices have changed, so nothing was charged. If the buyer accepts the new total,"
-    " complete the session with a new Idempotency-Key."
+    "The checkout or its prices have changed, so nothing was charged. If the buyer accepts the new"
+    " total, complete the session with a new Idempotency-Key."
 )
 UNUSED = "This field is not supported. It has no effect and does not reach the merchant."
 
@@ -53,6 +53,9 @@ def render_messages(
     if session.awaits_buyer:
         fields = {"param": "$.continue_url", "resolution": "requires_buyer_input"}
         messages.append(_message("error", AWAITS_BUYER, code="intervention_required", **fields))
+    if session.has_late_payment:
+        fields = {"code": "intervention_required", "resolution": "requires_buyer_review"}
+        messages.append(_message("error", LATE_PAYMENT, **fields))
     if session.price_changed:
         fields = {"param": "$.totals", "resolution": "requires_buyer_review"}
         messages.append(_message("warning", PRICE_CHANGED, code="price_change", **fields))

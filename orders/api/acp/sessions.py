@@ -66,7 +66,7 @@ def render_session(
         "locale": kept.get("locale"),
         "timezone": kept.get("timezone"),
         "metadata": orjson.loads(kept.get("metadata", "{}")),
-        "continue_url": session.awaits_buyer and session.buyer_url,
+        "continue_url": (session.awaits_buyer or session.has_late_payment) and session.buyer_url,
         "order": session.order_id and _order(session),
     }
     return {
@@ -92,6 +92,8 @@ def render_session(
 
 def _status(session: Session, *, has_errors: bool) -> str:
     if session.status == Status.OPEN:
+        if session.has_late_payment:
+            return "requires_escalation"
         return "not_ready_for_payment" if has_errors else "ready_for_payment"
     if session.status == Status.COMPLETING:
         return "requires_escalation" if session.awaits_buyer else "complete_in_progress"

@@ -23,8 +23,13 @@ State = IdempotencyRecord.State
 
 # Every payment runs this, and the ORM would take longer to compile it than PostgreSQL to run it.
 ATTEMPTS = """
-SELECT key, sent_key, fingerprint, state FROM idempotency_idempotencyrecord
-WHERE merchant = %s AND subject = %s AND route = %s AND actor = %s
+SELECT subject, key, sent_key, fingerprint, state FROM idempotency_idempotencyrecord
+WHERE merchant = %(merchant)s AND route = %(route)s AND actor = %(actor)s AND (
+    subject = %(subject)s OR (
+        sent_key = %(sent_key)s AND sent_key <> '' AND platform LIKE 'MCP%%'
+        AND (expires_at IS NULL OR expires_at > now())
+    )
+)
 """
 
 
@@ -51,25 +56,35 @@ def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: dat
 
 
 def _key_for(claim: Claim) -> str:
-    """Return the key of a first attempt or of an exact retry, whose result is final; else ""."""
+    """Return the key of a first attempt or of an exact retry, whose result is final; else "".
+
+    Raises:
+        AdvisedError: a later attempt for another checkout was sent with this key.
+    """
+    names = ("merchant", "route", "actor", "subject", "sent_key")
     with connection.cursor() as cursor:
-        cursor.execute(ATTEMPTS, [claim.merchant, claim.subject, claim.route, claim.actor])
-        attempts: list[tuple[str, str, str, str]] = cursor.fetchall()
-    for key, sent_key, fingerprint, state in attempts:
+        cursor.execute(ATTEMPTS, {name: getattr(claim, name) for name in names})
+        attempts: list[tuple[str, str, str, str, str]] = cursor.fetchall()
+    for _, key, sent_key, fingerprint, state in attempts:
         if (sent_key, fingerprint, state) == (claim.sent_key, claim.fingerprint, State.ANSWERED):
             return key
+    if others := {checkout_id for checkout_id, *_ in attempts} - {claim.subject}:
+        raise _used_for(f"checkout {min(others)}")
     return "" if attempts else claim.key
 
 
 def _refuse_other_checkout(claim: Claim) -> None:
-    """A model that starts again with a new checkout but its old key means the same purchase."""
     records = IdempotencyRecord.objects.filter(merchant=claim.merchant, key=claim.key)
     checkout_id = records.order_by("-generation").values_list("subject", flat=True).first()
     if checkout_id != claim.subject:
-        purchase = f"checkout {checkout_id}" if checkout_id else "another purchase"
-        raise AdvisedError(
-            keys.KeyReused.code,
-            f"This idempotency_key was used for {purchase}. Nothing was charged by this call.",
-            "If you are retrying that purchase, call get_request_status with the key. Only if the"
-            " buyer wants a separate purchase, call complete_checkout with a new idempotency_key.",
-        )
+        raise _used_for(f"checkout {checkout_id}" if checkout_id else "another purchase")
+
+
+def _used_for(purchase: str) -> AdvisedError:
+    """A model that starts again with a new checkout but its old key means the same purchase."""
+    return AdvisedError(
+        keys.KeyReused.code,
+        f"This idempotency_key was used for {purchase}. Nothing was charged by this call.",
+        "If you are retrying that purchase, call get_request_status with the key. Only if the"
+        " buyer wants a separate purchase, call complete_checkout with a new idempotency_key.",
+    )

@@ -14,7 +14,7 @@ from orders.api.endpoints import Forbidden
 from orders.api.inputs import NothingInput, validated
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
-from orders.api.protocols.checkouts import unless_lost
+from orders.api.protocols.checkouts import has_late_payment, unless_lost
 from orders.api.protocols.shops import shop_of
 from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
@@ -96,6 +96,9 @@ def _with_next_step(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
         result["payment_handlers"] = payment_handlers(caller.principal.merchant_id)
     if next_action := (checkout["operation"] or {}).get("next_action"):
         return result | {"action_url": next_action["url"], "next_step": advice.NEEDS_BUYER}
+    has_failed = (checkout["operation"] or {}).get("status") == Operation.Status.FAILED
+    if has_failed and has_late_payment(caller.call(), checkout["id"]):
+        return result | {"next_step": advice.NEEDS_REVIEW}
     return result | {"next_step": _next_step(checkout)}
 
 

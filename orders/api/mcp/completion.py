@@ -18,7 +18,7 @@ from orders.api.mcp.attempts import complete_once
 from orders.api.mcp.checkouts import payment_handlers
 from orders.api.problems import response_for
 from orders.api.protocols.checkouts import unless_lost
-from orders.api.protocols.mandates import mandate_for
+from orders.api.protocols.mandates import mandate_for, named_mandate
 from orders.api.public_url import public_url
 from orders.checkouts import complete_checkout as core
 from orders.core import access
@@ -76,7 +76,8 @@ def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
     payment = payment_of(fields)
     if payment and not payment.return_url:
         payment = replace(payment, return_url=call.buyer_url(claim.subject))
-    total, mandate_id = fields.get("expected_amount_total"), fields.get("mandate", "")
+    total = fields.get("expected_amount_total")
+    mandate_id = fields.get("mandate") or named_mandate(call)
     buyer = fields.get("buyer") or None
     if total is None:
         total = _known_total(caller, claim.subject)

@@ -95,11 +95,19 @@ def read(call: Call, checkout_id: str) -> Session:
     if checkout.status == Status.COMPLETING:
         awaits_buyer = charge.is_waiting and charge.waiting_for == Operation.WaitingFor.BUYER
         return replace(session, awaits_buyer=awaits_buyer)
+    if charge.contradicted_by:
+        return replace(session, has_late_payment=has_late_payment(call, checkout_id))
     is_current = charge.handler_request.get("checkout_version", 0) == checkout.version
-    has_failed = charge.status == Operation.Status.FAILED and not charge.contradicted_by
+    has_failed = charge.status == Operation.Status.FAILED
     if session.status == Status.OPEN and is_current and has_failed:
         return replace(session, payment_error=charge.error_message)
     return session
+
+
+def has_late_payment(call: Call, checkout_id: str) -> bool:
+    """Whether the caller's failed charge was made after all, and has no order or refund yet."""
+    strays = Operation.stray_charges().filter(checkout_id=checkout_id)
+    return strays.filter(actor=call.principal.actor).exists()
 
 
 def translate_late_replay(call: Call, response: Answer) -> Answer:

@@ -10,19 +10,19 @@ import orjson
 from django.db import InterfaceError, OperationalError
 
 from idempotency.answers import Answer, Claim
-from idempotency.claims import read_key
+from idempotency.claims import ClaimedKey, State, read_key
 from orders.api.capacity import slow_request
 from orders.api.checkouts import payment_of
 from orders.api.inputs import CompleteInput, validated
 from orders.api.protocols.calls import Call
-from orders.api.protocols.checkouts import translate_late_replay, unless_lost
+from orders.api.protocols.checkouts import read, translate_late_replay, unless_lost
 from orders.api.protocols.mandates import mandate_for
 from orders.api.protocols.sessions import Session, Status
 from orders.api.public_url import public_url
 from orders.checkouts.complete_checkout import complete_checkout
-from orders.checkouts.offers import PriceChanged
 from orders.checkouts.store_checkout import update_checkout
 from orders.core import access
+from orders.core.checkout_rules import AmountChanged
 from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession, Operation
 from orders.payments import keys
@@ -59,7 +59,9 @@ def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> Answer:
     with unless_lost(call, checkout_id):
         checkout = access.checkout(call.principal, checkout_id)
     try:
-        response = keys.cached_answer(claim, now=call.now) or _pay(call, claim, checkout, fields)
+        response = keys.cached_answer(claim, now=call.now) or _pay_or_reprice(
+            call, claim, checkout, fields
+        )
     except keys.RequestInProgress as error:
         raise _unknown(call, _refreshed(call, checkout)) from error
     except (ServiceUnavailable, OperationalError, InterfaceError) as error:
@@ -67,22 +69,56 @@ def complete(call: Call, checkout_id: str, fields: dict[str, Any]) -> Answer:
         if checkout.status in (Status.COMPLETING, Status.COMPLETED):
             raise _unknown(call, checkout) from error
         raise
-    except PriceChanged:
-        key = read_key(merchant=claim.merchant, key=claim.key)
-        if key is not None and key.answer is None:  # it belongs to an attempt that was not sent
-            raise
-        return _reprice(call, claim)
     return _translate(call, claim, checkout, response)
 
 
-def _pay(call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]) -> Answer:
+def earlier_fields(call: Call, checkout_id: str) -> dict[str, Any] | None:
+    """Return the fields for a retry that can no longer be translated; None if the key is new."""
+    key = _used_key(call.claim("complete_checkout", checkout_id))
+    if key is None:
+        return None
+    charge = Operation.objects.filter(id=key.operation_id).first()
+    if charge is None:
+        return {}
+    return {"payment": {"handler": charge.handler, "token": charge.handler_request["token"]}}
+
+
+def _pay_or_reprice(
+    call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]
+) -> Answer:
+    """Charge only the total that the caller was last given."""
     fields = validated(CompleteInput, fields)
+    if _was_changed_by_merchant(call, checkout) and _used_key(claim) is None:
+        return _reprice(call, claim)
+    try:
+        return _pay(call, claim, checkout, fields)
+    except AmountChanged as error:
+        key = _used_key(claim)
+        if key is None or key.answer is not None:
+            return _reprice(call, claim)
+        if key.state == State.RELEASED:  # the key belongs to an attempt that was not sent
+            raise
+        raise keys.RequestInProgress("A duplicate of this request is paying.") from error
+
+
+def _was_changed_by_merchant(call: Call, checkout: CheckoutSession) -> bool:
+    """Whether the merchant made the last update to this agent's open cart."""
+    pricing, actor = checkout.pricing or {}, call.principal.actor
+    is_own = pricing.get("agent") == actor and checkout.status_at(call.now) == Status.OPEN
+    return is_own and pricing.get("updated_by", actor) != actor
+
+
+def _used_key(claim: Claim) -> ClaimedKey | None:
+    return read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
+
+
+def _pay(call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]) -> Answer:
     payment = payment_of(fields)
     with slow_request(claim.merchant):
         return complete_checkout(
             claim=claim,
             payment=payment and replace(payment, return_url=call.buyer_url(checkout.id)),
-            expected_amount_total=None,
+            expected_amount_total=checkout.amount_total,
             buyer=checkout.buyer | fields["buyer"] if fields.get("buyer") else None,
             base_url=public_url(call.request),
             mandate_id=mandate_for(call, checkout),
@@ -92,7 +128,7 @@ def _pay(call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, 
 
 
 def _reprice(call: Call, claim: Claim) -> Answer:
-    """Take over the store's new price, and store that as the response for the completion's key.
+    """Take over the current price, and store that as the response for the completion's key.
 
     A retry is then a replay. Only a new key can pay a price that the caller had not seen before.
     """
@@ -129,13 +165,21 @@ def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: An
 
 
 def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -> Answer:
-    """Store the first rendering of a decline, since the checkout can change before a retry."""
-    response = call.respond(call.session(checkout, status=Status.OPEN, payment_error=reason))
+    """Store the first rendering of a decline, since the checkout can change before a retry.
+
+    If another key has begun to pay by then, the response is the current session and is not stored.
+    """
+    is_overtaken = checkout.status in (Status.COMPLETING, Status.COMPLETED)
+    if is_overtaken:
+        response = call.respond(read(call, checkout.id))
+    else:
+        response = call.respond(call.session(checkout, payment_error=reason))
+    change = keys.Change(answer=response, is_nothing=is_overtaken)
     storage = replace(
         claim, key=f"{claim.key}:response", route="store_response", subject="", sent_key=""
     )
     with suppress(keys.KeyReused, OperationalError, InterfaceError):
-        return keys.change_once(storage, lambda _: keys.Change(answer=response), now=call.now)
+        return keys.change_once(storage, lambda _: change, now=call.now)
     return response
 
 

@@ -10,6 +10,11 @@ from orders.stores.quotes import Message, Quote, QuotedLine
 
 Status = CheckoutSession.Status
 
+LATE_PAYMENT = (
+    "The provider has made a payment for this checkout that was reported as failed. Do not pay"
+    " again. The merchant must review it."
+)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Session:
@@ -18,6 +23,7 @@ class Session:
     `order_id` is empty if another caller completed the checkout. `awaits_buyer` means that the
     buyer must authenticate the payment at `buyer_url`. `payment_error` is the reason why the
     caller's last payment failed, and `price_changed` that the store's new price prevented one.
+    `has_late_payment` means that a payment recorded as failed was made after all.
     """
 
     checkout: CheckoutSession
@@ -29,6 +35,7 @@ class Session:
     awaits_buyer: bool = False
     payment_error: str = ""
     price_changed: bool = False
+    has_late_payment: bool = False
 
     @property
     def quote(self) -> Quote:

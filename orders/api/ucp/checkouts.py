@@ -78,7 +78,7 @@ def render_checkout(
 
 
 def _status(session: Session, *, is_incomplete: bool) -> str:
-    if session.awaits_buyer:
+    if session.awaits_buyer or (session.has_late_payment and session.status == Status.OPEN):
         return "requires_escalation"
     if session.status != Status.OPEN:
         return STATUSES[session.status]

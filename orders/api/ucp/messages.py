@@ -5,12 +5,13 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from orders.api.protocols.sessions import Session, Status
+from orders.api.protocols.sessions import LATE_PAYMENT, Session, Status
 from orders.api.ucp.fulfillment import OPTION, Shipping, shipping_of
 from orders.errors import Refusal
 from orders.stores.quotes import Message
 
 INSTRUMENTS = "$.payment.instruments"
+REVIEW = "requires_buyer_review"
 CODES = {
     "address_required": "missing",
     "shipping_option_unavailable": "invalid",
@@ -62,10 +63,12 @@ def session_messages(session: Session, shipping: Shipping) -> list[dict[str, Any
         messages.append(error("payment_failed", session.payment_error, INSTRUMENTS))
     if session.price_changed:
         content = (
-            "The store's prices have changed, and nothing was charged. If the buyer accepts the new"
-            " total, complete the checkout again with a new idempotency key."
+            "The checkout or its prices have changed, and nothing was charged. If the buyer accepts"
+            " the new total, complete the checkout again with a new idempotency key."
         )
         messages.append(error("price_changed", content, "$.totals"))
+    if session.has_late_payment:
+        messages.append(error("payment_under_review", LATE_PAYMENT, severity=REVIEW))
     if session.awaits_buyer:
         content = "The buyer must authenticate the payment at continue_url. Do not pay again."
         messages.append(error("requires_3ds", content, INSTRUMENTS, "requires_buyer_input"))

@@ -69,8 +69,12 @@ def _operation(capability: str) -> Callable[[Operation[Arguments]], Operation[Ar
                 return _failure(caller, [messages.error("capabilities_incompatible", content)])
             try:
                 return function(caller, *args, **kwargs)
-            except (NotFound, CheckoutInProgress) as error:  # the latter: lost in a restore
+            except NotFound as error:
                 return _failure(caller, [messages.error(error.code, error.detail)])
+            except CheckoutInProgress as error:
+                # Paid, then lost in a restore. `unrecoverable` would mean to start again.
+                errors = [messages.error(error.code, error.detail)]
+                return _failure(caller, errors, severity=messages.REVIEW)
             except Refusal as error:
                 if _is_protocol_error(error):
                     raise
@@ -120,7 +124,10 @@ def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, conte
     try:
         fields = read_payment(checkout, caller.shop)
     except UnknownHandler as error:
-        return _refused(caller, call, checkout_id, error)
+        earlier = completion.earlier_fields(call, checkout_id)
+        if earlier is None:
+            return _refused(caller, call, checkout_id, error)
+        fields = earlier  # the handler was offered when this key was first used
     webhooks.subscribe(
         call,
         profile=caller.profile,
@@ -209,12 +216,14 @@ def _refused(
     return done(document)
 
 
-def _failure(caller: Caller, errors: list[dict[str, Any]]) -> Answer:
+def _failure(
+    caller: Caller, errors: list[dict[str, Any]], *, severity: str = "unrecoverable"
+) -> Answer:
     """Return the error envelope. Without a checkout to change, no error is recoverable."""
     return done(
         {
             "ucp": {"version": caller.agreement.version, "status": "error"},
-            "messages": [error | {"severity": "unrecoverable"} for error in errors],
+            "messages": [error | {"severity": severity} for error in errors],
         }
     )
 

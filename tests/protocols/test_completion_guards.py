@@ -1,0 +1,157 @@
+"""What must hold for a completion when other requests or the merchant get in between."""
+
+from __future__ import annotations
+
+import pytest
+from django.db.models.functions import Now
+
+from orders.api.protocols import caches, completion
+from orders.checkouts.offers import PriceChanged
+from orders.models import AgentSettings, ApiKey, Operation, Product
+from tests.mandates import change_mandate, new_mandate, spent_and_held
+from tests.protocols.acp import Acp
+from tests.protocols.buyers import BUYERS, DECLINED, PAID
+from tests.protocols.mcp import Mcp, result_of, tool_request
+from tests.protocols.ucp import Ucp, stock_shop
+from tests.shop import new_key
+from tests.stores import change_cart, items
+
+DECLINED_CARD = "pm_card_chargeDeclined"
+
+
+@pytest.fixture
+def shop(acme):
+    stock_shop(acme, ships=False)
+    return acme
+
+
+def amounts(shop):
+    return [payment.captured for payment in shop.provider().payments() if payment.captured]
+
+
+def codes(response):
+    return [message["code"] for message in response.json()["messages"]]
+
+
+def before_next_payment(monkeypatch, action):
+    """Run `action` after the next completion has read its checkout."""
+    pay = completion._pay
+
+    def act_then_pay(*arguments):
+        monkeypatch.setattr(completion, "_pay", pay)
+        action()
+        return pay(*arguments)
+
+    monkeypatch.setattr(completion, "_pay", act_then_pay)
+
+
+class TestAPriceThatTheAgentHasNotSeen:
+    def test_is_not_charged_after_the_merchant_changed_the_cart(self, shop):
+        acp = Acp(shop)
+        session_id = acp.open()
+        change_cart(shop, session_id, role="merchant", line_items=items(MUG=3))
+        shop.complete(session_id, new_key(), DECLINED_CARD, role="merchant")
+
+        first, retry = acp.complete(session_id, key="k"), acp.complete(session_id, key="k")
+
+        assert (codes(first), retry.content, amounts(shop)) == (["price_change"], first.content, [])
+        assert acp.complete(session_id).json()["status"] == "completed"
+        assert amounts(shop) == [4500]
+
+    def test_is_not_charged_by_a_request_that_was_already_running(self, shop, monkeypatch):
+        acp = Acp(shop)
+        session_id = acp.open()
+        Product.objects.filter(merchant=shop.id).update(unit_amount=2000)
+        before_next_payment(monkeypatch, lambda: acp.complete(session_id))
+
+        assert (codes(acp.complete(session_id)), amounts(shop)) == (["price_change"], [])
+
+
+@pytest.mark.parametrize(("behaviour", "status"), [("succeed", 200), ("drop_after", 409)])
+def test_a_new_price_does_not_hide_a_duplicate_that_paid(shop, monkeypatch, behaviour, status):
+    acp, token = Acp(shop), shop.token(behaviour, amount=3000)
+    session_id, pay = acp.open(), completion._pay
+
+    def lose_the_race(*arguments):
+        monkeypatch.setattr(completion, "_pay", pay)
+        acp.complete(session_id, token, key="k")
+        raise PriceChanged("The total has changed.")
+
+    monkeypatch.setattr(completion, "_pay", lose_the_race)
+    response = acp.complete(session_id, token, key="k")
+
+    document = response.json()
+    assert response.status == status
+    assert document.get("code", document.get("status")) in ("idempotency_in_flight", "completed")
+
+
+def test_a_late_retry_of_a_decline_does_not_make_a_paid_checkout_look_payable(shop, monkeypatch):
+    acp = Acp(shop)
+    session_id = acp.open()
+    with monkeypatch.context() as patch:  # the process dies before it renders the decline
+        patch.setattr(completion, "_translate", lambda *_: 1 / 0)
+        acp.complete(session_id, DECLINED_CARD, key="k")
+    acp.complete(session_id)
+
+    assert acp.complete(session_id, DECLINED_CARD, key="k").json()["status"] == "completed"
+
+
+def test_a_ucp_retry_finds_its_payment_after_its_handler_is_withdrawn(shop):
+    ucp = Ucp.of(shop)
+    checkout_id, token = ucp.open(), shop.token("drop_after", amount=3000, method="google_pay")
+    ucp.complete(checkout_id, token, key="k", handler="gpay")
+    AgentSettings.objects.filter(merchant_id=shop.id).update(payment={})
+    caches.forget()
+
+    retry = ucp.complete(checkout_id, token, key="k", handler="gpay")
+
+    assert (retry.json()["status"], codes(retry), amounts(shop)) == ("completed", [], [3000])
+
+
+def test_a_late_payment_on_a_cancelled_checkout_is_shown_in_every_protocol(shop):
+    acp = Acp(shop)
+    session_id = acp.open()
+    acp.complete(session_id, DECLINED_CARD)
+    acp.cancel(session_id)
+    Operation.objects.filter(checkout=session_id).update(contradicted_by=f"pi_{session_id}")
+    try:
+        assert codes(acp.get(session_id)) == ["intervention_required"]
+        assert codes(Ucp.of(shop).get(session_id)) == ["payment_under_review"]
+        advice = Mcp(shop).call("get_checkout", checkout_id=session_id)["next_step"]
+        assert "Do not create another checkout" in advice
+    finally:  # later tests' workers would try to recover it
+        Operation.objects.filter(checkout=session_id).update(contradiction_ended_at=Now())
+
+
+def test_an_mcp_key_that_paid_after_a_decline_does_not_pay_another_checkout(shop):
+    buyer, key = BUYERS["mcp"](shop), new_key()
+    checkout_id = buyer.open()
+    assert buyer.complete(checkout_id, new_key(), DECLINED_CARD).meaning == DECLINED
+    assert buyer.complete(checkout_id, key, "pm_card_visa").meaning == PAID
+
+    again = buyer.client.complete(buyer.open(), key)
+
+    assert (again["error"]["code"], amounts(shop)) == ("idempotency_key_reused", [3000])
+
+
+class TestTheMandate:
+    def test_is_not_guessed_while_another_is_suspended(self, shop):
+        ApiKey.objects.filter(merchant=shop.id, role="agent").update(requires_mandate=True)
+        suspended, _ = new_mandate(shop), new_mandate(shop)
+        change_mandate(shop, suspended, "suspend")
+        acp = Acp(shop)
+
+        assert acp.complete(acp.open()).json()["code"] == "mandate_required"
+
+    def test_in_the_header_of_an_mcp_call_is_used(self, shop):
+        mandate_id = new_mandate(shop, max_total=5000)
+        arguments = {
+            "checkout_id": Mcp(shop).create(),
+            "payment": {"handler": "stripe", "token": "pm_card_visa"},
+            "expected_amount_total": 3000,
+        }
+        body, headers = tool_request("complete_checkout", arguments)
+
+        result_of(shop.call("POST", "/mcp", body, headers=headers | {"Sarvex-Mandate": mandate_id}))
+
+        assert spent_and_held(shop, mandate_id) == (3000, 0)
