@@ -9,22 +9,8 @@ class Migration(migrations.Migration):
         ("orders", "0120_platforms"),
     ]
 
+    # Endpoints first: the running workers lock an endpoint before its delivery.
     operations = [
-        migrations.AddField(
-            model_name="webhookdelivery",
-            name="body",
-            field=models.TextField(blank=True, db_default="", default=""),
-        ),
-        migrations.AddField(
-            model_name="webhookdelivery",
-            name="order_id",
-            field=models.CharField(blank=True, db_default="", default="", max_length=24),
-        ),
-        migrations.AddField(
-            model_name="webhookdelivery",
-            name="rendered_at",
-            field=models.DateTimeField(null=True),
-        ),
         migrations.AddField(
             model_name="webhookendpoint",
             name="actor",
@@ -57,5 +43,20 @@ class Migration(migrations.Migration):
                 | models.Q(event_types=["platform.orders"], secret_sealed=""),
                 name="platforms_get_no_merchant_events",
             ),
+        ),
+        migrations.AddField(
+            model_name="webhookdelivery",
+            name="body",
+            field=models.TextField(blank=True, db_default="", default=""),
+        ),
+        migrations.AddField(
+            model_name="webhookdelivery",
+            name="order_id",
+            field=models.CharField(blank=True, db_default="", default="", max_length=24),
+        ),
+        migrations.AddField(
+            model_name="webhookdelivery",
+            name="rendered_at",
+            field=models.DateTimeField(null=True),
         ),
     ]
