@@ -82,6 +82,11 @@ class OrphanCharge(models.Model):
         return cls.without_order().filter(released_at=None)
 
     @classmethod
+    def without_request(cls) -> QuerySet[OrphanCharge]:
+        """Return the charges that no retry has restored: held, released or recovered by staff."""
+        return cls.objects.filter(Q(operation=None) | Q(operation__actor__startswith="staff:"))
+
+    @classmethod
     def named(cls, merchant_id: str, names: set[str]) -> QuerySet[OrphanCharge]:
         """Return the charges whose lost checkout, order or operation had one of the names."""
         names = names - {""}

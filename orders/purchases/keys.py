@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Annotated, Any, Literal
 
-from django.db.models import QuerySet
+from django.db.models import Max, QuerySet
 
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.base.json_documents import GIVEN, OPTIONAL, Document, source
@@ -264,28 +264,42 @@ def _lost_payment(principal: Principal, uses: list[KeyUse]) -> str:
 
 
 def lost_sent_key_warning(merchant_id: str) -> str:
-    """Return a warning while the merchant has lost payments, which no sent key can find."""
-    if not OrphanCharge.held().filter(merchant_id=merchant_id).exists():
+    """Return a warning if the merchant has lost payment requests, which no sent key can find.
+
+    The keys stay lost whatever staff do, so the warning stays too. Its date rules out later keys.
+    """
+    charges = OrphanCharge.without_request().filter(merchant_id=merchant_id)
+    latest = charges.aggregate(latest=Max("made_at"))["latest"]
+    if latest is None:
         return ""
     return (
         "Some payment requests were lost from the database. If the key was sent through an agent"
-        " protocol, it may belong to one of them: check the checkout's status."
+        f" protocol on or before {latest.astimezone(UTC):%Y-%m-%d} (UTC), it may belong to one of"
+        " them: check the checkout's status."
     )
 
 
 def _not_processed(principal: Principal, uses: list[KeyUse]) -> str:
     if rejected := next((use for use in uses if use.was_rejected), None):
-        reason = rejected.outcome.removeprefix("refused:")
-        advice = (
-            f" Retrieve checkout {rejected.subject} for its status." if rejected.subject else ""
-        )
-        return (
-            f"The request with this idempotency key was rejected ({reason}) and started nothing."
-            f"{advice}"
-        )
+        return _rejection(principal, rejected)
     owner = " from this agent" if principal.is_agent else ""
-    message = f"No request{owner} with this idempotency key has been processed."
-    return f"{message} {lost_sent_key_warning(principal.merchant_id)}".strip()
+    if warning := lost_sent_key_warning(principal.merchant_id):
+        return f"No request{owner} with this idempotency key is on record. {warning}"
+    return f"No request{owner} with this idempotency key has been processed."
+
+
+def _rejection(principal: Principal, use: KeyUse) -> str:
+    reason = use.outcome.removeprefix("refused:")
+    message = f"The request with this idempotency key was rejected ({reason}) and started nothing."
+    if not use.subject:
+        return message
+    charges = OrphanCharge.without_request().filter(merchant_id=principal.merchant_id)
+    if charges.filter(checkout_session_id=use.subject).exists():
+        message += (
+            f" A payment for checkout {use.subject} was lost from the database, and may have been"
+            " made by an earlier request with this key."
+        )
+    return f"{message} Retrieve checkout {use.subject} for its status."
 
 
 def _arrivals(principal: Principal, records: list[IdempotencyRecord]) -> list[dict[str, Any]]:

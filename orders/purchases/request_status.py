@@ -28,6 +28,7 @@ IF_IT_IS_A_KEY = (
     "If this is an idempotency key, no request with it has been processed: the same request can be"
     " sent again with the same key."
 )
+NOT_ON_RECORD = "If this is an idempotency key, no request with it is on record."
 LOOK_FURTHER = (
     "Otherwise, money may have moved under a different ID. Search by another ID or by"
     " the buyer before anyone pays again."
@@ -68,7 +69,7 @@ def what_happened(text: str, *, merchant_id: str) -> RequestStatus:
         is_key = KEY.fullmatch(text) and not EMAIL.fullmatch(text)
         sentences = [IF_IT_IS_A_KEY, LOOK_FURTHER] if is_key else [LOOK_FURTHER]
         if is_key and (warning := lost_sent_key_warning(merchant_id)):
-            sentences.insert(1, warning)
+            sentences = [NOT_ON_RECORD, warning, LOOK_FURTHER]
         return RequestStatus(is_known=False, headline=NOT_FOUND, sentences=sentences)
     gravest = max(purchases, key=lambda purchase: GRAVITY.get(purchase.verdict, 0))
     others = [

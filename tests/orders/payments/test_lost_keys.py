@@ -16,6 +16,7 @@ from tests.orders.api.late_money import let_days_pass
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of
 from tests.protocols.mcp import Mcp
+from tests.protocols.ucp import Ucp
 from tests.restores import bought, lose_purchase, lose_refunds
 from tests.shop import Shop, new_key, open_shop
 
@@ -199,6 +200,42 @@ class TestAKeyOfOursWhoseLostChargeAPersonHasGivenUp:
             200,
             f"sarvex:checkout:{checkout}:2",
         )
+
+
+class TestALostKeyOfAProtocol:
+    @pytest.mark.parametrize("action", ["order", "release"])
+    def test_is_not_called_unprocessed_after_staff_have_acted(self, acme, stripe, action):
+        platform, checkout, key = Ucp.of(acme), acme.checkout(), new_key()
+        assert "has been processed" in told_of_key(acme, key)
+        assert platform.complete(checkout, key=key).json()["status"] == "completed"
+        lose_purchase(checkout)
+        reconciled(acme)
+        orphan = OrphanCharge.objects.get(checkout_session_id=checkout)
+        assert "has been processed" not in told_of_key(acme, key)
+        if action == "release":
+            stripe.dashboard_refund(orphan.reference, account=acme.account)
+        staff_of("finance").do(
+            f"/admin/orders/orphancharge/{orphan.id}/{action}/", reason="Refunded."
+        )
+        assert not OrphanCharge.objects.get(id=orphan.id).is_held
+
+        told = told_of_key(acme, key)
+
+        assert "has been processed" not in told
+        assert told.count(f"on or before {orphan.made_at:%Y-%m-%d}") == 2
+
+        platform.complete(checkout, key=key)
+        retried = acme.get(f"{{m}}/idempotency-keys/{key}").json()
+        assert f"A payment for checkout {checkout} was lost" in retried["detail"]
+
+    def test_leaves_no_doubt_once_its_retry_has_restored_it(self, acme, stripe):
+        platform, checkout, key = Ucp.of(acme), acme.checkout(), new_key()
+        platform.complete(checkout, key=key)
+        lose_purchase(checkout)
+        reconciled(acme)
+
+        assert platform.complete(checkout, key=key).json()["status"] == "completed"
+        assert "lost" not in told_of_key(acme, new_key())
 
 
 class TestAnMcpRetry:
