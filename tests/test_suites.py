@@ -23,7 +23,9 @@ def test_system_entry_exists(entry):
     path, _, name = entry.partition("::")
 
     assert (CHECKOUT / path).exists()
-    assert not name or name in (CHECKOUT / path).read_text("utf-8")
+    assert not name or all(
+        part in (CHECKOUT / path).read_text("utf-8") for part in name.split("::")
+    )
 
 
 class TestSelection:
