@@ -4,14 +4,15 @@ from dataclasses import replace
 
 import pytest
 from django.test import Client
+from django.utils import timezone
 
-from orders.api.protocols import caches
+from orders.api.protocols import caches, platforms
 from orders.api.protocols.shops import Shop
 from orders.api.ucp.capabilities import CHECKOUT, DISCOUNT, LATEST, ORDER, PREVIOUS, negotiate
 from orders.api.ucp.payments import payment_handlers, read_payment
-from orders.models import CheckoutSession, MerchantHost, Platform, PlatformProfile
+from orders.models import ApiKey, CheckoutSession, MerchantHost, Platform, PlatformProfile
 from orders.platforms.payment_settings import PaymentSettings
-from tests.protocols.ucp import Ucp, cart, payment, profile, stock_shop
+from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, profile, stock_shop
 from tests.signing import Signer, p256
 
 
@@ -109,6 +110,57 @@ def test_an_open_platform_needs_no_credentials_until_it_is_disabled(shop):
     assert outcome(platform.create()) == (403, "forbidden")
 
 
+def test_revoking_a_key_keeps_an_open_platforms_requirements(shop):
+    platform = Ucp.of(shop).register("open", "none")
+    Signer().register(shop.another_key("agent", "open"))
+    keys = ApiKey.objects.filter(merchant=shop.id, name="open")
+    keys.update(requires_mandate=True, revoked_at=timezone.now())
+
+    assert outcome(platform.create()) == (401, "signature_missing")
+    assert platforms.principal_of_platform(Platform.objects.get(merchant=shop.id)).requires_mandate
+
+
+def test_a_request_signed_for_one_merchant_is_not_valid_at_another(shop, rival, settings):
+    host = f"{rival.id}.example"
+    settings.SARVEX_URL = "http://testserver"
+    settings.ALLOWED_HOSTS = ["testserver", "internal", host]
+    MerchantHost.objects.create(merchant_id=rival.id, host=host)
+    signer = Signer()
+    document = profile(keys=[signer.jwk])
+    platform = replace(Ucp.of(shop, document).register("gemini", "signature"), signer=signer)
+    Ucp.of(rival, document, url=platform.profile_url).register("gemini", "signature")
+
+    at_rival = replace(platform, headers={"Host": host})
+
+    assert outcome(at_rival.create()) == (401, "signature_invalid")
+    assert replace(platform, headers={"Host": "internal"}).create().status == 201
+    assert replace(at_rival, api_key=shop.another_key("agent", "gemini")).create().status == 201
+
+
+def test_a_key_holder_can_sign_before_its_public_key_is_registered(shop):
+    signer = Signer("new")
+    platform = replace(Ucp.of(shop, profile(keys=[Signer("listed").jwk])), signer=signer)
+
+    assert platform.create().status == 201
+    forged = replace(platform, signer=Signer("listed"))
+    assert outcome(forged.create()) == (401, "signature_invalid")
+
+
+def test_another_agent_does_not_see_the_unselected_destinations(shop):
+    owner = Ucp.of(shop)
+    body = cart(address=ADDRESS | {"id": "home"})
+    [method] = body["fulfillment"]["methods"]
+    method["destinations"].append(ADDRESS | {"id": "work", "street_address": "9 Quay Street"})
+    method["selected_destination_id"] = "home"
+    checkout_id = owner.open(body)
+
+    seen = replace(owner, api_key=shop.another_key("agent", "other")).get(checkout_id)
+
+    assert seen.json()["id"] == checkout_id
+    assert b"Quay" not in seen.content
+    assert b"Quay" in owner.get(checkout_id).content
+
+
 def test_negotiation_decides_what_a_response_has(shop):
     document = Ucp.of(shop, profile(PREVIOUS, [CHECKOUT, ORDER])).create().json()
     assert document["ucp"]["capabilities"] == {CHECKOUT: [{"version": PREVIOUS}]}
@@ -131,7 +183,7 @@ def test_google_pay_goes_to_the_first_provider_that_is_set_up_for_it():
         "adyen": provider(is_live=True, gateway_merchant_id="Acme"),
         "braintree": provider(is_live=False, gateway_merchant_id="m", publishable_key="k"),
     }
-    shop = Shop(id="a", name="A", currency="usd", hosts=(), links={}, handlers=handlers)
+    shop = Shop(id="a", name="A", hosts=(), links={}, handlers=handlers)
 
     assert [handler["id"] for group in payment_handlers(shop).values() for handler in group] == [
         "gpay",

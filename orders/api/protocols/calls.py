@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from copy import copy
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -74,7 +75,13 @@ class Call:
         return buyer_url(checkout_id, actor=self.principal.actor, base_url=base_url)
 
     def session(self, checkout: CheckoutSession, **fields: Any) -> Session:
-        """Return the checkout's session, with `fields` in place of the defaults."""
+        """Return the checkout's session, with `fields` in place of the defaults.
+
+        It has no `client_data` if the checkout is another agent's.
+        """
+        if checkout.belongs_to_other_agent_than(self.principal.actor):
+            checkout = copy(checkout)
+            checkout.client_data = None
         defaults = {"status": checkout.status_at(self.now), "buyer": checkout.buyer}
         return Session(
             checkout=checkout, buyer_url=self.buyer_url(checkout.id), **(defaults | fields)

@@ -45,8 +45,8 @@ def refuse_if_disabled(principal: Principal) -> None:
 def principal_of_platform(platform: Platform) -> Principal:
     """Return the principal of a platform that was authenticated without an API key.
 
-    It has the actor and the requirements of the agent keys with the platform's name. The caller
-    must enforce `requires_signature`.
+    It has the actor and the requirements of the agent keys with the platform's name. Revoked keys
+    count, so revoking a leaked key lifts nothing. The caller must enforce `requires_signature`.
 
     Raises:
         PlatformDisabled
@@ -68,7 +68,7 @@ def _read_platforms(merchant_id: str) -> _Platforms:
 
 def _read_principal(platform: Platform) -> Principal:
     merchant = Merchant.objects.get(id=platform.merchant_id)
-    keys = merchant.api_keys.filter(role=ApiKey.Role.AGENT, name=platform.name, revoked_at=None)
+    keys = merchant.api_keys.filter(role=ApiKey.Role.AGENT, name=platform.name)
     return Principal(
         merchant_id=merchant.id,
         role=ApiKey.Role.AGENT,

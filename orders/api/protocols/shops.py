@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from urllib.parse import urlsplit
 
 from django.conf import settings
 from django.core.exceptions import DisallowedHost
@@ -44,6 +45,14 @@ def merchant_of_host(request: HttpRequest) -> str | None:
         host, _ = split_domain_port(request.get_host())
     except DisallowedHost:
         return None
+    return _merchants_by_host.load(host, _read_merchant_id) or None
+
+
+def merchant_of_public_url() -> str | None:
+    """Return the id of the merchant that the host of `SARVEX_URL` serves."""
+    if not settings.SARVEX_URL:
+        return None
+    host, _ = split_domain_port(urlsplit(settings.SARVEX_URL).netloc)
     return _merchants_by_host.load(host, _read_merchant_id) or None
 
 

@@ -48,11 +48,11 @@ def algorithm_of(key: PublicKey) -> type[HTTPSignatureAlgorithm]:
     return algorithms.ED25519 if isinstance(key, Ed25519PublicKey) else algorithms.ECDSA_P256_SHA256
 
 
-def messages_of(request: HttpRequest) -> list[Message]:
+def messages_of(request: HttpRequest, *, host_only: bool = False) -> list[Message]:
     """Return the messages that the client may have signed, the most likely first.
 
     A proxy may replace the authority, and the web server decodes the path. All the messages name
-    the same resource of this installation.
+    the same resource of this installation. `host_only` leaves out those for SARVEX_URL.
 
     Raises:
         SignatureInvalid: the request is not for a host name of this installation.
@@ -60,7 +60,7 @@ def messages_of(request: HttpRequest) -> list[Message]:
     headers = {name.lower(): value for name, value in request.headers.items()}
     paths = list(_encoded_paths(request))
     targets = dict.fromkeys(
-        (origin, prefix + path) for origin, prefix in _bases(request) for path in paths
+        (origin, prefix + path) for origin, prefix in _bases(request, host_only) for path in paths
     )
     method, query = request.method or "", request.META.get("QUERY_STRING", "")
     return [
@@ -69,20 +69,21 @@ def messages_of(request: HttpRequest) -> list[Message]:
     ]
 
 
-def _bases(request: HttpRequest) -> Iterator[tuple[str, str]]:
+def _bases(request: HttpRequest, host_only: bool) -> Iterator[tuple[str, str]]:
     """Yield origins with their path prefixes."""
+    public_url = "" if host_only else settings.SARVEX_URL
     # An unchecked Host header would admit a request that was signed for another server.
     try:
         yield f"{request.scheme}://{request.get_host()}", ""
     except DisallowedHost:
-        if not settings.SARVEX_URL:
+        if not public_url:
             raise SignatureInvalid(
                 "The @authority is not a host name of this server. Ask the operator to set"
                 " SARVEX_URL or ALLOWED_HOSTS.",
                 components=["@authority"],
             ) from None
-    if settings.SARVEX_URL:
-        scheme, _, rest = settings.SARVEX_URL.rstrip("/").partition("://")
+    if public_url:
+        scheme, _, rest = public_url.rstrip("/").partition("://")
         authority, slash, prefix = rest.partition("/")
         yield f"{scheme}://{authority}", slash + prefix
 

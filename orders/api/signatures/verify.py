@@ -68,12 +68,17 @@ def jwk_resolver(jwks: Iterable[Any]) -> KeyResolver:
 
 
 def verify_request(
-    request: HttpRequest, resolve_key: KeyResolver, *, signed_headers: Sequence[str] = ()
+    request: HttpRequest,
+    resolve_key: KeyResolver,
+    *,
+    signed_headers: Sequence[str] = (),
+    host_only: bool = False,
 ) -> str:
     """Return the key id of the request's first valid signature.
 
     It must cover the method, authority and path and, where the request has them, the query, the
-    body's digest, Idempotency-Key and each of `signed_headers` (lower case).
+    body's digest, Idempotency-Key, Sarvex-Mandate and each of `signed_headers` (lower case). With
+    `host_only`, the authority must be the request's Host, and cannot be that of SARVEX_URL.
 
     Raises:
         SignatureError
@@ -87,7 +92,7 @@ def verify_request(
         required.append("content-digest")
     required += [
         name
-        for name in ("idempotency-key", *signed_headers)
+        for name in ("idempotency-key", "sarvex-mandate", *signed_headers)
         if request.headers.get(name) and name not in required
     ]
     if not is_signed(request):
@@ -96,7 +101,8 @@ def verify_request(
             f" that cover {', '.join(required)}.",
             components=required,
         )
-    return verify(messages_of(request), body, resolve_key, required=required, now=time.time())
+    messages = messages_of(request, host_only=host_only)
+    return verify(messages, body, resolve_key, required=required, now=time.time())
 
 
 def verify(

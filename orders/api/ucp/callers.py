@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,7 +11,7 @@ from django.http import HttpRequest
 
 from orders.api.authentication import principal_of
 from orders.api.protocols import platforms
-from orders.api.protocols.shops import Shop, merchant_of_host, shop_of
+from orders.api.protocols.shops import Shop, merchant_of_host, merchant_of_public_url, shop_of
 from orders.api.signatures.errors import UnknownKey
 from orders.api.signatures.verify import is_signed, jwk_resolver, verify_request
 from orders.api.ucp.capabilities import Agreement, negotiate
@@ -55,18 +56,9 @@ def identify(request: HttpRequest, profile_url: str) -> Caller:
         check_profile_url(profile_url)
     except ValueError as error:
         raise ProtocolError(400, "invalid_profile_url", str(error)) from error
-    if request.META.get("HTTP_AUTHORIZATION") or request.META.get("HTTP_X_API_KEY"):
-        principal = _key_holder(request, profile_url)
-        must_verify = is_signed(request) and not principal.requires_signature
-    else:
-        principal, must_verify = _registered_platform(request, profile_url)
-    profile = _profile(profile_url, principal)
-    if must_verify:
-        try:
-            _verify(request, profile)
-        except UnknownKey:  # the platform may have just rotated its keys
-            profile = _profile(profile_url, principal, refresh=True)
-            _verify(request, profile)
+    has_api_key = request.META.get("HTTP_AUTHORIZATION") or request.META.get("HTTP_X_API_KEY")
+    authenticate = _authenticate_key_holder if has_api_key else _authenticate_platform
+    principal, profile = authenticate(request, profile_url)
     return Caller(
         request=request,
         principal=principal,
@@ -75,6 +67,34 @@ def identify(request: HttpRequest, profile_url: str) -> Caller:
         profile=profile,
         agreement=negotiate(profile),
     )
+
+
+def _authenticate_key_holder(
+    request: HttpRequest, profile_url: str
+) -> tuple[Principal, dict[str, Any]]:
+    principal = _key_holder(request, profile_url)
+    profile = _profile(profile_url, principal)
+    if is_signed(request) and not principal.requires_signature:
+        # The API key suffices, and a client starts to sign before its public key is registered.
+        with suppress(UnknownKey):
+            _verify(request, profile)
+    return principal, profile
+
+
+def _authenticate_platform(
+    request: HttpRequest, profile_url: str
+) -> tuple[Principal, dict[str, Any]]:
+    principal, must_verify = _registered_platform(request, profile_url)
+    profile = _profile(profile_url, principal)
+    if must_verify:
+        # The Host header chose the merchant, so the signed authority must choose the same one.
+        host_only = merchant_of_public_url() != principal.merchant_id
+        try:
+            _verify(request, profile, host_only=host_only)
+        except UnknownKey:  # the platform may have just rotated its keys
+            profile = _profile(profile_url, principal, refresh=True)
+            _verify(request, profile, host_only=host_only)
+    return principal, profile
 
 
 def _key_holder(request: HttpRequest, profile_url: str) -> Principal:
@@ -119,6 +139,6 @@ def _profile(url: str, principal: Principal, *, refresh: bool = False) -> dict[s
         raise ProtocolError(error.status, error.code, str(error)) from error
 
 
-def _verify(request: HttpRequest, profile: dict[str, Any]) -> None:
+def _verify(request: HttpRequest, profile: dict[str, Any], *, host_only: bool = False) -> None:
     jwks = (jwk for name in KEY_LISTS for jwk in profile.get(name, ()))
-    verify_request(request, jwk_resolver(jwks), signed_headers=SIGNED_HEADERS)
+    verify_request(request, jwk_resolver(jwks), signed_headers=SIGNED_HEADERS, host_only=host_only)

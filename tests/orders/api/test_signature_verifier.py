@@ -108,6 +108,13 @@ def outcome(headers, *, method="POST", path=PATH, body=BODY):
     return "valid"
 
 
+def test_the_mandate_header_must_be_signed():
+    mandate = {"Sarvex-Mandate": "mnd_1"}
+
+    assert outcome(SIGNED | mandate).endswith(" sarvex-mandate")
+    assert outcome(SIGNER.sign("POST", URL, HEADERS | mandate, BODY)) == "valid"
+
+
 def without(name):
     return {header: value for header, value in SIGNED.items() if header != name}
 
