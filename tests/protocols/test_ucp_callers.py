@@ -192,3 +192,14 @@ def test_google_pay_goes_to_the_first_provider_that_is_set_up_for_it():
     assert read_payment(payment('{"androidPayCards": [{"nonce": "n"}]}', "gpay"), shop) == {
         "payment": {"handler": "braintree", "token": "n", "method": "google_pay"}
     }
+
+
+def test_google_pay_prefers_a_provider_with_a_publishable_key_to_adyen():
+    methods = {"payment_methods": ("card", "google_pay"), "is_live": False}
+    handlers = {
+        "adyen": PaymentSettings(gateway_merchant_id="Acme", **methods),
+        "stripe": PaymentSettings(publishable_key="pk_test_1", **methods),
+    }
+    shop = Shop(id="a", name="A", hosts=(), links={}, handlers=handlers)
+
+    assert read_payment(payment('{"id": "tok_1"}', "gpay"), shop)["payment"]["handler"] == "stripe"

@@ -13,6 +13,8 @@ from orders.platforms.payment_settings import PaymentSettings
 
 GOOGLE_PAY_ID, GOOGLE_PAY_VERSION = "gpay", "2026-01-23"
 GOOGLE_PAY_URL = f"https://pay.google.com/gp/p/ucp/{GOOGLE_PAY_VERSION}/"
+# Adyen is last: in test mode it needs no setting, so the merchant has not chosen it.
+GOOGLE_PAY_GATEWAYS = ("stripe", "braintree", "adyen")
 TOKEN_HANDLER, TOKEN_HANDLER_VERSION = "dev.sarvex.provider_token", "2026-08-25"
 CARD_FIELDS = ("number", "cvc", "cryptogram")
 MAX_INSTRUMENTS, MAX_TOKEN_LENGTH = 50, 8192
@@ -80,10 +82,11 @@ def _braintree_nonce(token: str) -> str:
 
 def _google_pay_gateway(shop: Shop) -> tuple[str, dict[str, str]] | None:
     """Return the first provider with the settings that Google Pay needs, and its parameters."""
-    for name, provider in shop.handlers.items():
+    for name in (name for name in GOOGLE_PAY_GATEWAYS if name in shop.handlers):
+        provider = shop.handlers[name]
         parameters = _gateway_parameters(name, provider)
         is_registered = provider.google_pay_merchant_id or not provider.is_live
-        if parameters and all(parameters.values()) and is_registered:
+        if all(parameters.values()) and is_registered:
             return name, {"gateway": name, **parameters}
     return None
 
@@ -96,14 +99,12 @@ def _gateway_parameters(name: str, provider: PaymentSettings) -> dict[str, str]:
         }
     if name == "adyen":
         return {"gatewayMerchantId": provider.gateway_merchant_id}
-    if name == "braintree":
-        return {
-            "braintree:apiVersion": "v1",
-            "braintree:sdkVersion": "3.97.0",
-            "braintree:merchantId": provider.gateway_merchant_id,
-            "braintree:clientKey": provider.publishable_key,
-        }
-    return {}
+    return {
+        "braintree:apiVersion": "v1",
+        "braintree:sdkVersion": "3.97.0",
+        "braintree:merchantId": provider.gateway_merchant_id,
+        "braintree:clientKey": provider.publishable_key,
+    }
 
 
 def _google_pay(shop: Shop, name: str, parameters: dict[str, str]) -> dict[str, Any]:
