@@ -150,8 +150,7 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
         )
     if checkout.belongs_to_other_agent_than(claim.actor):
         raise NotFound("No such checkout.")
-    is_merchants = checkout.merchant_order_id or checkout.provider_customers
-    if is_merchants and claim.actor.startswith("agent:"):
+    if checkout.is_merchants_own and claim.actor.startswith("agent:"):
         raise NotYourCart(
             "This checkout is for the merchant's own order or customer, so only an API key with"
             " the merchant role can change it."

@@ -196,6 +196,11 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
         """The remote store that priced it; None if the catalogue or the merchant did."""
         return self.pricing["store_id"] if self.pricing else None
 
+    @property
+    def is_merchants_own(self) -> bool:
+        """Whether it is for the merchant's own order or customer, so no agent may change it."""
+        return bool(self.merchant_order_id or self.provider_customers)
+
     def belongs_to_other_agent_than(self, actor: str) -> bool:
         """Whether `actor` is an agent, and another one has created or changed the cart."""
         agent = self.pricing["agent"] if self.pricing else ""

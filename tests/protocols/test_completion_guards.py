@@ -5,16 +5,19 @@ from __future__ import annotations
 import pytest
 from django.db.models.functions import Now
 
+from idempotency import arrivals
 from orders.api.protocols import caches, completion
+from orders.api.ucp.operations import KEY_WINDOW
 from orders.checkouts.offers import PriceChanged
 from orders.models import AgentSettings, ApiKey, Operation, Product
+from tests.idempotency.rows import let_answers_age
 from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.protocols.acp import Acp
 from tests.protocols.buyers import BUYERS, DECLINED, PAID
 from tests.protocols.mcp import Mcp, result_of, tool_request
 from tests.protocols.ucp import Ucp, stock_shop
 from tests.shop import new_key
-from tests.stores import change_cart, items
+from tests.stores import change_cart, items, open_cart
 
 DECLINED_CARD = "pm_card_chargeDeclined"
 
@@ -57,6 +60,14 @@ class TestAPriceThatTheAgentHasNotSeen:
         assert (codes(first), retry.content, amounts(shop)) == (["price_change"], first.content, [])
         assert acp.complete(session_id).json()["status"] == "completed"
         assert amounts(shop) == [4500]
+
+    def test_is_not_charged_for_a_cart_that_the_merchant_created(self, shop):
+        acp, session_id = Acp(shop), open_cart(shop, role="merchant")
+        acp.get(session_id)
+        change_cart(shop, session_id, role="merchant", line_items=items(MUG=3))
+
+        assert (codes(acp.complete(session_id)), amounts(shop)) == (["price_change"], [])
+        assert acp.complete(session_id).json()["status"] == "completed"
 
     def test_is_not_charged_by_a_request_that_was_already_running(self, shop, monkeypatch):
         acp = Acp(shop)
@@ -108,6 +119,16 @@ def test_a_ucp_retry_finds_its_payment_after_its_handler_is_withdrawn(shop):
     assert (retry.json()["status"], codes(retry), amounts(shop)) == ("completed", [], [3000])
 
 
+def test_an_expired_ucp_key_does_not_lend_its_token_to_another_checkout(shop):
+    ucp = Ucp.of(shop)
+    ucp.complete(ucp.open(), key="k")
+    let_answers_age(KEY_WINDOW, merchant=shop.id)
+
+    response = ucp.complete(ucp.open(), "other", key="k", handler="mistyped")
+
+    assert (codes(response), amounts(shop)) == (["payment_failed"], [3000])
+
+
 def test_a_late_payment_on_a_cancelled_checkout_is_shown_in_every_protocol(shop):
     acp = Acp(shop)
     session_id = acp.open()
@@ -130,6 +151,17 @@ def test_an_mcp_key_that_paid_after_a_decline_does_not_pay_another_checkout(shop
     assert buyer.complete(checkout_id, key, "pm_card_visa").meaning == PAID
 
     again = buyer.client.complete(buyer.open(), key)
+
+    assert (again["error"]["code"], amounts(shop)) == ("idempotency_key_reused", [3000])
+
+
+def test_the_key_of_an_mcp_retry_does_not_pay_another_checkout(shop):
+    mcp = Mcp(shop)
+    checkout_id = mcp.create()
+    assert {mcp.complete(checkout_id, key)["status"] for key in ("first", "retry")} == {"completed"}
+    arrivals.flush_and_wait()
+
+    again = mcp.complete(mcp.create(), "retry")
 
     assert (again["error"]["code"], amounts(shop)) == ("idempotency_key_reused", [3000])
 

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime
 
+from django.conf import settings
 from django.db import connection
 
 from idempotency.answers import Answer, Claim
@@ -30,6 +31,14 @@ WHERE merchant = %(merchant)s AND route = %(route)s AND actor = %(actor)s AND (
         AND (expires_at IS NULL OR expires_at > now())
     )
 )
+UNION ALL  -- a retry under a new key gets an earlier attempt's result, and has no record
+SELECT subject, key, sent_key, '', '' FROM idempotency_arrival
+WHERE sent_key = %(sent_key)s AND sent_key <> '' AND platform LIKE 'MCP%%'
+    AND merchant = %(merchant)s AND route = %(route)s AND actor = %(actor)s
+    AND subject <> %(subject)s AND arrived_at > now() - %(window)s AND outcome IN (
+        'replayed', 'waited', 'in_progress', 'indeterminate',
+        'refused:checkout_in_progress', 'refused:checkout_already_completed'
+    )
 """
 
 
@@ -59,11 +68,12 @@ def _key_for(claim: Claim) -> str:
     """Return the key of a first attempt or of an exact retry, whose result is final; else "".
 
     Raises:
-        AdvisedError: a later attempt for another checkout was sent with this key.
+        AdvisedError: a later attempt or a retry for another checkout was sent with this key.
     """
     names = ("merchant", "route", "actor", "subject", "sent_key")
+    values = {name: getattr(claim, name) for name in names}
     with connection.cursor() as cursor:
-        cursor.execute(ATTEMPTS, {name: getattr(claim, name) for name in names})
+        cursor.execute(ATTEMPTS, values | {"window": settings.SARVEX_REPLAY_WINDOW})
         attempts: list[tuple[str, str, str, str, str]] = cursor.fetchall()
     for _, key, sent_key, fingerprint, state in attempts:
         if (sent_key, fingerprint, state) == (claim.sent_key, claim.fingerprint, State.ANSWERED):

@@ -88,7 +88,7 @@ def _pay_or_reprice(
 ) -> Answer:
     """Charge only the total that the caller was last given."""
     fields = validated(CompleteInput, fields)
-    if _was_changed_by_merchant(call, checkout) and _used_key(claim) is None:
+    if _was_changed_by_other(call, checkout) and _used_key(claim) is None:
         return _reprice(call, claim)
     try:
         return _pay(call, claim, checkout, fields)
@@ -101,15 +101,21 @@ def _pay_or_reprice(
         raise keys.RequestInProgress("A duplicate of this request is paying.") from error
 
 
-def _was_changed_by_merchant(call: Call, checkout: CheckoutSession) -> bool:
-    """Whether the merchant made the last update to this agent's open cart."""
-    pricing, actor = checkout.pricing or {}, call.principal.actor
-    is_own = pricing.get("agent") == actor and checkout.status_at(call.now) == Status.OPEN
-    return is_own and pricing.get("updated_by", actor) != actor
+def _was_changed_by_other(call: Call, checkout: CheckoutSession) -> bool:
+    """Whether someone else made the last update to a cart that the caller may update too."""
+    actor = call.principal.actor
+    return (
+        (checkout.pricing or {}).get("updated_by", actor) != actor
+        and checkout.status_at(call.now) == Status.OPEN
+        and not checkout.belongs_to_other_agent_than(actor)
+        and not (call.principal.is_agent and checkout.is_merchants_own)
+    )
 
 
 def _used_key(claim: Claim) -> ClaimedKey | None:
-    return read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
+    """Return the key's record, unless it is another request's and has expired."""
+    key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
+    return None if key and key.is_past_window and key.fingerprint != claim.fingerprint else key
 
 
 def _pay(call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]) -> Answer:
@@ -171,7 +177,10 @@ def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -
     """
     is_overtaken = checkout.status in (Status.COMPLETING, Status.COMPLETED)
     if is_overtaken:
-        response = call.respond(read(call, checkout.id))
+        try:
+            response = call.respond(read(call, checkout.id))
+        except (OperationalError, InterfaceError) as error:
+            raise _unknown(call, checkout) from error
     else:
         response = call.respond(call.session(checkout, payment_error=reason))
     change = keys.Change(answer=response, is_nothing=is_overtaken)
