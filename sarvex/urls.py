@@ -30,9 +30,9 @@ def _front(request: HttpRequest) -> HttpResponse:
 
 urlpatterns = [
     path("", _front),
+    path("", include("orders.api.urls")),
     path("", include("orders.api.mcp.urls")),
     path("", include("orders.api.acp.urls")),
-    path("", include("orders.api.urls")),
     path("", include("orders.api.ucp.urls")),
     re_path(r"^pay/(?P<link>\w+)(?P<returning>/return)?$", hand_off),
     re_path(r"^buyer(?:/(?P<link>[\s\S]*))?$", buyer_page),
