@@ -7,7 +7,7 @@ import pytest
 from orders.api.ucp.capabilities import VERSIONS
 from orders.api.ucp.tools import TOOLS
 from tests.conformance.test_ucp import FOLDER, checked, validator
-from tests.protocols.test_ucp_tools import UcpTools
+from tests.orders.api.ucp.test_tools import UcpTools
 from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, profile, stock_shop
 from tests.shop import Reply
 
