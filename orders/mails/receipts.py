@@ -42,16 +42,16 @@ def receipt(order: Order) -> Letter:
             "number": name_of(order),
             "bought_on": f"{bought_at:%-d %B %Y}",
             "buyer": order.buyer.get("name") or "",
-            **basket_lines(order),
+            **basket_lines(order.checkout, order),
             "paid": [(words, money(amount)) for words, amount in paid if amount],
             "card": FREE_ORDER if order.is_free else _card_of(order),
         },
     )
 
 
-def basket_lines(purchase: Order | CheckoutSession) -> dict[str, Any]:
+def basket_lines(checkout: CheckoutSession, order: Order | None = None) -> dict[str, Any]:
     """Return the formatted `items`, `extras` and `total`."""
-    checkout = purchase.checkout if isinstance(purchase, Order) else purchase
+    purchase = order or checkout
     currency = purchase.currency
     extras = [
         ("Shipping", checkout.shipping_amount),
