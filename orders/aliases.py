@@ -37,6 +37,7 @@ ALIASES: dict[str, str] = {
     ),
     "orders.actions.complete_checkout:ROUTE": "orders.checkouts.recover_charge:ROUTE",
     "orders.actions.complete_checkout:TAKEN_UP": "orders.checkouts.recover_charge:TAKEN_UP",
+    "orders.locks:Row": "orders.core.compiled:Row",
     "orders.actions.complete_checkout:take_up_charge": (
         "orders.checkouts.recover_charge:take_up_charge"
     ),
