@@ -1,4 +1,4 @@
-"""ACP's request headers, and its rule for equal request bodies."""
+"""Validate ACP's request headers, and canonicalise request bodies for comparison."""
 
 from __future__ import annotations
 

@@ -57,7 +57,10 @@ class TestThePlan:
             with CaptureQueriesContext(connection) as captured:
                 crowded.get(f"{{m}}/{path}")
             asked = [one["sql"] for one in captured.captured_queries if "LIMIT" in one["sql"]]
-            besides = ("api_key", "apikey", 'FROM "orders_merchant"')
+            # A key is first resolved to its stored keys. test_sent_keys.py checks that plan.
+            key_lookups = [sql for sql in asked if 'FROM "idempotency_arrival"' in sql]
+            assert len(key_lookups) == path.count("idempotency_key=")
+            besides = ("api_key", "apikey", 'FROM "orders_merchant"', *key_lookups)
             listing = [sql for sql in asked if not any(one in sql for one in besides)]
             assert len(listing) == 1
             with connection.cursor() as cursor:
