@@ -217,6 +217,12 @@ class ApiKey(models.Model):
         """Who acts with this key: `agent:NAME`, `merchant:NAME`, `operator:NAME`."""
         return f"{self.role}:{self.name}"
 
+    @classmethod
+    def agent_names(cls, merchant_id: str) -> list[str]:
+        """Return the sorted names of the merchant's agent keys that are not revoked."""
+        keys = cls.objects.filter(merchant=merchant_id, role=cls.Role.AGENT, revoked_at=None)
+        return sorted(set(keys.values_list("name", flat=True)))
+
 
 def new_api_key(role: str, intent: str = "", *, secret_key: str = "") -> tuple[str, str, str]:
     """Return a fresh key as (whole key, readable prefix, hash); the whole key is shown once.

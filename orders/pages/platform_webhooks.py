@@ -5,7 +5,8 @@ from __future__ import annotations
 from django import forms
 from django.http import QueryDict
 
-from orders.webhooks.platform_endpoints import MAX_URL_LENGTH, agent_names
+from orders.models import ApiKey
+from orders.webhooks.platform_endpoints import MAX_URL_LENGTH
 from orders.webhooks.platform_formats import shared_secret_platforms
 
 
@@ -25,7 +26,7 @@ class PlatformEndpointForm(forms.Form):
 
     def __init__(self, merchant_id: str, submitted: QueryDict | None = None) -> None:
         super().__init__(submitted)
-        agents = [(name, name) for name in agent_names(merchant_id)]
+        agents = [(name, name) for name in ApiKey.agent_names(merchant_id)]
         self.has_agents = bool(agents)
         formats = list(shared_secret_platforms().items())
         for name, choices in (("agent", agents), ("format_name", formats)):

@@ -63,12 +63,6 @@ def remove_platform(*, merchant_id: str, name: str, actor: str, now: datetime) -
     record([noted("remove_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
 
 
-def agent_key_names(merchant_id: str) -> set[str]:
-    """Return the names of the merchant's active agent keys."""
-    keys = ApiKey.objects.filter(merchant=merchant_id, role=ApiKey.Role.AGENT, revoked_at=None)
-    return set(keys.values_list("name", flat=True))
-
-
 def summary_of(platform: Platform) -> str:
     """Describe a platform in one line, for commands."""
     state = "enabled" if platform.is_enabled else "disabled"
@@ -78,7 +72,7 @@ def summary_of(platform: Platform) -> str:
 
 def _new_platform(merchant: Merchant, name: str) -> Platform:
     # A key from an earlier release can have a name that a new key cannot.
-    if (reason := refusal_of_name(name)) and name not in agent_key_names(merchant.id):
+    if (reason := refusal_of_name(name)) and name not in ApiKey.agent_names(merchant.id):
         raise _invalid("name", f"Invalid name: {reason}.")
     if merchant.platforms.count() >= MAX_PLATFORMS:
         raise _invalid("name", f"A merchant can have at most {MAX_PLATFORMS} platforms.")

@@ -97,7 +97,7 @@ def register(
     Raises:
         Invalid, NotFound
     """
-    if agent not in agent_names(merchant_id):
+    if agent not in ApiKey.agent_names(merchant_id):
         raise _invalid("agent", "The merchant has no agent API key with this name.")
     if not (MIN_SECRET_LENGTH <= len(secret) <= MAX_SECRET_LENGTH and secret.isprintable()):
         limits = f"{MIN_SECRET_LENGTH} to {MAX_SECRET_LENGTH}"
@@ -110,12 +110,6 @@ def register(
         format=format_name,
     )
     return subscribe(subscription, secret=secret, actor=actor, now=now)
-
-
-def agent_names(merchant_id: str) -> list[str]:
-    """Return the names of the merchant's agent keys that are not revoked."""
-    keys = ApiKey.objects.filter(merchant=merchant_id, role=ApiKey.Role.AGENT, revoked_at=None)
-    return list(keys.order_by("name").values_list("name", flat=True).distinct())
 
 
 def _invalid(field_name: str, message: str) -> Invalid:

@@ -9,11 +9,10 @@ from django.utils import timezone
 
 from orders.errors import Refusal
 from orders.merchants.lookup import NoSuchMerchant
-from orders.models import Platform
+from orders.models import ApiKey, Platform
 from orders.platforms.registration import (
     ANONYMOUS_WARNING,
     SETTINGS,
-    agent_key_names,
     remove_platform,
     set_platform,
     summary_of,
@@ -66,5 +65,5 @@ class Command(BaseCommand):
         self.stdout.write(summary_of(platform))
         if platform.accepts_anonymous and platform.is_enabled:
             self.stderr.write(f"warning: {ANONYMOUS_WARNING}")
-        if not platform.accepts_signature and name not in agent_key_names(merchant_id):
+        if not platform.accepts_signature and name not in ApiKey.agent_names(merchant_id):
             self.stderr.write(f"warning: {merchant_id} has no active agent key named {name!r}")

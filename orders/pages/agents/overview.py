@@ -7,12 +7,11 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
 from orders.handlers.registry import label_of
-from orders.models import AgentSettings, Member, Merchant
+from orders.models import AgentSettings, ApiKey, Member, Merchant
 from orders.pages.members import for_managers
 from orders.pages.rendering import page
 from orders.platforms.agent_settings import LINKS
 from orders.platforms.payment_settings import FIELDS, payment_settings_of
-from orders.platforms.registration import agent_key_names
 
 
 @for_managers
@@ -25,7 +24,7 @@ def overview(request: HttpRequest, member: Member) -> HttpResponse:
         "base_url": base_url,
         "profile_urls": [f"{url}/.well-known/ucp" for url in _origins(merchant, base_url)],
         "platforms": merchant.platforms.order_by("name"),
-        "key_names": agent_key_names(merchant.id),
+        "key_names": ApiKey.agent_names(merchant.id),
         "links": [(label, stored.links.get(name)) for name, label in LINKS.items()],
         "providers": [
             {

@@ -58,12 +58,6 @@ class TimeField(forms.DateTimeField):
             raise ValidationError(self.error_messages["invalid"]) from None
 
 
-def agent_names(merchant_id: str) -> list[str]:
-    """Return the names of the merchant's valid agent keys."""
-    keys = ApiKey.objects.filter(merchant=merchant_id, role=ApiKey.Role.AGENT, revoked_at=None)
-    return sorted(set(keys.values_list("name", flat=True)))
-
-
 class MandateForm(StepForm):
     """The fields of `Terms`. The step's row is the merchant, or the mandate to replace."""
 
@@ -105,7 +99,7 @@ class MandateForm(StepForm):
         fields: dict[str, Any] = self.fields
         merchant_id, row = self.step.merchant_id, self.step.row
         replaced = row if isinstance(row, Mandate) else None
-        agents = [replaced.agent] if replaced else agent_names(merchant_id)
+        agents = [replaced.agent] if replaced else ApiKey.agent_names(merchant_id)
         prompt = [("", "Choose")] if len(agents) > 1 else []
         fields["agent"].choices = prompt + [(name, name) for name in agents]
         # Dropping a restriction of the replaced mandate from the choices would widen the new one.

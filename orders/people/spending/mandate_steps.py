@@ -12,14 +12,14 @@ from orders.core.mandate_usage import read_usage
 from orders.errors import Invalid
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate
 from orders.mandates.create_mandate import Terms, create_mandate
-from orders.models import Mandate
+from orders.models import ApiKey, Mandate
 from orders.people.forms.claims import earlier_request
 from orders.people.forms.fields import amount_on_button
 from orders.people.forms.step_forms import StepForm
 from orders.people.forms.steps import Button
 from orders.people.spending.bars import main_bar
 from orders.people.spending.labels import LIMIT_NAMES, mandate_name
-from orders.people.spending.mandate_form import AMOUNT_LIMITS, MandateForm, agent_names, form_values
+from orders.people.spending.mandate_form import AMOUNT_LIMITS, MandateForm, form_values
 from orders.people.spending.mandate_history import stops_of
 from orders.people.spending.mandate_terms import limit_facts
 from orders.people.spending.steps import WIDEN, CreateStep, SpendingStep
@@ -67,7 +67,7 @@ class CreateMandate(CreateStep):
     form_class, template = MandateForm, "people/spending/mandate_form.html"
 
     def obstacles(self) -> list[str]:
-        if agent_names(self.row.id):
+        if ApiKey.agent_names(self.row.id):
             return []
         return ["A mandate belongs to an agent. Create an agent key on the API keys page first."]
 

@@ -26,7 +26,7 @@ from standardwebhooks.webhooks import EmptyWebhookSecretError
 
 from orders.api.protocols import caches
 from orders.errors import Invalid
-from orders.models import CheckoutSession, WebhookDelivery, WebhookEndpoint
+from orders.models import ApiKey, CheckoutSession, WebhookDelivery, WebhookEndpoint
 from orders.webhooks import platform_endpoints, webhook_endpoints
 from orders.webhooks.platform_endpoints import Subscription, subscribe
 from orders.webhooks.publish import publish_events
@@ -57,7 +57,7 @@ def platform():
 
 
 def register(shop, url, *, secret=SECRET, agent=""):
-    agent = agent or platform_endpoints.agent_names(shop.id)[0]
+    agent = agent or ApiKey.agent_names(shop.id)[0]
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(sys, "stdin", io.StringIO(secret))
         call_command("set_acp_webhook", shop.id, agent, url, stdout=io.StringIO())
