@@ -19,6 +19,7 @@ LONGEST = (
     "tests/dev/",
     "tests/metrics/",
     "tests/adversarial/",
+    "tests/orders/payments/test_payment_migrations.py",
     "tests/orders/people/",
     "tests/orders/admin/",
 )

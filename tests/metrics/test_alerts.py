@@ -184,7 +184,9 @@ def differences(folder: Path, series: dict[str, str], *, firing: tuple[str, ...]
             }
         ],
     }
-    file.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "tests": [test]}), "utf-8")
+    # 240 evaluations, however long the period is.
+    config = {"rule_files": [str(RULES)], "evaluation_interval": f"{hours // 4}m", "tests": [test]}
+    file.write_text(yaml.safe_dump(config), "utf-8")
     result = subprocess.run(
         ["promtool", "test", "rules", str(file)], capture_output=True, text=True, check=False
     )

@@ -9,7 +9,10 @@ from collections.abc import Iterator
 
 import psycopg
 import pytest
+from django.core.management import load_command_class
 from django.db import connection as django_connection
+from django.db.migrations.loader import MigrationLoader
+from django.db.models.signals import class_prepared
 
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import copy_database, database_url_of, drop_database
@@ -42,6 +45,15 @@ def behind() -> Iterator[str]:
 
 
 class TestMigrate:
+    def test_historical_models_add_no_signal_receivers(self):
+        load_command_class("sarvex", "migrate")
+        before = len(class_prepared.receivers)
+
+        historical = MigrationLoader(None).project_state().apps
+
+        assert historical.get_model("orders", "Order").__module__ == "__fake__"
+        assert len(class_prepared.receivers) <= before
+
     def test_lets_everybody_else_go_first(self, behind: str) -> None:
         with (
             psycopg.connect(behind) as reader,

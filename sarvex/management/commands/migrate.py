@@ -11,6 +11,10 @@ from django.core.management.base import CommandError
 from django.core.management.commands import migrate
 from django.db import OperationalError, connections
 from django.db.migrations.executor import MigrationExecutor
+from django.db.models import Model
+from django.db.models.signals import class_prepared
+from django.dispatch import receiver
+from django_fsm import FSMFieldMixin
 from psycopg.errors import LockNotAvailable
 
 from orders.payments import untimed
@@ -92,3 +96,17 @@ class Command(migrate.Command):
             self.stdout.write("\n  a table is in use: trying again")
             self.stdout.flush()
             time.sleep(PAUSE)
+
+
+@receiver(class_prepared)
+def _disconnect_historical_fields(sender: type[Model], **_: Any) -> None:
+    """Stop a historical model's state fields from inspecting every later model.
+
+    django-fsm leaves each field connected to `class_prepared`. Migrations build thousands of
+    models, so these receivers pile up and can double the time.
+    """
+    if sender.__module__ == "__fake__":
+        for field in sender._meta.local_fields:
+            if isinstance(field, FSMFieldMixin):
+                # The method is private: without it, migrations are only slower.
+                class_prepared.disconnect(getattr(field, "_collect_transitions", None))

@@ -1,4 +1,4 @@
-"""Operations that are open during the upgrade are classified by the migrations."""
+"""The migrations classify open operations, and move Stripe keys into credential rows."""
 
 from __future__ import annotations
 
@@ -11,12 +11,13 @@ from tests.shop import new_key
 
 
 @pytest.mark.usefixtures("alone")
-def test_marks_pending_refunds_and_provider_errors(acme, stripe):
+def test_open_operations_and_credentials_survive_migrating_back_and_forth(acme, stripe):
     order_id = acme.bought("pm_card_pendingRefund")
     ids = [acme.ask(order_id, "refund").json()["id"]]
     for card in ("pm_sandbox_error_before", "pm_sandbox_drop_before"):
         ids.append(acme.complete(acme.checkout(), new_key(), card).json()["id"])
     order = acme.order(order_id)
+    sealed = ProviderCredential.objects.get(merchant=acme.id).sealed
 
     call_command("migrate", "orders", "0077", verbosity=0)
     call_command("migrate", verbosity=0)
@@ -29,15 +30,5 @@ def test_marks_pending_refunds_and_provider_errors(acme, stripe):
         ("", False),
     ]
     assert acme.order(order_id) == order
-
-
-@pytest.mark.usefixtures("alone")
-def test_moves_stripe_keys_into_credential_rows(acme):
-    before = ProviderCredential.objects.get(merchant=acme.id).sealed
-
-    call_command("migrate", "orders", "0087", verbosity=0)
-    call_command("migrate", verbosity=0)
-    connection.close()
-
-    assert ProviderCredential.objects.get(merchant=acme.id, handler="stripe").sealed == before
+    assert ProviderCredential.objects.get(merchant=acme.id, handler="stripe").sealed == sealed
     assert acme.bought()
