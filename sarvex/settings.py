@@ -7,62 +7,22 @@ Durations are whole or decimal seconds; `24h`, `90d`, `500ms` and `10m` are unde
 from __future__ import annotations
 
 import re
-from datetime import timedelta
 from pathlib import Path
-from urllib.parse import urlsplit
 
 import environ
 from celery.schedules import crontab
 from django.core.exceptions import ImproperlyConfigured
 
 from sarvex import __version__
+from sarvex.config.database import database_settings
+from sarvex.config.readers import env, seconds, switch, url, whole
 from sarvex.home import development_secret, metrics_folder, read_env, sandbox_url
 from sarvex.installation import IMPORT_ROOT, RESOURCES, working_folder
 from sarvex.metrics.files import count_in
 
 BASE_DIR = IMPORT_ROOT
 
-env = environ.Env()
 environ.Env.read_env(working_folder() / ".env")
-
-
-def seconds(name: str, default: str) -> timedelta:
-    """Read a positive duration; the error names the variable and what it may look like."""
-    text = env.str(name, default=default).strip()
-    match = re.fullmatch(r"(\d+(?:\.\d+)?)\s*(ms|s|m|h|d|)", text)
-    unit = {"ms": 0.001, "s": 1, "": 1, "m": 60, "h": 3600, "d": 86400}
-    amount = float(match[1]) * unit[match[2]] if match else 0
-    if amount <= 0:
-        raise ImproperlyConfigured(
-            f"{name}={text!r} is not a positive duration (examples: 20, 1.5, 500ms, 10m, 24h, 90d)"
-        )
-    return timedelta(seconds=amount)
-
-
-def whole(name: str, default: int, *, least: int = 1, most: int = 65535) -> int:
-    """Read an integer between two bounds; the error names the variable."""
-    text = env.str(name, default=str(default)).strip()
-    if not re.fullmatch(r"\d{1,9}", text) or not least <= int(text) <= most:
-        raise ImproperlyConfigured(f"{name}={text!r} is not a whole number from {least} to {most}")
-    return int(text)
-
-
-def switch(name: str, *, default: bool = False) -> bool:
-    """Read a yes or no; the error names the variable."""
-    text = env.str(name, default="1" if default else "0").strip().lower()
-    if text not in {"1", "true", "yes", "on", "0", "false", "no", "off", ""}:
-        raise ImproperlyConfigured(f"{name}={text!r} must be 1 (yes) or 0 (no)")
-    return text in {"1", "true", "yes", "on"}
-
-
-def url(name: str, schemes: set[str]) -> str:
-    """Read a URL of one of the schemes, or nothing; the error names the variable."""
-    text = env.str(name, default="").strip()
-    if text and urlsplit(text).scheme not in schemes:
-        raise ImproperlyConfigured(
-            f"{name} must be a URL that starts with {' or '.join(sorted(schemes))}://"
-        )
-    return text
 
 
 # --- Where things are ---------------------------------------------------------------------------
@@ -125,65 +85,13 @@ if SARVEX_DIGESTS_TO and not SARVEX_DIGESTS_TO.startswith(("/", "https://")):
 
 DATABASE_URL_IS_GIVEN = bool(env.str("DATABASE_URL", default=""))
 DATABASE_URL = url("DATABASE_URL", {"postgres", "postgresql"}) or _embedded["DATABASE_URL"]
-try:
-    _database = env.db_url_config(DATABASE_URL)
-except ValueError:
-    # What could not be read may be a part of the password.
-    raise ImproperlyConfigured(
-        "DATABASE_URL cannot be read: in its password, write / as %2F, @ as %40 and : as %3A"
-    ) from None
 # Between us and PostgreSQL, a pooler that lends its connections for one transaction (PgBouncer).
 SARVEX_DATABASE_POOLER = env.str("SARVEX_DATABASE_POOLER", default="").strip().lower()
 if SARVEX_DATABASE_POOLER not in {"", "transaction"}:
     raise ImproperlyConfigured(
         f"SARVEX_DATABASE_POOLER={SARVEX_DATABASE_POOLER!r} must be transaction or empty"
     )
-# What lasts longer than a transaction would be found, or missed, by somebody else's.
-_time_outs = {
-    # lock_timeout: a row lock is held for one short phase; five seconds means trouble.
-    # statement_timeout: nothing a request asks takes longer.
-    # idle_in_transaction: a phase does no I/O but SQL, so an idle one is a dead client.
-    "options": "-c lock_timeout=5000 -c statement_timeout=15000"
-    " -c idle_in_transaction_session_timeout=15000",
-}
-DATABASES = {
-    "default": {
-        **_database,
-        "ENGINE": "sarvex.database",
-        "ATOMIC_REQUESTS": False,
-        "DISABLE_SERVER_SIDE_CURSORS": bool(SARVEX_DATABASE_POOLER),
-        # Connections are kept by a pool, so that a thread that waits for a provider or for
-        # another request holds none, and a burst is bounded here and not by the server's limit.
-        "CONN_MAX_AGE": 0,
-        "CONN_HEALTH_CHECKS": False,  # sarvex.database looks at each instead of asking it
-        "OPTIONS": {
-            **_database.get("OPTIONS", {}),
-            "pool": {
-                "min_size": 1,
-                "max_size": whole("SARVEX_DB_CONNECTIONS", 12, most=500),
-                # How long a request may wait for a connection: shorter than a client's patience.
-                "timeout": seconds("SARVEX_DB_WAIT", "5").total_seconds(),
-                "max_lifetime": 3600.0,
-                "max_idle": 300.0,
-                # After that the next request tries at once. Left to itself, a pool that has found
-                # nobody for a minute waits for another one before it looks again.
-                "reconnect_timeout": 1.0,
-            },
-            "application_name": "sarvex",
-            # Recurring statements are prepared by PostgreSQL.
-            "server_side_binding": True,
-            "prepare_threshold": None if SARVEX_DATABASE_POOLER else 3,
-            "connect_timeout": 5,
-            # A server that vanished without a word is noticed within these, and not in hours.
-            "keepalives_idle": 10,
-            "keepalives_interval": 5,
-            "keepalives_count": 3,
-            "tcp_user_timeout": 15_000,
-            # Behind a pooler the database's role has them: docs/deployment.md.
-            **({} if SARVEX_DATABASE_POOLER else _time_outs),
-        },
-    }
-}
+DATABASES = {"default": database_settings(DATABASE_URL, pooler=bool(SARVEX_DATABASE_POOLER))}
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 
 # --- Redis: replay cache, rate limits, Celery broker; never the only place of anything ----------

@@ -23,7 +23,12 @@ from sarvex.dev.servers import CHECKOUT
 
 TEMPLATE = "sarvex_template"
 # What decides which tables there are: our migrations, and the packages that bring their own.
-MIGRATED_BY = ("*/migrations/*.py", "requirements/base.txt", "sarvex/settings.py")
+MIGRATED_BY = (
+    "*/migrations/*.py",
+    "requirements/base.txt",
+    "sarvex/settings.py",
+    "sarvex/config/database.py",
+)
 
 
 def database_url_of(name: str) -> str:

@@ -21,8 +21,11 @@ from sarvex.dev.servers import CHECKOUT
 
 DOCS = CHECKOUT / "docs"
 PAGES = sorted([*CHECKOUT.glob("*.md"), *CHECKOUT.glob("requirements/*.md"), *DOCS.rglob("*.md")])
-SETTINGS = (CHECKOUT / "sarvex" / "settings.py").read_text("utf-8")
-VARIABLE = re.compile(r"\b(?:env\.\w+|seconds|whole|switch|url)\(\s*\"([A-Z][A-Z_]+)\"")
+SETTINGS = "".join(
+    path.read_text("utf-8")
+    for path in (CHECKOUT / "sarvex/settings.py", *CHECKOUT.glob("sarvex/config/*.py"))
+)
+VARIABLE = re.compile(r"\b(?:env\.\w+|seconds|whole|switch|url|items)\(\s*\"([A-Z][A-Z_]+)\"")
 ROUTE = re.compile(r"^### (GET|POST|PUT|PATCH|DELETE) (/\S*)$", re.MULTILINE)
 ERROR = re.compile(r"^\| `(\w+)` \| (\d{3}) \| (yes|no) \|", re.MULTILINE)
 PYTHON = re.compile(r"(?:manage\.py|sarvex) (?:db)?shell|python3? -c")

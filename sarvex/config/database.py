@@ -1,0 +1,71 @@
+"""Django's database settings, from DATABASE_URL and our defaults."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.core.exceptions import ImproperlyConfigured
+
+from sarvex.config.readers import env, seconds, whole
+
+# libpq parameters.
+CONNECTION_DEFAULTS = {
+    "application_name": "sarvex",
+    "connect_timeout": 5,
+    # Detect a vanished server in seconds, not hours.
+    "keepalives_idle": 10,
+    "keepalives_interval": 5,
+    "keepalives_count": 3,
+    "tcp_user_timeout": 15_000,
+}
+# Server parameters, in milliseconds. Behind a pooler they are set on the role: docs/deployment.md.
+SESSION_DEFAULTS = {
+    "lock_timeout": 5000,  # a row lock is held for one short phase
+    "statement_timeout": 15_000,  # no statement of a request takes longer
+    "idle_in_transaction_session_timeout": 15_000,  # a phase does no I/O but SQL
+}
+
+
+def database_settings(url: str, *, pooler: bool) -> dict[str, Any]:
+    """Return an entry of DATABASES. `pooler` means PgBouncer in transaction mode."""
+    try:
+        database = env.db_url_config(url)
+    except ValueError:
+        # The unreadable part may belong to the password.
+        raise ImproperlyConfigured(
+            "DATABASE_URL cannot be read: in its password, write / as %2F, @ as %40 and : as %3A"
+        ) from None
+    session = " ".join(f"-c {name}={value}" for name, value in SESSION_DEFAULTS.items())
+    return {
+        **database,
+        "ENGINE": "sarvex.database",
+        "ATOMIC_REQUESTS": False,
+        "DISABLE_SERVER_SIDE_CURSORS": pooler,
+        # Connections are kept by a pool, so that a thread that waits for a provider or for
+        # another request holds none, and a burst is bounded here and not by the server's limit.
+        "CONN_MAX_AGE": 0,
+        "CONN_HEALTH_CHECKS": False,  # sarvex.database checks them without a round trip
+        "OPTIONS": {
+            **database.get("OPTIONS", {}),
+            **CONNECTION_DEFAULTS,
+            **({} if pooler else {"options": session}),
+            "pool": _pool(),
+            # Recurring statements are prepared by PostgreSQL.
+            "server_side_binding": True,
+            "prepare_threshold": None if pooler else 3,
+        },
+    }
+
+
+def _pool() -> dict[str, Any]:
+    return {
+        "min_size": 1,
+        "max_size": whole("SARVEX_DB_CONNECTIONS", 12, most=500),
+        # How long a request may wait for a connection: shorter than a client's timeout.
+        "timeout": seconds("SARVEX_DB_WAIT", "5").total_seconds(),
+        "max_lifetime": 3600.0,
+        "max_idle": 300.0,
+        # After this the next request reconnects at once. By default the pool backs off, and after
+        # a minute's outage waits for another minute.
+        "reconnect_timeout": 1.0,
+    }
