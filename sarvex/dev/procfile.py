@@ -10,8 +10,16 @@ from pathlib import Path
 from string import Template
 
 from sarvex.dev.refusals import Refused
+from sarvex.installation import RESOURCES
 
+PRODUCTION = RESOURCES / "Procfile"
+DEVELOPMENT = Path(__file__).with_name("Procfile")
 _LINE = re.compile(r"(?P<name>[a-z][a-z0-9_-]*):\s*(?P<command>\S.*)")
+
+
+def development_commands(environment: Mapping[str, str]) -> dict[str, list[str]]:
+    """Return the production processes, listening on loopback only, and the simulators."""
+    return commands_of(PRODUCTION, environment) | commands_of(DEVELOPMENT, environment)
 
 
 def commands_of(path: Path, environment: Mapping[str, str]) -> dict[str, list[str]]:

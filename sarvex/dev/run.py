@@ -22,11 +22,11 @@ from idempotency.stopping import set_on_signals
 from sarvex.dev import demo, endpoints, liveness, ports, servers
 from sarvex.dev.console import say, show
 from sarvex.dev.places import places_of
-from sarvex.dev.procfile import commands_of
+from sarvex.dev.procfile import commands_of, development_commands
 from sarvex.dev.refusals import Refused
 from sarvex.dev.supervisor import MARK, Supervisor, end_marked
 from sarvex.dev.tether import follow_parent
-from sarvex.installation import IMPORT_ROOT, RESOURCES, run_command, working_folder
+from sarvex.installation import IMPORT_ROOT, run_command, working_folder
 
 READY_PATIENCE = 300.0  # seconds; a cold first start on a slow, busy machine
 HOPELESS = 4  # crashes in a row before the stack was ever ready
@@ -46,9 +46,7 @@ def run_stack(argv: list[str], *, prog: str) -> None:
         epilog="Environment: PORT (8000), SARVEX_HOME (.sarvex), DEMO=0 (skip the demo merchant),"
         " DATABASE_URL and REDIS_URL (use your own servers).",
     )
-    parser.add_argument(
-        "--procfile", type=Path, default=RESOURCES / "Procfile", help="the processes to start"
-    )
+    parser.add_argument("--procfile", type=Path, help="start these processes instead")
     arguments = parser.parse_args(argv)
     ending, impatient = threading.Event(), threading.Event()
     hangup = () if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN else (signal.SIGHUP,)  # nohup
@@ -70,7 +68,7 @@ class Stack:
         self,
         home: Path,
         port: int,
-        procfile: Path,
+        procfile: Path | None,
         ending: threading.Event,
         impatient: threading.Event,
     ) -> None:
@@ -171,7 +169,10 @@ class Stack:
         self.supervisor.ask(manage, purpose="migrating")
 
     def _start(self) -> None:
-        commands = commands_of(self.procfile, self.environment)
+        if self.procfile:
+            commands = commands_of(self.procfile, self.environment)
+        else:
+            commands = development_commands(self.environment)
         if not self.simulated:
             commands.pop("sandbox", None)
         elif self.wants_demo and "sandbox" in commands:
