@@ -1,0 +1,37 @@
+"""Calls to Redis that a request can do without. After one failure, all of them back off."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+import redis
+import structlog
+from django.conf import settings
+
+log = structlog.get_logger(__name__)
+
+Result = TypeVar("Result")
+
+_resting_until = 0.0  # on the monotonic clock
+
+
+def attempt(call: Callable[[], Result]) -> Result | None:
+    """Return the call's result, or None if Redis is down, hung or has failed recently."""
+    global _resting_until
+    if time.monotonic() < _resting_until:
+        return None
+    try:
+        return call()
+    except redis.RedisError as error:
+        rest = settings.SARVEX_REDIS_REST.total_seconds()
+        _resting_until = time.monotonic() + rest
+        log.warning("replay_cache_unavailable", error=type(error).__name__, rest_seconds=rest)
+        return None
+
+
+def wake_up() -> None:
+    """End the backoff, so that the next call goes to Redis."""
+    global _resting_until
+    _resting_until = 0.0
