@@ -18,11 +18,10 @@ import psycopg
 
 from sarvex.dev import ports, servers
 from sarvex.dev.places import places_of
-from sarvex.dev.procfile import commands_of
+from sarvex.dev.procfile import development_commands
 from sarvex.dev.refusals import Refused
 from sarvex.dev.supervisor import MARK, Supervisor
 
-PROCFILE = servers.CHECKOUT / "Procfile"
 DATABASE = "sarvex_bench"
 PATIENCE = 60.0  # seconds for a process to answer
 
@@ -54,7 +53,7 @@ class Stack:
         port = ports.port_for(self.home, name)
         ports_of_lines = dict.fromkeys(("PORT", "SANDBOX_PORT", "MAILBOX_PORT"), str(port))
         environment = {**self.environment, **given, **ports_of_lines}
-        command = commands_of(PROCFILE, environment)[line]
+        command = development_commands(environment)[line]
         for option, value in (replaced or {}).items():
             command += [option, value]  # the last value wins
         supervisor = self._supervisor(name, environment)
