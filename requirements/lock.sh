@@ -19,3 +19,4 @@ lock tracing ../pyproject.toml --extra tracing
 lock run ../pyproject.toml --extra embedded
 lock test ../pyproject.toml --all-extras test.in
 lock bench bench.in
+lock build build.in
