@@ -20,6 +20,7 @@ from audit.chain import (
 from audit.legacy import last_seal
 from audit.models import Link, MutationAttempt
 from audit.record import line_at_once, record
+from audit.retention import permitted_cutoff
 from audit.signatures import Signature, is_genuine, is_present, sign
 
 log = structlog.get_logger(__name__)
@@ -33,6 +34,7 @@ def prune_trail(*, before: datetime, actor: str, now: datetime) -> int:
 
     A link goes as a whole, once its newest line is old enough, so that the rest of the chain can
     still be verified. Nothing goes that does not fit its link: it stays for a person to see.
+    A role without DELETE is also held to the retention that the database stores.
     Returns how many lines went.
     """
     for link, _, reason in walk(after=pruned_through()):
@@ -43,7 +45,7 @@ def prune_trail(*, before: datetime, actor: str, now: datetime) -> int:
     if broken := carry_over(pruned=pruned_through()):
         log.error("trail_not_pruned", link=broken[0].number, reason=broken[1])
         return 0
-    gone = 0
+    before, gone = permitted_cutoff(before), 0
     while True:
         step = _prune_oldest_links(before=before, actor=actor, now=now)
         if step == 0:
@@ -88,10 +90,7 @@ def _prune_oldest_links(*, before: datetime, actor: str, now: datetime) -> int:
     if last is None or count == 0:
         return 0
     with connection.cursor() as cursor:
-        cursor.execute(
-            "SELECT set_config('sarvex.prune_audit_before', %s, true)", [before.isoformat()]
-        )
-    MutationAttempt.objects.filter(id__gt=since, id__lte=last.last_id).delete()
+        cursor.execute("SELECT prune_audit_entries(%s, %s, %s)", [since, last.last_id, before])
     record([_line(last, count, actor=actor, now=now)])
     return count
 

@@ -30,7 +30,6 @@ def idle_task() -> Iterator[Task[[], None]]:
 
 class TestATaskThatItsCallerRuns:
     def test_is_noted_as_those_of_workers(self, database: str) -> None:
-        """Where workers may not delete, the owner's command does, and no alert fires."""
         before = time.time()
 
         call_command("prune")

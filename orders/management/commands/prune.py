@@ -20,7 +20,7 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         """Prune, and print how much was deleted.
 
-        As the task, so that `/metrics` tells it where workers may not delete.
+        As the task, so that `/metrics` counts it as a successful prune.
         """
         gone = prune_what_is_old.apply(throw=True).get()
         self.stdout.write(

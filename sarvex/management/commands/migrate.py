@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from datetime import timedelta
 from typing import Any
 
 from django.conf import settings
@@ -17,6 +18,7 @@ from django.dispatch import receiver
 from django_fsm import FSMFieldMixin
 from psycopg.errors import LockNotAvailable
 
+from audit.retention import store_retention
 from orders.payments import untimed
 
 # Whoever wants a table waits behind a migration that waits for it. A little over a second, since
@@ -51,9 +53,12 @@ class Command(migrate.Command):
         migrate_all = super().handle
         with connection.execute_wrapper(self._execute):
             self._try_again(lambda: migrate_all(*args, **options))
-        if options["verbosity"] and not (
-            options["plan"] or options["check_unapplied"] or options["fake"]
-        ):
+        if options["plan"] or options["check_unapplied"] or options["fake"]:
+            return
+        retention = settings.SARVEX_AUDIT_RETENTION
+        if store_retention(retention) and options["verbosity"]:
+            self.stdout.write(f"Audit retention set to {retention / timedelta(days=1):g} days.")
+        if options["verbosity"]:
             executor = MigrationExecutor(connection)
             # The models only match a fully migrated database.
             if not executor.migration_plan(executor.loader.graph.leaf_nodes()):
