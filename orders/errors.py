@@ -201,6 +201,12 @@ class NotFound(Refusal):
     code = "not_found"
 
 
+class RateLimited(Refusal):
+    """A limit was reached; `retry_after` is in seconds. The idempotency key is untouched."""
+
+    code = "rate_limited"
+
+
 class ServiceUnavailable(Refusal):
     """The database, or room for one more, is missing; the detail says what was begun."""
 

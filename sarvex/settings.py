@@ -101,6 +101,16 @@ REDIS_URL = url("REDIS_URL", {"redis", "rediss", "unix"}) or _embedded["REDIS_UR
 SARVEX_REDIS_TIMEOUT = seconds("SARVEX_REDIS_TIMEOUT", "50ms")
 SARVEX_REDIS_REST = seconds("SARVEX_REDIS_REST", "5")
 
+# --- Rate limits; 0 turns one off ---------------------------------------------------------------
+
+# Per minute: requests of one API key, and failed authentications from one IP address.
+SARVEX_RATE_LIMIT = whole("SARVEX_RATE_LIMIT", 300_000, least=0, most=100_000_000)
+SARVEX_AUTH_FAILURE_LIMIT = whole("SARVEX_AUTH_FAILURE_LIMIT", 300, least=0, most=100_000_000)
+# Declined payments: of one checkout, and of one agent in a window.
+SARVEX_CHECKOUT_DECLINE_LIMIT = whole("SARVEX_CHECKOUT_DECLINE_LIMIT", 10, least=0, most=1_000_000)
+SARVEX_AGENT_DECLINE_LIMIT = whole("SARVEX_AGENT_DECLINE_LIMIT", 500, least=0, most=1_000_000)
+SARVEX_DECLINE_WINDOW = seconds("SARVEX_DECLINE_WINDOW", "10m")
+
 # --- Celery -------------------------------------------------------------------------------------
 
 CELERY_BROKER_URL = REDIS_URL

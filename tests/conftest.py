@@ -19,7 +19,7 @@ from django.db import connection
 from django.test.client import ClientHandler
 from pytest_django.plugin import DjangoDbBlocker
 
-from idempotency import replay_cache
+from idempotency import redis_backoff, replay_cache
 from orders.api import authentication
 from orders.api.protocols import caches
 from orders.clock import Stopwatch
@@ -57,6 +57,15 @@ def cheap_passwords() -> Iterator[None]:
     """Derive passwords in one round: a million, as in production, take half a second each."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(PBKDF2PasswordHasher, "iterations", 1)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_auth_failure_limit() -> Iterator[None]:
+    """Turn off the only limit that tests would share, as they all come from one address."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(settings, "SARVEX_AUTH_FAILURE_LIMIT", 0)
+        patch.setenv("SARVEX_AUTH_FAILURE_LIMIT", "0")
         yield
 
 
@@ -140,6 +149,7 @@ def nothing_remembered() -> Iterator[None]:
     authentication.forget()
     caches.forget()
     replay_cache.wake_up()
+    redis_backoff.wake_up()
     # Ids go on from the latest time that was seen, which for a test that travels is the future.
     uuid6._last_v7_timestamp = None
     yield

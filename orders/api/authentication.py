@@ -15,6 +15,7 @@ from rest_framework.authentication import BaseAuthentication
 from rest_framework.request import Request
 
 from idempotency.later import LaterWriter
+from orders.api import rate_limits
 from orders.api.signatures.errors import UnknownKey
 from orders.api.signatures.verify import verify_request
 from orders.base.public_keys import PublicKey, from_jwk
@@ -44,7 +45,7 @@ class ApiKeyAuthentication(BaseAuthentication):
     """`Authorization: Bearer <api key>`."""
 
     def authenticate(self, request: Request) -> tuple[Principal, None]:
-        """Return who asks. Raises `Unauthenticated`."""
+        """Return who asks. Raises `Unauthenticated`, `RateLimited`."""
         return principal_of(request._request), None
 
     def authenticate_header(self, request: Request) -> str:
@@ -62,8 +63,24 @@ def principal_of(
 
     Raises:
         Unauthenticated: a `SignatureError` if the API key itself is valid.
+        RateLimited: for the key's requests, or in place of `Unauthenticated`.
         IncompleteBody, PayloadTooLarge: from reading the body for its digest.
     """
+    try:
+        principal = _authenticate(request, api_key, signed_headers)
+    except Unauthenticated as error:
+        rate_limits.count_failure(request, error)
+        raise
+    rate_limits.count_request(request, principal)
+    return principal
+
+
+def forget() -> None:
+    """Ask the database about every key again."""
+    _remembered.clear()
+
+
+def _authenticate(request: HttpRequest, api_key: str, signed_headers: Sequence[str]) -> Principal:
     digest = hash_api_key(api_key or _bearer_token(request))
     client = _remembered.get(digest)
     if client is not None and time.monotonic() < client.fresh_until:
@@ -72,11 +89,6 @@ def principal_of(
         except UnknownKey:
             pass  # the public key may have just been added
     return _verified(request, _look_up(digest), signed_headers)
-
-
-def forget() -> None:
-    """Ask the database about every key again."""
-    _remembered.clear()
 
 
 def _bearer_token(request: HttpRequest) -> str:

@@ -28,6 +28,7 @@ EVERYWHERE = (
     *WITHOUT_API_KEY,
     *(code for code, kind in REFUSALS.items() if kind.status == 401),
     "forbidden",
+    "rate_limited",
 )
 WITH_A_BODY = ("malformed_json", "payload_too_large", "unsupported_media_type")
 WITH_A_KEY = (

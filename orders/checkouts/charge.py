@@ -23,6 +23,7 @@ from orders.core.checkout_rules import (
     refuse_unsupported_payment,
 )
 from orders.core.checkouts import read_checkout
+from orders.core.decline_limits import refuse_after_declines
 from orders.core.mandate_rules import Spend, refuse_without_mandate
 from orders.errors import Refusal
 from orders.models import CheckoutSession, Mandate, Operation
@@ -75,6 +76,7 @@ class Charge:
     base_url: str = ""
     mandate_id: str = ""
     requires_mandate: bool = False
+    agent_wait: float = 0.0  # seconds until the caller's decline limit allows a new attempt
     quoter: Quoter = field(default_factory=new_quoter)
 
     def read(self, turn: Turn) -> ChargeSnapshot:
@@ -123,7 +125,7 @@ class Charge:
         Raises:
             NeedsRecovery, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
             CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid,
-            MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady, NotYourCart
+            MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady, NotYourCart, RateLimited
         """
         if seen.needs_recovery:
             raise NeedsRecovery
@@ -134,6 +136,8 @@ class Charge:
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
         refuse_without_mandate(self.mandate_id, seen.mandate, is_required=self.requires_mandate)
+        if seen.earlier is None:
+            refuse_after_declines(checkout, agent_wait=self.agent_wait, now=self.now)
         holds = take_offer(checkout, seen.offer) if seen.offer else []
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id

@@ -13,6 +13,7 @@ from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import complete_free_checkout
 from orders.checkouts.recover_charge import recover_charge
 from orders.core.charge_details import Payment as Payment
+from orders.core.decline_limits import agent_wait
 from orders.payments.accept import move_money
 from orders.payments.keyless import complete_without_key
 
@@ -41,7 +42,8 @@ def complete_checkout(
         KeyReused, RequestInProgress: the key belongs to a different or unfinished request.
         NotFound, CheckoutAlreadyCompleted, CheckoutCanceled, CheckoutExpired,
         CheckoutInProgress, MerchantOrderAlreadyPaid, AmountChanged, Invalid, MandateError,
-        OutOfStock, CheckoutNotReady, StoreNotReached: nothing was begun, and the key is free.
+        OutOfStock, CheckoutNotReady, StoreNotReached, RateLimited: nothing was begun, and the key
+            is free.
     """
     if payment is not None:
         request = charge.Charge(
@@ -51,6 +53,7 @@ def complete_checkout(
             base_url=base_url or settings.SARVEX_URL,
             mandate_id=mandate_id,
             requires_mandate=requires_mandate,
+            agent_wait=agent_wait(merchant_id=claim.merchant, actor=claim.actor),
             now=now,
         )
         pay = partial(move_money, request, respond_async=respond_async, now=now)

@@ -64,6 +64,8 @@ BY_CODE = {
     "merchant_order_already_paid": "Do not pay again. Tell the buyer that the order is paid.",
     "checkout_in_progress": "A payment for this checkout may have succeeded. Do not create another"
     " checkout. Wait a few seconds, then call get_checkout.",
+    "rate_limited": "Tell the buyer. Do not try other payment methods or create another checkout"
+    " until the time in `message` has passed.",
     "checkout_canceled": CLOSED,
     "checkout_expired": CLOSED,
     "amount_changed": "Call update_checkout with only the checkout_id to get the current prices."

@@ -9,6 +9,7 @@ from typing import Any
 
 from django.http import HttpRequest
 
+from orders.api import rate_limits
 from orders.api.authentication import principal_of
 from orders.api.protocols import platforms
 from orders.api.protocols.shops import Shop, merchant_of_host, merchant_of_public_url, shop_of
@@ -25,6 +26,12 @@ from orders.platforms.profiles import check_profile_url
 SIGNED_HEADERS = ("content-type", "ucp-agent", "signature-agent")
 # An RFC 8941 dictionary, but earlier versions of UCP also put the profile after a product name.
 PROFILE = re.compile(r'(?:^|[\s,;])profile="([^"]*)"')
+
+
+class UnknownPlatform(ProtocolError):
+    def __init__(self) -> None:
+        content = "The merchant has not registered a platform with this profile URL."
+        super().__init__(403, "profile_not_trusted", content)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,7 +65,12 @@ def identify(request: HttpRequest, profile_url: str) -> Caller:
         raise ProtocolError(400, "invalid_profile_url", str(error)) from error
     has_api_key = request.META.get("HTTP_AUTHORIZATION") or request.META.get("HTTP_X_API_KEY")
     authenticate = _authenticate_key_holder if has_api_key else _authenticate_platform
-    principal, profile = authenticate(request, profile_url)
+    try:
+        principal, profile = authenticate(request, profile_url)
+    except (Unauthenticated, UnknownPlatform) as error:
+        rate_limits.count_failure(request, error)
+        raise
+    rate_limits.count_request(request, principal)
     return Caller(
         request=request,
         principal=principal,
@@ -121,8 +133,7 @@ def _registered_platform(request: HttpRequest, profile_url: str) -> tuple[Princi
     merchant_id = merchant_of_host(request)
     platform = platforms.platform_with_profile(merchant_id, profile_url) if merchant_id else None
     if platform is None and is_signed(request):
-        content = "The merchant has not registered a platform with this profile URL."
-        raise ProtocolError(403, "profile_not_trusted", content)
+        raise UnknownPlatform
     if platform is None or not platform.accepts_signature:
         raise Unauthenticated(
             "Send your API key as `Authorization: Bearer <api key>` or in the X-API-Key header."

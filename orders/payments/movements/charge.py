@@ -8,6 +8,7 @@ from django.conf import settings
 
 from idempotency.rows import Rows, write
 from orders.core import events
+from orders.core.decline_limits import count_decline
 from orders.core.documents import order_document
 from orders.handlers.base import ChargeRequest, Handler, Outcome
 from orders.handlers.defaults import implements
@@ -114,6 +115,7 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
         balance.give_up_lost_charges(operation.purchase)
     balance.reopen_unless_held(operation.purchase, ended_charge=operation)
     keep_findable(operation)
+    count_decline(operation, outcome, now=now)
     return [operation.purchase]
 
 

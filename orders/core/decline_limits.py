@@ -1,0 +1,90 @@
+"""Limits on declined payments, against card testing.
+
+A checkout's count is a column of its row. It has one live charge at a time, so the count is exact.
+An agent's count is a shared counter, and payments in flight can take it past its limit.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from functools import partial
+from math import ceil
+
+from django.conf import settings
+from django.db import transaction
+
+from orders.core.operation_messages import CAUSES
+from orders.core.rate_counters import REFUSED, Limit, RateCounter
+from orders.errors import RateLimited
+from orders.handlers.base import AUTHORIZATION_GONE, BY_HAND, KEY_SPENT, Outcome, Result
+from orders.models import CheckoutSession, Operation
+
+# Final failures in which no bank or fraud check judged the payment method.
+NOT_DECLINES = frozenset(CAUSES) | {
+    AUTHORIZATION_GONE,
+    BY_HAND,
+    KEY_SPENT,
+    "invalid_input",
+    "invalid_request",
+    "payment_canceled",
+}
+
+agent_declines = RateCounter("agent_declines")
+
+
+def is_decline(outcome: Outcome | None) -> bool:
+    return bool(outcome and outcome.result is Result.DECLINED and outcome.code not in NOT_DECLINES)
+
+
+def count_decline(charge: Operation, outcome: Outcome | None, *, now: datetime) -> None:
+    """Count a failed charge if it was declined. The caller writes its locked checkout."""
+    if not is_decline(outcome):
+        return
+    checkout = charge.purchase
+    checkout.declines, checkout.declined_at = checkout.declines + 1, now
+    if limit := _agent_limit(charge.actor):
+        count = partial(agent_declines.add, f"{charge.merchant_id}/{charge.actor}", limit)
+        transaction.on_commit(count, robust=True)
+
+
+def agent_wait(*, merchant_id: str, actor: str) -> float:
+    """Return the seconds until an agent may try another payment; 0 if it may now.
+
+    May call Redis, so call it outside a transaction.
+    """
+    limit = _agent_limit(actor)
+    return agent_declines.wait(f"{merchant_id}/{actor}", limit) if limit else 0.0
+
+
+def refuse_after_declines(checkout: CheckoutSession, *, agent_wait: float, now: datetime) -> None:
+    """Raise `RateLimited` for a new attempt to pay. Never call it for a retry."""
+    checkout_wait = _checkout_wait(checkout, now)
+    wait = ceil(max(checkout_wait, agent_wait))
+    if not wait:
+        return
+    by_checkout = checkout_wait >= agent_wait
+    REFUSED.labels("checkout_declines" if by_checkout else agent_declines.name).inc()
+    source = "for this checkout" if by_checkout else "by this agent"
+    expires_first = (checkout.expires_at - now).total_seconds() <= wait
+    raise RateLimited(
+        f"Too many payments {source} were declined, so this one was not attempted. The limit"
+        f" allows another in {wait} seconds"
+        + (", but the checkout expires before then." if expires_first else "."),
+        retry_after=wait,
+    )
+
+
+def _checkout_wait(checkout: CheckoutSession, now: datetime) -> float:
+    """Once the limit is reached, each decline pauses the checkout for one window."""
+    limit, window = settings.SARVEX_CHECKOUT_DECLINE_LIMIT, settings.SARVEX_DECLINE_WINDOW
+    if checkout.declined_at is None or not 0 < limit <= checkout.declines:
+        return 0.0
+    # `now` is when the request arrived, which can be before the decline that it waited for.
+    return max(min(checkout.declined_at + window - now, window).total_seconds(), 0.0)
+
+
+def _agent_limit(actor: str) -> Limit | None:
+    amount = settings.SARVEX_AGENT_DECLINE_LIMIT
+    if not amount or not actor.startswith("agent:"):
+        return None
+    return Limit(amount, ceil(settings.SARVEX_DECLINE_WINDOW.total_seconds()))
