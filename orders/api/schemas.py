@@ -209,6 +209,10 @@ COMPLETE_CHECKOUT: dict[str, Any] = {
             *WITH_A_BODY,
         ),
         notes={
+            "rate_limited": (
+                "Too many requests, or too many declined payments for this checkout or by this"
+                " agent. This request did nothing, but an earlier one with its key may have."
+            ),
             "payment_method_unknown": (
                 "The provider does not recognise the token. This is not a decline, but it is"
                 " final for the idempotency key: correct the token and use a new key. A 400"
