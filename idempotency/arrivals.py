@@ -7,13 +7,34 @@ here are the ones that came after it, or in vain.
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from datetime import datetime
+
+import orjson
+from django.db import connection
 
 from idempotency.answers import Claim
 from idempotency.later import MOMENT, LaterWriter
-from idempotency.models import Arrival
 
-_writer: LaterWriter[Arrival] = LaterWriter("arrivals", Arrival.objects.bulk_create)
+Row = dict[str, str | datetime]
+
+# One statement for a batch of any size, so that PostgreSQL prepares it once.
+_INSERT = """
+INSERT INTO idempotency_arrival
+    (merchant, key, route, subject, actor, request_id, traceparent, fingerprint, outcome,
+     arrived_at, sent_key, platform)
+SELECT merchant, key, route, subject, actor, request_id, traceparent, fingerprint, outcome,
+       arrived_at, sent_key, platform
+FROM json_populate_recordset(NULL::idempotency_arrival, %s::json)
+"""
+
+
+def _insert(rows: Sequence[Row]) -> None:
+    with connection.cursor() as cursor:
+        cursor.execute(_INSERT, [orjson.dumps(rows).decode()])
+
+
+_writer: LaterWriter[Row] = LaterWriter("arrivals", _insert)
 
 
 def remember(claim: Claim, outcome: str, *, now: datetime) -> None:
@@ -24,20 +45,20 @@ def remember(claim: Claim, outcome: str, *, now: datetime) -> None:
     before, or `taken_up` where it had after all.
     """
     _writer.add(
-        Arrival(
-            merchant=claim.merchant,
-            key=claim.key,
-            route=claim.route,
-            subject=claim.subject,
-            actor=claim.actor,
-            request_id=claim.request_id,
-            traceparent=claim.traceparent,
-            fingerprint=claim.fingerprint,
-            outcome=outcome,
-            arrived_at=now,
-            sent_key=claim.sent_key,
-            platform=claim.platform,
-        )
+        {
+            "merchant": claim.merchant,
+            "key": claim.key,
+            "route": claim.route,
+            "subject": claim.subject,
+            "actor": claim.actor,
+            "request_id": claim.request_id,
+            "traceparent": claim.traceparent,
+            "fingerprint": claim.fingerprint,
+            "outcome": outcome,
+            "arrived_at": now,
+            "sent_key": claim.sent_key,
+            "platform": claim.platform,
+        }
     )
 
 

@@ -60,7 +60,8 @@ class LaterWriter(Generic[Note]):
             log.error("note_let_go", writer=self.name, kept=MOST_KEPT)
         self._waiting.append(note)
         self._ensure_thread()
-        self._something.set()
+        if not self._something.is_set():  # the thread clears it before it takes the notes
+            self._something.set()
 
     def write_out(self) -> None:
         """Write what was gathered so far; what cannot be written stays for the next time."""

@@ -9,7 +9,6 @@ time-out, and is then left alone for a while.
 from __future__ import annotations
 
 import hmac
-import time
 from datetime import datetime, timedelta
 from functools import lru_cache
 from hashlib import sha256
@@ -19,8 +18,8 @@ import orjson
 import redis
 import structlog
 from django.conf import settings
-from django.db import connection
 
+from idempotency import redis_backoff, redis_commands
 from idempotency.answers import Answer
 from idempotency.redis_client import redis_client
 from idempotency.timeline import known_before, timeline
@@ -29,23 +28,25 @@ log = structlog.get_logger(__name__)
 
 PREFIX = b"sarvex:replay:"
 _MAC_BYTES = 32
-_resting_until = 0.0  # this process's clock; set when Redis did not answer
 
 
 @lru_cache(maxsize=8)
-def _mac_key(secret_key: str) -> bytes:
-    return sha256(b"sarvex replay cache\0" + secret_key.encode()).digest()
+def _keyed_mac(secret_key: str) -> hmac.HMAC:
+    """Return a MAC to copy: setting a key up costs more than authenticating an entry."""
+    key = sha256(b"sarvex replay cache\0" + secret_key.encode()).digest()
+    return hmac.new(key, digestmod="sha256")
 
 
 def _name(merchant: str, key: str, *, history: str) -> bytes:
     # The database's name keeps two stacks that share one Redis apart.
-    scope = orjson.dumps([str(connection.settings_dict["NAME"]), history, merchant, key])
+    scope = orjson.dumps([str(settings.DATABASES["default"]["NAME"]), history, merchant, key])
     return PREFIX + sha256(scope).hexdigest().encode()
 
 
 def _seal(name: bytes, content: bytes, secret_key: str = "") -> bytes:
-    key = _mac_key(secret_key or settings.SECRET_KEY)
-    return hmac.digest(key, name + b"\0" + content, "sha256")
+    mac = _keyed_mac(secret_key or settings.SECRET_KEY).copy()
+    mac.update(name + b"\0" + content)
+    return mac.digest()
 
 
 def _is_ours(seal: bytes, name: bytes, content: bytes) -> bool:
@@ -56,18 +57,9 @@ def _is_ours(seal: bytes, name: bytes, content: bytes) -> bool:
     )
 
 
-def _try(command: str, *arguments: Any, **options: Any) -> Any:
+def _try(*command: bytes | int) -> Any:
     """Ask Redis once; None when it is down, hung or being left alone."""
-    global _resting_until
-    if time.monotonic() < _resting_until:
-        return None
-    try:
-        return getattr(redis_client(), command)(*arguments, **options)
-    except redis.RedisError as error:
-        rest = settings.SARVEX_REDIS_REST.total_seconds()
-        _resting_until = time.monotonic() + rest
-        log.warning("replay_cache_unavailable", error=type(error).__name__, rest_seconds=rest)
-        return None
+    return redis_backoff.attempt(lambda: redis_commands.execute(*command))
 
 
 def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> Answer | None:
@@ -79,7 +71,7 @@ def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> Answer 
     if not history:
         return None
     name = _name(merchant, key, history=history)
-    entry = _try("get", name)
+    entry = _try(b"GET", name)
     if entry is None or len(entry) <= _MAC_BYTES:
         return None
     seal, content = entry[:_MAC_BYTES], entry[_MAC_BYTES:]
@@ -103,13 +95,12 @@ def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> Answer 
 
 def wake_up() -> None:
     """End a rest early: ask Redis again at once."""
-    global _resting_until
-    _resting_until = 0.0
+    redis_backoff.wake_up()
 
 
 def is_up() -> bool:
     """Whether Redis answers now."""
-    return _try("ping") is True
+    return bool(_try(b"PING") == b"PONG")
 
 
 def forget_all() -> bool:
@@ -142,4 +133,5 @@ def keep(*, merchant: str, key: str, fingerprint: str, answer: Answer, now: date
         }
     )
     name, content = _name(merchant, key, history=history), head + b"\n" + answer.body
-    _try("set", name, _seal(name, content) + content, px=int(remaining.total_seconds() * 1000) or 1)
+    milliseconds = int(remaining.total_seconds() * 1000) or 1
+    _try(b"SET", name, _seal(name, content) + content, b"PX", milliseconds)

@@ -10,9 +10,12 @@ from __future__ import annotations
 import json
 import logging
 import os
+import re
 import sys
 import threading
 from collections.abc import MutableMapping
+from datetime import UTC, datetime
+from functools import lru_cache
 from types import TracebackType
 from typing import Any, TextIO, cast
 
@@ -24,6 +27,10 @@ from audit.masking import error_report, mask, masked
 log = structlog.get_logger(__name__)
 
 Event = MutableMapping[str, Any]
+
+_REQUESTS = logging.getLogger("sarvex.request")
+_GENERATED_REQUEST_ID = re.compile(r"req_[0-9a-f]{32}")
+_mask_recurring = lru_cache(maxsize=1024)(mask)
 
 
 def configure(options: dict[str, Any]) -> None:
@@ -75,6 +82,40 @@ def configure(options: dict[str, Any]) -> None:
     sys.unraisablehook = _log_what_nobody_could_catch
 
 
+def log_request(*, request_id: str, method: str, route: str, status: int, ms: float) -> None:
+    """Write a request's log line, as `structlog` would but at a fraction of the cost."""
+    if not _REQUESTS.isEnabledFor(logging.INFO):
+        return
+    output = _only_output(_REQUESTS)
+    if output is None:
+        structlog.get_logger(_REQUESTS.name).info(
+            "request", method=method, route=route, status=status, ms=ms, request_id=request_id
+        )
+        return
+    line = {
+        "method": _mask_recurring(method),
+        "route": _mask_recurring(route),
+        "status": status,
+        "ms": ms,
+        "event": "request",
+        "request_id": request_id
+        if _GENERATED_REQUEST_ID.fullmatch(request_id)
+        else mask(request_id),
+        "level": "info",
+        "logger": _REQUESTS.name,
+        "timestamp": datetime.now(UTC),
+    }
+    output.write_line(orjson.dumps(line, option=orjson.OPT_UTC_Z).decode())
+
+
+def _only_output(logger: logging.Logger) -> _Output | None:
+    """Return Sarvex's handler, unless custom settings have added a handler or a filter."""
+    handlers = logging.root.handlers
+    if len(handlers) != 1 or logger.handlers or logger.filters or not logger.propagate:
+        return None
+    return handlers[0] if isinstance(handlers[0], _Output) else None
+
+
 def mask_standard_error() -> None:
     """Mask what libraries print to standard error without a logger; for servers, not commands."""
     if not isinstance(sys.stderr, _MaskedStream):
@@ -83,6 +124,17 @@ def mask_standard_error() -> None:
 
 class _Output(logging.StreamHandler[TextIO]):
     """The one place where log lines leave the process."""
+
+    def write_line(self, line: str) -> None:
+        """Write a line that is already masked and rendered."""
+        self.acquire()
+        try:
+            self.stream.write(line + self.terminator)
+            self.stream.flush()
+        except (OSError, ValueError):
+            return  # nobody reads any more
+        finally:
+            self.release()
 
     def handleError(self, record: logging.LogRecord) -> None:  # noqa: N802 (the library's name)
         """Say where a line came from that cannot be written; the library would print its values."""

@@ -6,9 +6,10 @@ pages need stands aside for them.
 
 from __future__ import annotations
 
+import os
+import random
 import re
 import time
-import uuid
 from collections.abc import Callable
 from typing import Any
 
@@ -37,9 +38,8 @@ from orders.errors import Refusal
 from orders.pages.errors import file_too_large
 from orders.pages.store.imports import MAX_MEGABYTES, MAX_UPLOAD_SIZE, UPLOAD_ROUTE
 from orders.people.purchases import shipment_forms
+from sarvex.logging import log_request
 from sarvex.metrics.requests import count_request
-
-log = structlog.get_logger("sarvex.request")
 
 PEOPLE = ("/admin/", "/orders/")
 SHIPMENT_PATHS = ("/orders/ship", "/admin/purchases/ship/")
@@ -49,6 +49,9 @@ TRACEPARENT = re.compile(
 )
 
 GetResponse = Callable[[HttpRequest], HttpResponseBase]
+
+_random = random.Random()  # noqa: S311
+os.register_at_fork(after_in_child=_random.seed)
 
 
 class RequestContext:
@@ -67,7 +70,7 @@ class RequestContext:
         """Name the request, answer it, and say so."""
         began = time.perf_counter()
         header = request.META.get("HTTP_REQUEST_ID", "")
-        request_id = header if REQUEST_ID.fullmatch(header) else f"req_{uuid.uuid4().hex}"
+        request_id = header if REQUEST_ID.fullmatch(header) else _new_request_id()
         traceparent = request.META.get("HTTP_TRACEPARENT", "")
         request.request_id = request_id  # type: ignore[attr-defined]
         request.traceparent = (  # type: ignore[attr-defined]
@@ -76,7 +79,8 @@ class RequestContext:
         path = request.path_info
         if path.endswith("/") and path not in {"/", "/orders/"} and not path.startswith("/admin/"):
             request.path_info = path.rstrip("/") or "/"
-        with structlog.contextvars.bound_contextvars(request_id=request_id):
+        bound = structlog.contextvars.bind_contextvars(request_id=request_id)
+        try:
             response = self.get_response(request)
             response.headers["Request-Id"] = request_id
             if key := key_to_echo(request):
@@ -84,13 +88,15 @@ class RequestContext:
             _say_how_long(response)
             route, seconds = route_of(request), time.perf_counter() - began
             count_request(request, response, route=route, key=key, seconds=seconds)
-            log.info(
-                "request",
-                method=request.method,
+            log_request(
+                request_id=request_id,
+                method=request.method or "",
                 route=route,
                 status=response.status_code,
                 ms=round(seconds * 1000, 1),
             )
+        finally:
+            structlog.contextvars.reset_contextvars(**bound)
         return response
 
     def process_exception(
@@ -100,6 +106,11 @@ class RequestContext:
         if request.path_info.startswith(PEOPLE):
             return None
         return response_for(exception, request)
+
+
+def _new_request_id() -> str:
+    """Return an id without a system call. It need not be secret: callers may choose their own."""
+    return f"req_{_random.getrandbits(128):032x}"
 
 
 def _say_how_long(response: HttpResponseBase) -> None:

@@ -4,15 +4,40 @@ from __future__ import annotations
 
 import gc
 import os
+from collections.abc import Iterable
+from typing import Any
+from wsgiref.types import StartResponse
 
+from django.conf import settings
+from django.core.cache import close_caches
+from django.core.signals import request_finished, request_started
 from django.core.wsgi import get_wsgi_application
+from django.db import reset_queries
+from django.http import HttpResponse
 
 from sarvex.logging import mask_standard_error
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
 mask_standard_error()
 
-application = get_wsgi_application()
+_django = get_wsgi_application()
+
+# Two receivers that run for every request and have nothing to do.
+if not settings.DEBUG:
+    request_started.disconnect(reset_queries)
+if not settings.is_overridden("CACHES"):  # type: ignore[misc]
+    request_finished.disconnect(close_caches)
+
+
+def application(environ: dict[str, Any], start_response: StartResponse) -> Iterable[bytes]:
+    """Return a complete body as a list, which granian sends in one piece instead of streaming."""
+    response: Any = _django(environ, start_response)
+    if not isinstance(response, HttpResponse):
+        return response
+    body = [response.content]
+    response.close()
+    return body
+
 
 # Building queries allocates many short-lived objects. With Python's default threshold of 700,
 # garbage collection takes about a tenth of a page's time.

@@ -94,7 +94,7 @@ def parse(raw: bytes) -> Any:
             raise MalformedJson(
                 f"The request body must not be nested more than {DEEPEST} levels deep."
             )
-        json.loads(raw, object_pairs_hook=_without_duplicates)
+        _DUPLICATE_CHECK.decode(raw.decode())
     except ValueError as error:  # of orjson, or of an integer longer than Python reads
         raise MalformedJson(f"The request body is not valid JSON: {error}.") from error
     if b"\\u0000" in raw and _has_nul(value):
@@ -176,6 +176,9 @@ def _without_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
         twice, _ = Counter(name for name, _ in pairs).most_common(1)[0]
         raise MalformedJson(f"Duplicate field: {twice!r}.")
     return members
+
+
+_DUPLICATE_CHECK = json.JSONDecoder(object_pairs_hook=_without_duplicates)
 
 
 def _is_deeper(value: Any, deepest: int) -> bool:

@@ -10,6 +10,7 @@ from random import Random
 from typing import Any
 
 import pytest
+import rfc8785
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -210,3 +211,13 @@ class TestFingerprint:
     @pytest.mark.parametrize("number", [2**53 - 1, -(2**53) + 1])
     def test_takes_the_largest_safe_integers(self, number: int) -> None:
         assert print_of(number) != print_of(number // 2)
+
+
+@given(VALUES)
+@example({"\uff5e": 1, "\U0001f600": 2})  # UTF-8 and UTF-16 sort these differently
+@example({"a": [{"b": 1.0}, 1e21, -0.0]})
+@example({"b": "".join(map(chr, range(256))) + "\u2028", "a": (2**53 - 1, 1 - 2**53)})
+def test_is_the_digest_of_the_reference_canonical_form(body: Any) -> None:
+    request = ["POST", "complete_checkout", {"checkout_id": "cs_1"}, "agent:bot", body]
+
+    assert print_of(body) == sha256(rfc8785.dumps(request)).hexdigest()

@@ -13,7 +13,7 @@ import pytest
 import redis
 from django.conf import settings
 
-from idempotency import replay_cache
+from idempotency import redis_commands, replay_cache
 from idempotency.redis_client import redis_client
 from tests.idempotency.rows import a_claim
 from tests.idempotency.shelf import LASTING, find, keep
@@ -126,11 +126,20 @@ class TestStoppedRedis:
     def test_may_cut_an_open_connection(self, server: redis.Redis) -> None:
         claim = a_claim()
         keep(claim)
-        server.client_kill_filter(_id=str(redis_client().client_id()))
+        server.client_kill_filter(_id=str(redis_commands.execute(b"CLIENT", b"ID")))
 
-        assert find(claim) in (None, replace(LASTING, replayed=True))
-        replay_cache.wake_up()
-        assert find(claim) is not None
+        assert find(claim) == replace(LASTING, replayed=True)
+
+    def test_leaves_no_late_reply_for_the_next_command(
+        self, redis_at: Callable[[str], None]
+    ) -> None:
+        redis_at(settings.REDIS_URL)
+        redis_client().connection_pool.connection_kwargs["socket_timeout"] = 0.01
+        with pytest.raises(redis.TimeoutError):
+            redis_commands.execute(b"BLPOP", a_claim().key.encode(), 0)
+        redis_client().connection_pool.connection_kwargs["socket_timeout"] = PATIENCE
+
+        assert redis_commands.execute(b"ECHO", b"next") == b"next"
 
 
 class TestStrangerOnThePort:
