@@ -9,6 +9,7 @@ time-out, and is then left alone for a while.
 from __future__ import annotations
 
 import hmac
+from collections.abc import Iterable
 from datetime import datetime, timedelta
 from functools import lru_cache
 from hashlib import sha256
@@ -28,6 +29,7 @@ log = structlog.get_logger(__name__)
 
 PREFIX = b"sarvex:replay:"
 _MAC_BYTES = 32
+_MAX_EARLIER_TIMELINES = 100  # more failovers than an entry can outlive
 
 
 @lru_cache(maxsize=8)
@@ -101,6 +103,26 @@ def wake_up() -> None:
 def is_up() -> bool:
     """Whether Redis answers now."""
     return bool(_try(b"PING") == b"PONG")
+
+
+def forget(*, merchant: str, keys: Iterable[str]) -> bool:
+    """Delete these keys' cached responses, those from before a failover too.
+
+    Returns whether they are known to be gone.
+    """
+    if not (history := timeline()):
+        return False
+    earlier = range(1, int(history, 16))[-_MAX_EARLIER_TIMELINES:]
+    histories = [history, *(f"{number:08X}" for number in earlier)]
+    try:
+        with redis_client().pipeline(transaction=False) as pipeline:
+            for key in keys:
+                pipeline.unlink(*(_name(merchant, key, history=each) for each in histories))
+            pipeline.execute()
+    except redis.RedisError as error:
+        log.warning("replay_cache_unavailable", error=type(error).__name__)
+        return False
+    return True
 
 
 def forget_all() -> bool:

@@ -20,6 +20,22 @@ from tests.idempotency.shelf import LASTING, NOON, entries, entry_of, find, keep
 MOMENT = timedelta(microseconds=1)
 
 
+class TestForget:
+    def test_deletes_the_named_keys_of_every_timeline(
+        self, server: redis.Redis, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        claim, other = a_claim(), a_claim()
+        names = []
+        for history in ("00000009", "0000000A", "0000000B"):
+            monkeypatch.setattr("idempotency.timeline._cached", (history, float("inf")))
+            names.append(entry_of(server, claim)[0])
+        keep(other)
+
+        assert replay_cache.forget(merchant=claim.merchant, keys=[claim.key])
+        assert server.exists(*names) == 0
+        assert find(other) is not None
+
+
 class TestShelf:
     def test_gives_an_equal_request_its_answer(self) -> None:
         claim = a_claim()
