@@ -22,7 +22,7 @@ from orders.api.cart_inputs import (
     merchant_only_fields,
     sets_prices,
 )
-from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint, Forbidden
+from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, DirectEndpoint, Forbidden
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
 from orders.api.inputs import CheckoutInput, CompleteInput, NothingInput, validated
 from orders.api.public_url import public_url
@@ -37,7 +37,7 @@ from orders.handlers.registry import known_handlers
 from orders.payments import keys
 
 
-class CreateCheckout(Endpoint):
+class CreateCheckout(DirectEndpoint):
     """Open a checkout session."""
 
     roles = {"POST": frozenset({AGENT, MERCHANT})}
@@ -73,7 +73,7 @@ class CreateCheckout(Endpoint):
         return reply(create_checkout(claim=claim, basket=basket, now=now), key=key)
 
 
-class ReadCheckout(Endpoint):
+class ReadCheckout(DirectEndpoint):
     """Read or change a checkout session."""
 
     roles = {"GET": frozenset({AGENT, MERCHANT, OPERATOR}), "POST": frozenset({AGENT, MERCHANT})}
@@ -103,7 +103,7 @@ class ReadCheckout(Endpoint):
             return reply(update_checkout(claim=claim, changes=changes, now=now), key=key)
 
 
-class CompleteCheckout(Endpoint):
+class CompleteCheckout(DirectEndpoint):
     """Complete a checkout session."""
 
     roles = {"POST": frozenset({AGENT, MERCHANT})}
@@ -163,7 +163,7 @@ def payment_of(fields: Mapping[str, Any]) -> Payment | None:
     return payment
 
 
-class CancelCheckout(Endpoint):
+class CancelCheckout(DirectEndpoint):
     """Cancel a checkout session."""
 
     roles = {"POST": frozenset({AGENT, MERCHANT})}

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from abc import abstractmethod
 from typing import Any, ClassVar
 
+from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.utils.functional import cached_property
 from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.views import APIView
 
+from orders.api.authentication import principal_of
 from orders.api.bodies import read_body, read_optional_body
 from orders.api.lost import lost_in_restore
 from orders.core.access import Principal
@@ -38,12 +41,15 @@ class Endpoint(APIView):
     def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
         """Refuse strangers, other merchants' addresses (404), wrong roles and unknown filters."""
         super().initial(request, *args, **kwargs)
+        # HEAD is GET without its body, and tells as much by its headers.
+        self._authorize("GET" if request.method == "HEAD" else request.method or "")
+        self._refuse_odd_parameters(request)
+
+    def _authorize(self, method: str) -> None:
         principal = self.principal
-        merchant_id = kwargs.get("merchant_id")
+        merchant_id = self.kwargs.get("merchant_id")
         if merchant_id is not None and merchant_id != principal.merchant_id:
             raise NotFound("The requested resource does not exist.")
-        # HEAD is GET without its body, and tells as much by its headers.
-        method = "GET" if request.method == "HEAD" else request.method or ""
         allowed = self.roles.get(method, frozenset())
         if allowed and principal.role not in allowed:
             needed = " or ".join(sorted(allowed))
@@ -51,7 +57,6 @@ class Endpoint(APIView):
                 f"This request requires an API key with the {needed} role. Your key has the"
                 f" {principal.role} role."
             )
-        self._refuse_odd_parameters(request)
 
     def handle_exception(self, exc: Exception) -> Response:
         """Answer an error; what is not found may only be lost, which is no 404."""
@@ -104,3 +109,30 @@ class Endpoint(APIView):
         """Who asks."""
         principal: Principal = self.request.user  # type: ignore[assignment]
         return principal
+
+
+class DirectEndpoint(Endpoint):
+    """A route whose POST runs without the REST framework's dispatch.
+
+    A cached replay costs so little that negotiation, versioning, permissions and throttles, none
+    of which the API uses, would be a large part of it. `post` must return a plain `HttpResponse`.
+    """
+
+    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
+        """Leave other methods, and requests with a query string, to the REST framework."""
+        if request.method != "POST" or request.META.get("QUERY_STRING"):
+            return super().dispatch(request, *args, **kwargs)
+        self.request = Request(request)
+        response: HttpResponseBase
+        try:
+            self.request.user = principal_of(request)  # type: ignore[assignment]
+            self._authorize("POST")
+            response = self.post(self.request, *args, **kwargs)
+        except Exception as error:  # noqa: BLE001 (answered as a problem document)
+            response = self.handle_exception(error)
+        response.headers["Allow"] = ", ".join(self.allowed_methods)
+        return response
+
+    @abstractmethod
+    def post(self, request: Request, *args: Any, **kwargs: Any) -> HttpResponse:
+        """Carry out the request, or replay its response."""

@@ -16,7 +16,7 @@ from idempotency.answers import Answer, Claim
 from orders.api import order_schemas as schemas
 from orders.api.bodies import announces_no_body
 from orders.api.capacity import slow_request
-from orders.api.endpoints import MERCHANT, Endpoint
+from orders.api.endpoints import MERCHANT, DirectEndpoint
 from orders.api.idempotent import claim_from, prefers_async, reply, required_key
 from orders.api.inputs import (
     CaptureInput,
@@ -51,7 +51,7 @@ class VerbRequest:
     now: datetime
 
 
-class OrderVerb(Endpoint):
+class OrderVerb(DirectEndpoint):
     """Something that is asked of an order, under a key. `route` names it in the fingerprint."""
 
     roles = {"POST": frozenset({MERCHANT})}

@@ -18,7 +18,7 @@ from rest_framework.response import Response
 from idempotency.answers import Claim
 from orders.api import payout_schemas as schemas
 from orders.api.capacity import slow_request
-from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
+from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, DirectEndpoint, Endpoint
 from orders.api.idempotent import (
     claim_from,
     confirmation_from,
@@ -134,7 +134,7 @@ class CreateOnboardingLink(_KeyedEndpoint):
         return reply(response, key=key)
 
 
-class ExecuteMandate(_KeyedEndpoint):
+class ExecuteMandate(_KeyedEndpoint, DirectEndpoint):
     """Pay a beneficiary."""
 
     roles = {"POST": frozenset({AGENT, MERCHANT})}
