@@ -15,6 +15,7 @@ from django.utils.module_loading import import_string
 
 from orders.handlers.connections import proxy_to
 from orders.handlers.transport import api_base
+from sarvex.config.env_file import KEY_HELP
 
 
 @register
@@ -84,10 +85,33 @@ def production_has_its_secrets(
         errors.append(Error(message, id="sarvex.E008"))
     if not settings.DATABASE_URL_IS_GIVEN:
         errors.append(Error("DATABASE_URL is not set in the environment", id="sarvex.E005"))
+    if not settings.REDIS_URL_IS_GIVEN:
+        errors.append(Error("REDIS_URL is not set: workers and beat need it", id="sarvex.E009"))
+    if not settings.SARVEX_ENCRYPTION_KEYS:
+        message = "SARVEX_ENCRYPTION_KEYS is not set: provider secrets depend on SECRET_KEY"
+        errors.append(Caution(message, id="sarvex.W002"))
+    if tuple(settings.ALLOWED_HOSTS) == settings.LOOPBACK_HOSTS:
+        message = "ALLOWED_HOSTS is not set: the web UI answers only on localhost"
+        errors.append(Caution(message, id="sarvex.W003"))
     if not settings.SARVEX_METRICS_TOKEN:
         message = "SARVEX_METRICS_TOKEN is not set: /metrics is inaccessible, so no alerts can fire"
         errors.append(Caution(message, id="sarvex.W001"))
     return errors
+
+
+@register(Tags.security)
+def misread_keys_are_retired(
+    app_configs: Sequence[AppConfig] | None, **_: Any
+) -> list[CheckMessage]:
+    """Warn before somebody tidies a line whose earlier reading still protects data."""
+    return [
+        Caution(
+            f"{variable}: earlier versions used a different key, which is still accepted",
+            hint=f"Run rotate_secrets before you change this setting: {KEY_HELP}",
+            id="sarvex.W004",
+        )
+        for variable in settings.MISREAD_KEY_VARIABLES
+    ]
 
 
 @register(Tags.database)
@@ -98,8 +122,12 @@ def statements_end_in_time(
     errors: list[CheckMessage] = []
     for alias in databases or ():
         with connections[alias].cursor() as cursor:
-            cursor.execute("SELECT current_setting('lock_timeout')")
-            if cursor.fetchone() == ("0",):
+            # The source is "client" if DATABASE_URL turns the timeout off on purpose.
+            cursor.execute(
+                "SELECT 1 FROM pg_settings"
+                " WHERE name = 'lock_timeout' AND setting = '0' AND source <> 'client'"
+            )
+            if cursor.fetchone():
                 message = (
                     "no lock_timeout: through a pooler, set SARVEX_DATABASE_POOLER=transaction,"
                     " and the time-outs on the database's role (docs/deployment.md#pgbouncer)"

@@ -26,6 +26,14 @@ def development_secret(home: Path) -> str:
         ) from None
 
 
+def existing_development_secret(home: Path) -> str:
+    """Return the secret key kept in `home`; empty if there is none that this user can read."""
+    try:
+        return (home / "secret_key").read_text(encoding="ascii").strip()
+    except OSError:
+        return ""
+
+
 def _kept_key(home: Path) -> str:
     path = home / "secret_key"
     if not path.exists():
@@ -74,7 +82,7 @@ def _boot() -> str:
 
 
 def read_env(path: Path) -> dict[str, str]:
-    """Read lines of NAME=value without touching the environment; nothing when there is no file."""
+    """Read NAME=value lines that Sarvex wrote itself; nothing when there is no file."""
     try:
         lines = path.read_text("utf-8").splitlines()
     except OSError:

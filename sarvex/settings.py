@@ -6,28 +6,30 @@ Durations are whole or decimal seconds; `24h`, `90d`, `500ms` and `10m` are unde
 
 from __future__ import annotations
 
+import logging
 import re
-from pathlib import Path
 
-import environ
 from celery.schedules import crontab
 from django.core.exceptions import ImproperlyConfigured
 
 from sarvex import __version__
 from sarvex.config.database import database_settings
-from sarvex.config.readers import env, seconds, switch, url, whole
-from sarvex.home import development_secret, metrics_folder, read_env, sandbox_url
-from sarvex.installation import IMPORT_ROOT, RESOURCES, working_folder
+from sarvex.config.keys import read_keys
+from sarvex.config.readers import env, home_folder, hosts, invalid, seconds, switch, url, whole
+from sarvex.config.redis_url import broker_tls, broker_url, client_url
+from sarvex.config.variables import variables
+from sarvex.home import metrics_folder, read_env, sandbox_url
+from sarvex.installation import IMPORT_ROOT, RESOURCES
 from sarvex.metrics.files import count_in
 
 BASE_DIR = IMPORT_ROOT
 
-environ.Env.read_env(working_folder() / ".env")
+variables.load_file()
 
 
 # --- Where things are ---------------------------------------------------------------------------
 
-SARVEX_HOME = Path(env.str("SARVEX_HOME", default="") or working_folder() / ".sarvex").absolute()
+SARVEX_HOME = home_folder()
 # The documentation that the back office serves.
 DOCS_DIR = RESOURCES / "docs"
 # What is not given is the embedded server of this home, as `make run` wrote it down. When none was
@@ -39,19 +41,24 @@ _embedded = {
 PORT = whole("PORT", 8000)
 ROOT_URLCONF = "sarvex.urls"
 WSGI_APPLICATION = "sarvex.wsgi.application"
-ALLOWED_HOSTS = env.list("ALLOWED_HOSTS", default=["localhost", "127.0.0.1", "[::1]"])
+LOOPBACK_HOSTS = ("localhost", "127.0.0.1", "[::1]")
+ALLOWED_HOSTS = hosts("ALLOWED_HOSTS", ",".join(LOOPBACK_HOSTS))
 
 # --- Secrets ------------------------------------------------------------------------------------
 
-SECRET_KEY = env.str("SECRET_KEY", default="") or development_secret(SARVEX_HOME)
+_keys = read_keys(SARVEX_HOME)
+SECRET_KEY = _keys.secret
 SECRET_KEY_IS_OURS = not env.str("SECRET_KEY", default="")
 # Former secret keys, newest first: they still open and verify, and nothing new is made with them.
 # `rotate_secrets` says when nothing needs them any more.
-SECRET_KEY_FALLBACKS = [key.strip() for key in env.list("SECRET_KEY_FALLBACKS", default=[])]
+SECRET_KEY_FALLBACKS = _keys.fallbacks
 DEBUG = switch("DEBUG")
 # Fernet keys for merchants' provider secrets, newest first; rotation is a new key in front.
 # Without any, one is derived from SECRET_KEY.
-SARVEX_ENCRYPTION_KEYS = env.list("SARVEX_ENCRYPTION_KEYS", default=[])
+SARVEX_ENCRYPTION_KEYS = _keys.encryption
+# What earlier versions read differently: see sarvex.config.keys.
+MISREAD_ENCRYPTION_KEYS = _keys.misread_encryption
+MISREAD_KEY_VARIABLES = _keys.misread_variables
 
 # --- The promise's durations --------------------------------------------------------------------
 
@@ -88,15 +95,15 @@ DATABASE_URL = url("DATABASE_URL", {"postgres", "postgresql"}) or _embedded["DAT
 # Between us and PostgreSQL, a pooler that lends its connections for one transaction (PgBouncer).
 SARVEX_DATABASE_POOLER = env.str("SARVEX_DATABASE_POOLER", default="").strip().lower()
 if SARVEX_DATABASE_POOLER not in {"", "transaction"}:
-    raise ImproperlyConfigured(
-        f"SARVEX_DATABASE_POOLER={SARVEX_DATABASE_POOLER!r} must be transaction or empty"
-    )
+    raise invalid("SARVEX_DATABASE_POOLER", "must be transaction or empty")
 DATABASES = {"default": database_settings(DATABASE_URL, pooler=bool(SARVEX_DATABASE_POOLER))}
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 
 # --- Redis: replay cache, rate limits, Celery broker; never the only place of anything ----------
 
-REDIS_URL = url("REDIS_URL", {"redis", "rediss", "unix"}) or _embedded["REDIS_URL"]
+REDIS_URL_IS_GIVEN = bool(env.str("REDIS_URL", default="").strip())
+# It carries all connection options, in the syntax of `redis.Redis.from_url`.
+REDIS_URL = client_url(url("REDIS_URL", {"redis", "rediss", "unix"})) or _embedded["REDIS_URL"]
 # How long Redis may keep a request waiting before it is left alone, and for how long it is.
 SARVEX_REDIS_TIMEOUT = seconds("SARVEX_REDIS_TIMEOUT", "50ms")
 SARVEX_REDIS_REST = seconds("SARVEX_REDIS_REST", "5")
@@ -113,7 +120,8 @@ SARVEX_DECLINE_WINDOW = seconds("SARVEX_DECLINE_WINDOW", "10m")
 
 # --- Celery -------------------------------------------------------------------------------------
 
-CELERY_BROKER_URL = REDIS_URL
+CELERY_BROKER_URL = broker_url(REDIS_URL)
+CELERY_BROKER_USE_SSL = broker_tls(REDIS_URL)
 CELERY_TASK_IGNORE_RESULT = True
 CELERY_TASK_ACKS_LATE = False
 CELERY_WORKER_HIJACK_ROOT_LOGGER = False
@@ -195,9 +203,8 @@ STRIPE_PREVIEW_VERSION = (
     env.str("STRIPE_PREVIEW_VERSION", default="").strip() or "2026-08-26.preview"
 )
 if not re.fullmatch(r"[0-9]{4}-[0-9]{2}-[0-9]{2}[ -~]*", STRIPE_PREVIEW_VERSION):
-    raise ImproperlyConfigured(
-        f"STRIPE_PREVIEW_VERSION={STRIPE_PREVIEW_VERSION!r} is not a Stripe API version"
-        " (example: 2026-08-26.preview)"
+    raise invalid(
+        "STRIPE_PREVIEW_VERSION", "is not a Stripe API version (example: 2026-08-26.preview)"
     )
 
 # --- Mail to buyers, staff and merchants' people ------------------------------------------------
@@ -343,9 +350,7 @@ AXES_CLIENT_IP_CALLABLE = "orders.people.sign_in.client_address.counted_address"
 # The second factor is there for everybody who sets it up; staff can be required to.
 SARVEX_SECOND_FACTOR = env.str("SARVEX_SECOND_FACTOR", default="optional").strip().lower()
 if SARVEX_SECOND_FACTOR not in {"optional", "staff"}:
-    raise ImproperlyConfigured(
-        f"SARVEX_SECOND_FACTOR={SARVEX_SECOND_FACTOR!r} must be optional or staff"
-    )
+    raise invalid("SARVEX_SECOND_FACTOR", "must be optional or staff")
 OTP_TOTP_ISSUER = "Sarvex"
 
 # Pages run no script but our own files and carry no style but our own sheets.
@@ -469,6 +474,8 @@ if SENDS_TRACES:
 
 # --- Logging ------------------------------------------------------------------------------------
 
-LOG_LEVEL = env.str("LOG_LEVEL", default="INFO").upper()
+LOG_LEVEL = env.str("LOG_LEVEL", default="").strip().upper() or "INFO"
+if LOG_LEVEL not in logging.getLevelNamesMapping():
+    raise invalid("LOG_LEVEL", "must be DEBUG, INFO, WARNING, ERROR or CRITICAL")
 LOGGING_CONFIG = "sarvex.logging.configure"
 LOGGING = {"level": LOG_LEVEL}

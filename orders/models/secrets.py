@@ -67,16 +67,19 @@ def _opened(sealed: str, keys: tuple[Fernet, ...]) -> str:
 
 
 def _keys() -> tuple[Fernet, ...]:
-    """Return the keys, newest first; those that follow from SECRET_KEY come last."""
+    """Return the keys, newest first; those derived from SECRET_KEY follow the configured ones."""
     return _fernets(
         tuple(settings.SARVEX_ENCRYPTION_KEYS),
         (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS),
+        tuple(settings.MISREAD_ENCRYPTION_KEYS),
     )
 
 
 @lru_cache(maxsize=8)
-def _fernets(own: tuple[str, ...], secret_keys: tuple[str, ...]) -> tuple[Fernet, ...]:
-    return tuple(Fernet(key) for key in (*own, *map(_derived, secret_keys)))
+def _fernets(
+    own: tuple[str, ...], secret_keys: tuple[str, ...], misread: tuple[str, ...]
+) -> tuple[Fernet, ...]:
+    return tuple(Fernet(key) for key in (*own, *map(_derived, secret_keys), *misread))
 
 
 def _derived(secret_key: str) -> str:

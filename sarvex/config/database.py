@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 from django.core.exceptions import ImproperlyConfigured
+from psycopg import ProgrammingError
+from psycopg.conninfo import conninfo_to_dict
 
 from sarvex.config.readers import env, seconds, whole
+from sarvex.config.variables import variables
 
-# libpq parameters.
+# libpq parameters. DATABASE_URL overrides each of these and of SESSION_DEFAULTS.
 CONNECTION_DEFAULTS = {
     "application_name": "sarvex",
     "connect_timeout": 5,
@@ -28,14 +32,7 @@ SESSION_DEFAULTS = {
 
 def database_settings(url: str, *, pooler: bool) -> dict[str, Any]:
     """Return an entry of DATABASES. `pooler` means PgBouncer in transaction mode."""
-    try:
-        database = env.db_url_config(url)
-    except ValueError:
-        # The unreadable part may belong to the password.
-        raise ImproperlyConfigured(
-            "DATABASE_URL cannot be read: in its password, write / as %2F, @ as %40 and : as %3A"
-        ) from None
-    session = " ".join(f"-c {name}={value}" for name, value in SESSION_DEFAULTS.items())
+    database = _parse(url)
     return {
         **database,
         "ENGINE": "sarvex.database",
@@ -46,15 +43,56 @@ def database_settings(url: str, *, pooler: bool) -> dict[str, Any]:
         "CONN_MAX_AGE": 0,
         "CONN_HEALTH_CHECKS": False,  # sarvex.database checks them without a round trip
         "OPTIONS": {
-            **database.get("OPTIONS", {}),
-            **CONNECTION_DEFAULTS,
-            **({} if pooler else {"options": session}),
+            **_connection_options(database, pooler=pooler),
             "pool": _pool(),
             # Recurring statements are prepared by PostgreSQL.
             "server_side_binding": True,
             "prepare_threshold": None if pooler else 3,
         },
     }
+
+
+def _parse(url: str) -> dict[str, Any]:
+    # django-environ loses the ports of some host lists, and keeps a socket path percent-encoded.
+    parts = re.fullmatch(r"(\w+://(?:[^/?]*@)?)([^/?@]*[,%][^/?@]*)([/?].*)", url)
+    try:
+        if parts is None:
+            return env.db_url_config(url)
+        start, hosts, end = parts.groups()
+        address = conninfo_to_dict(f"postgresql://{hosts}")
+        if not re.fullmatch(r"[\d,]*", ports := str(address.get("port", ""))):
+            raise ValueError  # noqa: TRY301
+        return env.db_url_config(f"{start}host{end}") | {"HOST": address["host"], "PORT": ports}
+    except (ValueError, KeyError, ProgrammingError):
+        # The unreadable part may belong to the password.
+        raise _invalid(
+            "cannot be read: in its password, write / as %2F, @ as %40 and : as %3A"
+        ) from None
+
+
+def _connection_options(database: dict[str, Any], *, pooler: bool) -> dict[str, Any]:
+    """Return our defaults, overridden by the URL's query."""
+    options: dict[str, Any] = CONNECTION_DEFAULTS | database.get("OPTIONS", {})
+    for name, default in CONNECTION_DEFAULTS.items():
+        if isinstance(default, int) and not isinstance(options[name], int):
+            raise _invalid(f"must have a whole number in {name}")
+    if "," in (database["HOST"] or str(options.get("host", ""))):
+        options.setdefault("target_session_attrs", "read-write")  # skip the standbys
+    if not pooler:
+        given = str(options.get("options", ""))
+        named = re.findall(r"(?:^|\s)(?:-c\s*|--)([\w-]+)=", given)
+        overridden = {name.lower().replace("-", "_") for name in named}
+        ours = [
+            f"-c {name}={value}"
+            for name, value in SESSION_DEFAULTS.items()
+            if name not in overridden
+        ]
+        options["options"] = " ".join([*ours, given]).strip()
+    return options
+
+
+def _invalid(problem: str) -> ImproperlyConfigured:
+    return ImproperlyConfigured(f"{variables.label('DATABASE_URL')} {problem}")
 
 
 def _pool() -> dict[str, Any]:

@@ -4,12 +4,27 @@ from __future__ import annotations
 
 import re
 from datetime import timedelta
-from urllib.parse import urlsplit
+from pathlib import Path
 
 import environ
 from django.core.exceptions import ImproperlyConfigured
 
+from sarvex.config.variables import variables
+from sarvex.installation import working_folder
+
 env = environ.Env()
+env.ENVIRON = variables
+env.escape_proxy = True
+
+
+def invalid(name: str, problem: str) -> ImproperlyConfigured:
+    """Return the error for a setting that is no secret.
+
+    A line of `.env` is never shown: a missing line break can put a secret into any value.
+    """
+    if variables.assignment_of(name):
+        return ImproperlyConfigured(f"{variables.label(name)} {problem}")
+    return ImproperlyConfigured(f"{name}={env.str(name, default='').strip()!r} {problem}")
 
 
 def seconds(name: str, default: str) -> timedelta:
@@ -19,9 +34,7 @@ def seconds(name: str, default: str) -> timedelta:
     unit = {"ms": 0.001, "s": 1, "": 1, "m": 60, "h": 3600, "d": 86400}
     amount = float(match[1]) * unit[match[2]] if match else 0
     if amount <= 0:
-        raise ImproperlyConfigured(
-            f"{name}={text!r} is not a positive duration (examples: 20, 1.5, 500ms, 10m, 24h, 90d)"
-        )
+        raise invalid(name, "is not a positive duration (examples: 20, 1.5, 500ms, 10m, 24h, 90d)")
     return timedelta(seconds=amount)
 
 
@@ -29,7 +42,7 @@ def whole(name: str, default: int, *, least: int = 1, most: int = 65535) -> int:
     """Read an integer between two bounds; the error names the variable."""
     text = env.str(name, default=str(default)).strip()
     if not re.fullmatch(r"\d{1,9}", text) or not least <= int(text) <= most:
-        raise ImproperlyConfigured(f"{name}={text!r} is not a whole number from {least} to {most}")
+        raise invalid(name, f"is not a whole number from {least} to {most}")
     return int(text)
 
 
@@ -37,15 +50,35 @@ def switch(name: str, *, default: bool = False) -> bool:
     """Read a yes or no; the error names the variable."""
     text = env.str(name, default="1" if default else "0").strip().lower()
     if text not in {"1", "true", "yes", "on", "0", "false", "no", "off", ""}:
-        raise ImproperlyConfigured(f"{name}={text!r} must be 1 (yes) or 0 (no)")
+        raise invalid(name, "must be 1 (yes) or 0 (no)")
     return text in {"1", "true", "yes", "on"}
 
 
 def url(name: str, schemes: set[str]) -> str:
     """Read a URL of one of the schemes, or nothing; the error names the variable."""
     text = env.str(name, default="").strip()
-    if text and urlsplit(text).scheme not in schemes:
+    scheme, separator, rest = text.partition("://")
+    if text and (not separator or scheme.lower() not in schemes):
         raise ImproperlyConfigured(
-            f"{name} must be a URL that starts with {' or '.join(sorted(schemes))}://"
+            f"{variables.label(name)} must be a URL that starts with"
+            f" {' or '.join(sorted(schemes))}://"
         )
-    return text
+    return scheme.lower() + separator + rest
+
+
+def items(name: str, default: str = "") -> list[str]:
+    """Read a comma-separated list, without the spaces around its items."""
+    return [item.strip() for item in env.str(name, default=default).split(",") if item.strip()]
+
+
+def hosts(name: str, default: str) -> list[str]:
+    """Read a list of host names."""
+    names = items(name, default)
+    if any(re.search(r"""[\s;#'"=]|^\[[^:]*$""", host) for host in names):
+        raise invalid(name, "must be host names separated by commas")
+    return names
+
+
+def home_folder(source: environ.Env = env) -> Path:
+    """Return SARVEX_HOME, or `.sarvex` in the working folder."""
+    return Path(source.str("SARVEX_HOME", default="") or working_folder() / ".sarvex").absolute()

@@ -16,9 +16,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-import environ
+from django.core.exceptions import ImproperlyConfigured
 
 from idempotency.stopping import set_on_signals
+from sarvex.config.readers import whole
+from sarvex.config.variables import variables
 from sarvex.dev import demo, endpoints, liveness, ports, servers
 from sarvex.dev.console import say, show
 from sarvex.dev.places import places_of
@@ -52,12 +54,12 @@ def run_stack(argv: list[str], *, prog: str) -> None:
     hangup = () if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN else (signal.SIGHUP,)  # nohup
     # The first signal asks everything to end; the second one does not wait for it.
     set_on_signals(ending, impatient, signals=(signal.SIGINT, signal.SIGTERM, *hangup))
-    environ.Env.read_env(working_folder() / ".env")
-    home = servers.default_home()
     try:
+        variables.load_file()
+        home = servers.default_home()
         with _only_stack_of(home):
             Stack(home, _port(), arguments.procfile, ending, impatient).run()
-    except Refused as refusal:
+    except (Refused, ImproperlyConfigured) as refusal:
         sys.exit(f"sarvex: {refusal}")
 
 
@@ -311,10 +313,7 @@ def _only_stack_of(home: Path) -> Iterator[None]:
 
 
 def _port() -> int:
-    text = os.environ.get("PORT") or "8000"
-    if not text.isdecimal() or not 1 <= int(text) <= 65535:
-        raise Refused(f"PORT={text!r} is not a whole number from 1 to 65535")
-    return int(text)
+    return whole("PORT", 8000) if os.environ.get("PORT") else 8000
 
 
 def _answers(port: int, path: str) -> bool:

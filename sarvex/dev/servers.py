@@ -11,11 +11,13 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 
+from sarvex.config.readers import home_folder
+from sarvex.config.variables import variables
 from sarvex.dev import endpoints, postgres, spawning, valkey
 from sarvex.dev.endpoints import Endpoints
 from sarvex.dev.places import Places, places_of
 from sarvex.dev.refusals import Refused
-from sarvex.installation import IMPORT_ROOT, working_folder
+from sarvex.installation import IMPORT_ROOT
 
 CHECKOUT = IMPORT_ROOT
 
@@ -85,8 +87,9 @@ def _locked(home: Path) -> Iterator[None]:
 
 
 def default_home() -> Path:
-    """SARVEX_HOME, or `.sarvex` in the working folder."""
-    return Path(os.environ.get("SARVEX_HOME") or working_folder() / ".sarvex").absolute()
+    """SARVEX_HOME from the environment or `.env`, or `.sarvex` in the working folder."""
+    variables.load_file()
+    return home_folder()
 
 
 def main() -> None:

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import os
+import runpy
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import patch
 
 import pytest
 
+from sarvex.config.variables import variables
 from sarvex.dev.procfile import commands_of
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
@@ -36,6 +41,22 @@ def server(
     log = tmp_path_factory.mktemp("server") / "web.log"
     with running(command, url=f"{url}/readyz", log=log, env=env):
         yield url
+
+
+@pytest.fixture
+def load_settings(tmp_path):
+    """Return a function that evaluates the settings with a `.env` and only the given variables."""
+
+    def load(content, **environment):
+        (tmp_path / ".env").write_bytes(content.encode() if isinstance(content, str) else content)
+        with (
+            patch.dict(os.environ, environment, SARVEX_STARTED_IN=str(tmp_path), clear=True),
+            patch.dict(vars(variables)),
+            patch("sarvex.metrics.files.count_in"),  # this process keeps its metrics files
+        ):
+            return SimpleNamespace(**runpy.run_path(str(CHECKOUT / "sarvex/settings.py")))
+
+    return load
 
 
 @pytest.fixture

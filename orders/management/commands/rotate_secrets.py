@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 from django.utils import timezone
 
@@ -45,3 +46,8 @@ class Command(BaseCommand):
             "nothing needs a former key: SECRET_KEY_FALLBACKS and all but the first of"
             " SARVEX_ENCRYPTION_KEYS can be taken out"
         )
+        for variable in settings.MISREAD_KEY_VARIABLES:
+            self.stdout.write(
+                f"{variable}: the key that earlier versions misread it as is no longer needed;"
+                " rewrite it as plain NAME=value to retire that key"
+            )
