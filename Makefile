@@ -26,7 +26,7 @@ test: ## Run the fast tests, which need only Python (ARGS="-k name", JOBS=3)
 test-system: ## Run the remaining tests: browser, pooler, alerts, packaging, upgrades, crashes (ARGS, JOBS)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@sh sarvex/dev/chromium.sh
-	@for program in curl git pgbouncer prometheus; do sh sarvex/dev/package.sh $$program || exit; done
+	@for program in curl git pgbouncer prometheus redis-server; do sh sarvex/dev/package.sh $$program || exit; done
 	@$(PYTEST) --suite=system $(ARGS)
 
 check: lint test test-system ## Run lint, test and test-system

@@ -49,5 +49,5 @@ class Command(BaseCommand):
         for variable in settings.MISREAD_KEY_VARIABLES:
             self.stdout.write(
                 f"{variable}: the key that earlier versions misread it as is no longer needed;"
-                " rewrite it as plain NAME=value to retire that key"
+                " to retire it, see docs/configuration.md#keys-that-earlier-versions-misread"
             )
