@@ -8,7 +8,9 @@ from django.http import HttpRequest, HttpResponse, JsonResponse
 from psycopg.errors import ReadOnlySqlTransaction
 
 from idempotency import replay_cache
+from sarvex.database.deadlines import Deadline
 
+DEADLINE = 5.0  # seconds
 _migrated = False  # once true it stays so for the life of the process
 
 
@@ -22,7 +24,9 @@ def readyz(request: HttpRequest) -> HttpResponse:
 
     Redis is reported and not required, since without it the service is slower and not wrong.
     """
-    checks = {"database": database_state(), "redis": "ok" if replay_cache.is_up() else "down"}
+    with Deadline(DEADLINE):
+        redis = "ok" if replay_cache.is_up() else "down"
+        checks = {"database": database_state(), "redis": redis}
     ready = checks["database"] == "ok"
     response = JsonResponse(
         {"status": "ready" if ready else "not ready", "checks": checks},

@@ -97,6 +97,8 @@ SARVEX_DATABASE_POOLER = env.str("SARVEX_DATABASE_POOLER", default="").strip().l
 if SARVEX_DATABASE_POOLER not in {"", "transaction"}:
     raise invalid("SARVEX_DATABASE_POOLER", "must be transaction or empty")
 DATABASES = {"default": database_settings(DATABASE_URL, pooler=bool(SARVEX_DATABASE_POOLER))}
+# A request is answered within this time if the database stops responding.
+SARVEX_DB_DEADLINE = seconds("SARVEX_DB_DEADLINE", "30")
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 
 # --- Redis: replay cache, rate limits, Celery broker; never the only place of anything ----------
@@ -283,9 +285,10 @@ INSTALLED_APPS = [
     "sarvex",
 ]
 
-# The API passes through the first two only; the rest stand aside unless the path is for people.
+# The API passes through the first three only; the rest stand aside unless the path is for people.
 MIDDLEWARE = [
     "sarvex.middleware.RequestContext",
+    "sarvex.database.deadlines.RequestDeadline",
     "sarvex.middleware.StaticFiles",
     "sarvex.middleware.PeopleSecurity",
     "sarvex.middleware.PeoplePolicy",

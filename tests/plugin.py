@@ -157,6 +157,7 @@ def _prepare_run() -> None:
     # A busy machine is no finding: tests of a Redis that hangs set a short one themselves.
     os.environ["SARVEX_REDIS_TIMEOUT"] = "30"
     os.environ["SARVEX_DB_WAIT"] = "30"
+    os.environ["SARVEX_DB_DEADLINE"] = "600"
 
 
 def _free_slot() -> Path:

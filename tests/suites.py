@@ -12,6 +12,7 @@ SYSTEM = (
     "tests/orders/api/acp/test_documentation.py",
     "tests/orders/test_sandbox_recipes.py",
     "tests/orders/api/ucp/test_example.py",
+    "tests/sarvex/test_database_outages.py",
     "tests/sarvex/test_pooler.py",
     "tests/upgrades/",
     "tests/wheel/",

@@ -7,13 +7,13 @@ serve nobody any more is thrown away at once, so that the next statement gets an
 
 from __future__ import annotations
 
-import select
-import time
-from types import TracebackType
+from types import SimpleNamespace, TracebackType
 from typing import Any
 
 import psycopg
+from django.conf import settings
 from django.db import OperationalError
+from django.db.backends.base.base import NO_DB_ALIAS
 from django.db.backends.postgresql import base
 from django.db.utils import DatabaseErrorWrapper
 from django.utils.functional import cached_property
@@ -23,12 +23,14 @@ from psycopg.errors import (
     ReadOnlySqlTransaction,
     TransactionTimeout,
 )
-from psycopg_pool import ConnectionPool
+
+from sarvex.database.connection import Connection
+from sarvex.database.cursors import Cursor, RawCursor
+from sarvex.database.pool import Pool
+from sarvex.database.read_only import WriteProbe
 
 # Psycopg counts them among PostgreSQL's own mistakes; all others of the kind it tells as we do.
 CANNOT_SERVE = (ReadOnlySqlTransaction, IdleInTransactionSessionTimeout, TransactionTimeout)
-# With a database that stays read-only, connecting anew more often would help nobody.
-PAUSE = 1.0  # seconds
 
 IN_USE = Gauge(
     "sarvex_database_connections_in_use",
@@ -41,24 +43,50 @@ IN_USE.set(0)  # a process that died holding some may have had this one's number
 class DatabaseWrapper(base.DatabaseWrapper):
     """PostgreSQL, whose connections are given up once they are of no use."""
 
-    _renewed_at = 0.0
+    # Django connects through this when it has no pool, as in management commands.
+    Database = SimpleNamespace(**vars(psycopg) | {"connect": Connection.connect})
+
+    @property
+    def pool(self) -> Pool | None:
+        """The process's pool, built as Django would build its own."""
+        options = self.settings_dict["OPTIONS"].get("pool")
+        if self.alias == NO_DB_ALIAS or not options:
+            return None
+        pools: dict[str, Pool] = self._connection_pools  # type: ignore[attr-defined]
+        if self.alias not in pools:
+            pool = Pool(
+                kwargs=self.get_connection_params() | {"autocommit": True},
+                open=False,
+                configure=self._configure_connection,  # type: ignore[attr-defined]
+                **options,
+            )
+            pools.setdefault(self.alias, pool)
+        return pools[self.alias]
 
     @cached_property
     def wrap_database_errors(self) -> DatabaseErrorWrapper:
         """Tell psycopg's errors as Django's."""
         return _Errors(self)
 
-    def get_new_connection(self, conn_params: dict[str, Any]) -> psycopg.Connection[Any]:
-        """Return a connection from the pool that its server has not closed since."""
-        while True:
-            connection: psycopg.Connection[Any] = super().get_new_connection(conn_params)
-            # Where it came from, whatever Django's is by now; one without a pool is new.
-            pool = getattr(connection, "_pool", None)
-            if pool is None or _is_open(connection):
-                IN_USE.inc()
-                return connection
-            connection.close()
-            pool.putconn(connection)
+    def get_connection_params(self) -> dict[str, Any]:
+        return super().get_connection_params() | {"cursor_factory": Cursor}
+
+    def get_new_connection(self, conn_params: dict[str, Any]) -> Connection:
+        connection: Connection = super().get_new_connection(conn_params)
+        if settings.SARVEX_DATABASE_POOLER:
+            probe = self.pool.probe if self.pool else WriteProbe(conn_params)
+            connection.pooler_can_write = probe.can_write
+        IN_USE.inc()
+        return connection
+
+    def raw_cursor(self) -> RawCursor:
+        """Return a cursor that bypasses Django's. Use it inside `wrap_database_errors`."""
+        self.ensure_connection()
+        return RawCursor(self.connection)
+
+    def is_usable(self) -> bool:
+        """Django asks after a request that had an error, outside the request's deadline."""
+        return self.connection is not None and self.connection.ping()
 
     def _close(self) -> None:
         """Give the connection back."""
@@ -76,6 +104,16 @@ class DatabaseWrapper(base.DatabaseWrapper):
         if self.connection is not None or not autocommit:
             super().set_autocommit(autocommit, force_begin_transaction_with_broken_autocommit)
 
+    def _set_autocommit(self, autocommit: bool) -> None:
+        super()._set_autocommit(autocommit)  # type: ignore[misc]
+        if not autocommit and self.connection.pooler_can_write:
+            with self.wrap_database_errors:
+                try:
+                    self.connection.begin_through_pooler()
+                except BaseException:
+                    self.connection.close()  # Django still takes it to be in autocommit mode
+                    raise
+
     def give_up_if_useless(self, error: BaseException) -> None:
         """Throw the connection away if nothing more can be had of it after this error.
 
@@ -87,31 +125,10 @@ class DatabaseWrapper(base.DatabaseWrapper):
             self.connection.close()
         if self.connection.closed:
             # Those that have rested longer are as likely to be of no use.
-            self._renew_pool()
+            if self.pool:
+                self.pool.renew()
             if not self.in_atomic_block:
                 self.close()  # inside a transaction Django does it, when that has ended
-
-    def _renew_pool(self) -> None:
-        now = time.monotonic()
-        if isinstance(self.pool, ConnectionPool) and now - DatabaseWrapper._renewed_at > PAUSE:
-            DatabaseWrapper._renewed_at = now
-            self.pool.drain()
-
-
-def _is_open(connection: psycopg.Connection[Any]) -> bool:
-    """Whether a connection that has rested can be used.
-
-    Nothing has arrived at a healthy one: a server that closes it says so. Only where something has
-    is it asked, which would cost every phase a round trip.
-    """
-    arrived = select.poll()
-    try:
-        arrived.register(connection.fileno(), select.POLLIN)
-        if arrived.poll(0):
-            ConnectionPool.check_connection(connection)
-    except psycopg.Error:
-        return False
-    return True
 
 
 class _Errors(DatabaseErrorWrapper):

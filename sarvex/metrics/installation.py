@@ -38,13 +38,15 @@ from orders.models import (
 )
 from orders.reconciliation.store_schedule import stores_in_use
 from orders.webhooks.publish import FOR_MERCHANTS
+from sarvex.database.deadlines import Deadline
 from sarvex.health import database_state
 
 log = structlog.get_logger(__name__)
 
 # Several scrapers at once, or one that is impatient, cost the database no more than one.
 FRESH = 5.0  # seconds
-STATEMENT_TIMEOUT = "2s"  # Prometheus waits 10 for the whole answer
+DEADLINE = 10.0  # seconds: Prometheus' default scrape timeout
+STATEMENT_TIMEOUT = "2s"
 _reading = Lock()
 _last_read: tuple[float, list[Metric]] = (-FRESH, [])
 
@@ -102,7 +104,7 @@ QUEUES: dict[str, tuple[QuerySet[Any], str]] = {
 def read() -> list[Metric]:
     """Return what the database knows, at most some seconds old, and whether it answers."""
     global _last_read
-    with _reading:
+    with Deadline(DEADLINE), _reading:
         read_at, metrics = _last_read
         if time.monotonic() - read_at >= FRESH:
             metrics = _read_now()

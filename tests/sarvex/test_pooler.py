@@ -3,77 +3,32 @@
 from __future__ import annotations
 
 import os
-import shutil
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
-import psycopg
 import pytest
 from django.db import connection
-from psycopg.conninfo import conninfo_to_dict
 
 from orders.sandbox.client import SandboxControl
 from sarvex.checks import statements_end_in_time
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import url_of
-from tests.patience import PATIENCE
+from tests.databases import database_url_of
 from tests.people import member_of
-from tests.processes import end, free_port, web_process
+from tests.pgbouncer import pgbouncer
+from tests.processes import web_process
 from tests.shop import Shop, new_key
 from tests.threads import at_once
-
-# Three connections for everybody: hardly two transactions of a client have the same one.
-CONFIGURATION = """
-[databases]
-* = host={host} port={port} user={user} password={password}
-[pgbouncer]
-listen_addr = 127.0.0.1
-listen_port = {own_port}
-unix_socket_dir =
-auth_type = any
-pool_mode = transaction
-default_pool_size = 3
-"""
 
 
 @pytest.fixture(scope="module")
 def pooler(alone: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """Run PgBouncer before the tests' PostgreSQL, and return the URL of our database there."""
-    program = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
-    assert program, "no PgBouncer on this machine: run `sh sarvex/dev/package.sh pgbouncer`"
-    folder, own_port = tmp_path_factory.mktemp("pgbouncer"), free_port()
-    server = conninfo_to_dict(os.environ["DATABASE_URL"])
-    written = folder / "pgbouncer.ini"
-    written.write_text(CONFIGURATION.format(own_port=own_port, **server))
-    command = [program, str(written)]
-    if os.getuid() == 0:  # which it refuses to run as
-        shutil.chown(folder, "nobody")
-        command[1:1] = ["--user", "nobody"]
-    url = url_of(f"postgresql://anybody@127.0.0.1:{own_port}/", connection.settings_dict["NAME"])
-    process = subprocess.Popen(command, stderr=subprocess.DEVNULL, start_new_session=True)
-    try:
-        wait_for(url)
+    database_url = database_url_of(connection.settings_dict["NAME"])
+    with pgbouncer(database_url, tmp_path_factory.mktemp("pgbouncer")) as url:
         yield url
-    finally:
-        end(process)
-
-
-def wait_for(url: str) -> None:
-    """Return when somebody answers for the database."""
-    deadline = time.monotonic() + PATIENCE
-    while True:
-        try:
-            psycopg.connect(url).close()
-        except psycopg.OperationalError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.02)
-        else:
-            return
 
 
 def manage(url: str, *words: str, **environment: str) -> subprocess.CompletedProcess[str]:
