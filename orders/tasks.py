@@ -85,7 +85,7 @@ def write_down_anomalies() -> None:
 
 @shared_task(name="orders.index_orders", ignore_result=True)
 def index_what_has_no_words() -> None:
-    """Let orders be found that were made before orders had words; usually there are none."""
+    """Write the search terms of new orders and unpaid checkouts."""
     if count := index_orders(at_most=A_WHILE):
         log.info("orders_indexed", count=count)
 

@@ -163,8 +163,7 @@ CELERY_BEAT_SCHEDULE = {
         "task": "orders.watch_anomalies",
         "schedule": crontab(minute="*/5"),
     },
-    # Only after an update: new orders have their words from the beginning.
-    "index orders of before": {"task": "orders.index_orders", "schedule": 15.0},
+    "index purchases": {"task": "orders.index_orders", "schedule": 3.0},
     "seal the trail": {"task": "audit.seal_trail", "schedule": 60.0},
     "verify the trail": {"task": "audit.verify_trail", "schedule": 60.0},
     "hand the trail's digests over": {"task": "audit.hand_over_digests", "schedule": 60.0},

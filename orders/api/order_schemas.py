@@ -31,7 +31,11 @@ LIST_ORDERS: dict[str, Any] = {
             "An exclusive bound on the creation time: RFC 3339, with millisecond precision.",
         ),
         query("email", "Only return orders with this buyer email."),
-        query("q", "Search by any id, or by the start of words in the buyer's name or email."),
+        query(
+            "q",
+            "Search by any id, or by the start of words in the buyer's name or email. While"
+            " indexing is far behind, the response has the header `Search-Incomplete: true`.",
+        ),
         *PAGE,
     ],
     "responses": answers(page("A page of orders.", OrderDocument, examples.ORDER)),

@@ -19,6 +19,7 @@ from orders.errors import Invalid
 from orders.models import Order
 from orders.purchases.purchases import merchant_order_document
 from orders.search.order_lists import NEWEST_FIRST, filtered_orders
+from orders.search.unindexed import is_index_behind
 
 
 def moment_of(name: str, text: str) -> datetime:
@@ -81,6 +82,8 @@ class ListOrders(Endpoint):
         if checkout_id := parameters.get("checkout_session_id"):
             rows = rows.filter(checkout_id=checkout_id)
         status = parameters.get("status")
+        # Asked first: the indexer may catch up while the list is read.
+        is_incomplete = bool(parameters.get("q")) and is_index_behind([merchant_id])
         rows = filtered_orders(
             rows,
             merchant_id=self.principal.merchant_id,
@@ -90,9 +93,12 @@ class ListOrders(Endpoint):
             email=parameters.get("email"),
             text=parameters.get("q"),
         )
-        return self.listed(
+        response = self.listed(
             page(rows, document=merchant_order_document, order=NEWEST_FIRST, parameters=parameters)
         )
+        if is_incomplete:
+            response["Search-Incomplete"] = "true"
+        return response
 
 
 class ReadOrder(Endpoint):

@@ -19,8 +19,6 @@ from orders.models import CheckoutSession
 from orders.models.checkouts import new_checkout_id
 from orders.payments import keys
 from orders.payments.keys import Change
-from orders.search.searchable_fields import checkout_search
-from orders.search.similar_names import note_names
 
 
 class AmountNotChargeable(Invalid):
@@ -96,10 +94,9 @@ def open_checkout(
     respond: CheckoutResponder | None = None,
     now: datetime,
 ) -> Change:
-    """Give a new, priced checkout its id, search terms, audit entry and response."""
+    """Give a new, priced checkout its id, audit entry and response."""
     checkout.id, checkout.created_at = new_checkout_id(), now
-    checkout.search = checkout_search(checkout)
-    note_names([checkout.buyer.get("name")])
+    checkout.queue_for_indexing()
     checkout_claim = replace(claim, subject=checkout.id)
     line = audit_lines.of_checkout(
         checkout_claim, mutation_type="create_checkout", to_status="open", now=now

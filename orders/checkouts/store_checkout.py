@@ -23,8 +23,6 @@ from orders.errors import Invalid, NotFound, Refusal
 from orders.models import CheckoutSession, Merchant, StockHold
 from orders.payments import keys
 from orders.payments.keys import Change
-from orders.search.searchable_fields import add_checkout_search
-from orders.search.similar_names import note_names
 from orders.stores.base import UnknownProducts
 from orders.stores.quotes import Cart
 
@@ -110,8 +108,7 @@ def update_checkout(
         if _terms(checkout) != before:
             checkout.version += 1
             _assign(checkout, claim.actor)
-            add_checkout_search(checkout)
-            note_names([checkout.buyer.get("name")])
+            checkout.queue_for_indexing()
             entry = audit_lines.of_checkout(
                 claim, mutation_type="update_checkout", to_status="open", now=now
             )

@@ -32,6 +32,12 @@ def new_checkout_id() -> str:
     return f"cs_{uuid6.uuid7().hex}"
 
 
+# It names no other column: a change of status must remain an update that touches no index.
+AWAITS_INDEXING = Q(
+    Func(F("search"), template="%(expressions)s = ''::tsvector", output_field=models.BooleanField())
+)
+
+
 class CheckoutSession(ConcurrentTransitionMixin, models.Model):
     """A priced basket, and how far its purchase has come.
 
@@ -86,6 +92,7 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
     declines = models.IntegerField(default=0, db_default=0)
     declined_at = models.DateTimeField(null=True)
     # The search vector (`orders.search.searchable_fields`), kept until there is an order.
+    # It is empty while the checkout awaits indexing.
     search = SearchVectorField(null=True)
     # The merchant's own order that money of this checkout is, or may be, there for; empty where
     # there is none, and for merchants that take many payments for one order.
@@ -143,6 +150,9 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
             GinIndex(
                 fields=["search"], condition=Q(search__isnull=False), name="checkouts_by_words"
             ),
+            models.Index(
+                fields=["-created_at"], condition=AWAITS_INDEXING, name="checkouts_without_words"
+            ),
         ]
 
     def __str__(self) -> str:
@@ -162,6 +172,10 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
         if self.status == self.Status.OPEN and now >= self.expires_at:
             return self.Status.EXPIRED
         return str(self.status)
+
+    def queue_for_indexing(self) -> None:
+        """Drop the search terms. The indexer rebuilds them from the checkout and its charges."""
+        self.search = ""
 
     @property
     def merchant_order_id(self) -> str | None:

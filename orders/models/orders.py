@@ -139,7 +139,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
     carrier = models.CharField(max_length=100, null=True)  # noqa: DJ001 (null in the API)
     tracking_number = models.CharField(max_length=200, null=True)  # noqa: DJ001 (null in the API)
     metadata = models.JSONField(default=dict)
-    # The search vector (`orders.search.searchable_fields`); null until it is backfilled.
+    # The search vector (`orders.search.searchable_fields`); null until the indexer writes it.
     search = SearchVectorField(null=True)
     event_sequence = models.PositiveIntegerField(default=0)
     # When the provider was last asked about the whole payment, by the database's clock.
@@ -269,7 +269,8 @@ class Order(ConcurrentTransitionMixin, models.Model):
                     ("orders_by_buyer_phone", phone_key("buyer", "shipping_address")),
                 )
             ),
-            GinIndex(fields=["search"], name="orders_by_words"),
+            # Partial, so that a purchase neither adds to it nor has to merge its pending list.
+            GinIndex(fields=["search"], condition=Q(search__isnull=False), name="orders_by_terms"),
             models.Index(
                 fields=["-created_at"],
                 condition=Q(search__isnull=True),

@@ -15,8 +15,6 @@ from orders.core.transitions import step
 from orders.models import CheckoutSession, Operation, Order, StoreOrder
 from orders.models.orders import is_captured
 from orders.payments import stock
-from orders.search.searchable_fields import order_search
-from orders.search.similar_names import note_names
 
 
 def create_order(
@@ -44,8 +42,6 @@ def create_order(
     )
     is_paid = is_captured(order)
     order.payment_status = Order.Payment.CAPTURED if is_paid else Order.Payment.AUTHORIZED
-    order.search = order_search(order, charge)
-    note_names([order.buyer.get("name")])
     checkout.complete()
     rows: Rows = [order, checkout]
     if checkout.pricing is not None:

@@ -1,41 +1,83 @@
-"""Give orders of before the words that people search them by, the newest first."""
+"""Write the search terms of orders and unpaid checkouts in batches, the newest first.
+
+Terms are built without locks. One statement then writes them to the rows that are unchanged and
+not locked. So the indexer never waits for a payment, never writes the terms of an address that was
+changed or erased meanwhile, and can run twice at once. A skipped row stays in the backlog.
+"""
 
 from __future__ import annotations
 
 from datetime import timedelta
+from typing import Any
 
-from django.db import connection, transaction
+import orjson
+from django.db import connection
+from django.db.models import QuerySet
+from django.db.models.functions import Now
 
 from orders.clock import Stopwatch
-from orders.models import Operation, Order
-from orders.search.searchable_fields import order_search
-from orders.search.similar_names import note_names
+from orders.search.unindexed import CHECKOUTS, ORDERS, Backlog, Terms
+from orders.search_words import neighbours
 
-PORTION = 200  # rows that are locked at once, for a few milliseconds
+PORTION = 200  # rows that one statement locks
+# A checkout that is paid within this time is never indexed: its order is.
+CHECKOUT_DELAY = timedelta(seconds=5)
+# Names are written under their row's lock, so that an erasure comes before both or after both.
 WRITE = """
-UPDATE orders_order SET search = words.search::tsvector
-FROM unnest(%s::text[], %s::text[]) AS words (order_id, search)
-WHERE orders_order.order_id = words.order_id
+WITH unchanged AS MATERIALIZED (
+    SELECT terms.id, terms.search
+    FROM unnest(%s::text[], %s::text[], %s::text[]) AS terms (id, version, search)
+    JOIN {table} AS purchase ON purchase.{key} = terms.id AND purchase.xmin::text = terms.version
+    FOR NO KEY UPDATE OF purchase SKIP LOCKED
+), names AS (
+    INSERT INTO orders_nameword (word, neighbours)
+    SELECT DISTINCT ON (word) word, neighbours
+    FROM jsonb_to_recordset(%s::text::jsonb) AS name (id text, word text, neighbours text[])
+    WHERE id IN (SELECT id FROM unchanged)
+        AND (SELECT true FROM orders_nameword AS known WHERE known.word = name.word) IS NULL
+    ORDER BY word
+    ON CONFLICT DO NOTHING
+)
+UPDATE {table} AS purchase SET search = unchanged.search::tsvector
+FROM unchanged WHERE purchase.{key} = unchanged.id
 """
 
 
 def index_orders(*, at_most: timedelta) -> int:
-    """Index orders without words until there is none, or the time is over; return how many."""
+    """Index purchases until less than a batch is left or the time is up; return how many."""
     begun_at, count = Stopwatch.now(), 0
-    while begun_at.ago() < at_most and (indexed := _index_portion()):
-        count += indexed
+    due: list[tuple[Backlog, QuerySet[Any]]] = [
+        (ORDERS, ORDERS.newest_first()),
+        (CHECKOUTS, CHECKOUTS.newest_first().filter(created_at__lte=Now() - CHECKOUT_DELAY)),
+    ]
+    while due and begun_at.ago() < at_most:
+        backlog, rows = due.pop(0)
+        batch = backlog.terms_of(rows[:PORTION])
+        written = write_terms(backlog, batch)
+        count += written
+        if written and len(batch) == PORTION:
+            due.append((backlog, rows))
     return count
 
 
-@transaction.atomic(durable=True)
-def _index_portion() -> int:
-    # Who works on an order has its lock; it is indexed the next time.
-    rows = Order.objects.select_for_update(skip_locked=True, no_key=True).filter(search=None)
-    orders = list(rows.order_by("-created_at")[:PORTION])
-    ids = [order.id for order in orders]
-    operations = Operation.objects.filter(order__in=ids, type=Operation.Type.CHARGE)
-    charges = {charge.order_id: charge for charge in operations.order_by("id")}
+def write_terms(backlog: Backlog, batch: list[Terms]) -> int:
+    """Store the terms of the rows that are unchanged and not locked; return how many."""
+    if not batch:
+        return 0
+    table = backlog.model._meta
+    names = [
+        {"id": row.id, "word": word, "neighbours": neighbours(word)}
+        for row in batch
+        for word in row.names
+    ]
     with connection.cursor() as cursor:
-        cursor.execute(WRITE, [ids, [order_search(row, charges.get(row.id)) for row in orders]])
-    note_names([order.buyer.get("name") for order in orders])
-    return len(orders)
+        cursor.execute(
+            WRITE.format(table=table.db_table, key=table.pk.column),
+            [
+                [row.id for row in batch],
+                [row.version for row in batch],
+                [row.vector for row in batch],
+                orjson.dumps(names).decode(),
+            ],
+        )
+        return int(cursor.rowcount)

@@ -5,10 +5,11 @@ No query carries the list of all merchants, so its cost in Python and in plannin
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from django.contrib.postgres.expressions import ArraySubquery
-from django.db.models import BooleanField, F, Field, Func, Q
+from django.contrib.postgres.fields import ArrayField
+from django.db.models import BooleanField, F, Field, Func, Q, TextField, Value
 
 from orders.models import Merchant
 
@@ -21,6 +22,13 @@ class IsAnyOf(Func):
     template = "%(expressions)s)"
     arg_joiner = " = ANY("
     output_field: Field = BooleanField()  # type: ignore[type-arg]
+
+
+def is_among(field: str, ids: Collection[str]) -> Q:
+    """Like `field__in`, with one array parameter: Django is slow with thousands of parameters."""
+    if not ids:
+        return Q(pk__in=[])
+    return Q(IsAnyOf(F(field), Value(sorted(ids), output_field=ArrayField(TextField()))))
 
 
 def owned_by(merchants: Merchants) -> Q:

@@ -26,6 +26,7 @@ from orders.search.text_matches import (
     matching,
     purchase_matches,
 )
+from orders.search.unindexed import is_index_behind
 
 __all__ = ["SearchResult", "matching", "search"]
 
@@ -43,7 +44,7 @@ class SearchResult:
     `purchases` are checkouts: those whose money is in doubt first, then the newest. `count` says
     how many there are in all. `is_exact` says that there is one, and that the text is an id of it.
     `are_similar` says that none has the text itself, and these have a name that is spelt nearly so.
-    `is_complete` is false while older purchases are still being indexed.
+    `is_complete` is false while more purchases await indexing than a search matches itself.
     """
 
     text: str
@@ -72,6 +73,7 @@ def search(
     text = unquoted(text.replace("\0", ""))
     if not text or len(text) > LONGEST:
         return SearchResult(text=text[:LONGEST])
+    is_complete = not is_index_behind(merchants)  # first: the indexer may catch up meanwhile
     named, matches = purchase_matches(text, Scope.of(merchants, time_zone))
     orders = matches.orders
     if PART_OF_ORDER_ID.fullmatch(text.lower()):
@@ -83,7 +85,7 @@ def search(
         count=count,
         is_exact=bool(named) and len(purchases) == 1,
         are_similar=matches.are_similar,
-        is_complete=not Order.objects.filter(search=None).exists(),
+        is_complete=is_complete,
         merchants=_merchants(text) if merchants is None else [],
         named=named,
         spending=spending_matches(text, named, merchants=merchants),

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import wraps
 from typing import Any
 
@@ -11,16 +11,13 @@ import structlog
 from orders.models.checkouts import CheckoutSession
 from orders.models.operations import Operation
 from orders.models.orders import Order
-from orders.search_words import vector
+from orders.search_words import names_in, vector
 
 log = structlog.get_logger(__name__)
 
-# Every attempt and change adds terms to its checkout, and PostgreSQL limits a vector to 1 MB.
-MAX_SEARCH_LENGTH = 100_000
-
 
 def _falls_back_to_id(build: Callable[..., str]) -> Callable[..., str]:
-    """Index a row by its id alone if building its terms fails: search must not fail a payment."""
+    """Index a row by its id alone if building its terms fails, so that it blocks no other row."""
 
     @wraps(build)
     def guarded(*args: Any, **kwargs: Any) -> str:
@@ -82,11 +79,13 @@ def checkout_search(checkout: CheckoutSession, charge: Operation | None = None) 
     )
 
 
-def add_checkout_search(checkout: CheckoutSession, charge: Operation | None = None) -> None:
-    """Add the checkout's current terms, and a charge's, to those that it already has."""
-    known = checkout.search or ""
-    if len(known) < MAX_SEARCH_LENGTH:
-        checkout.search = f"{known} {checkout_search(checkout, charge)}"
+def buyer_names(rows: Iterable[Order | CheckoutSession | Operation]) -> set[str]:
+    """Return the words of the buyers' names for spelling suggestions. Never raises."""
+    try:
+        return {word for row in rows for word in names_in(row.buyer.get("name") or "")}
+    except Exception:
+        log.exception("name_not_indexed")
+        return set()
 
 
 def shipping_search(order: Order) -> str | None:

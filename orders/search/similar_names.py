@@ -1,12 +1,11 @@
 """Names that are spelt nearly like a misspelt one.
 
-The words of all buyers' names are in a small table. They are noted there a moment after a purchase,
-each once for a process, so that no purchase waits for it.
+The words of all buyers' names are in a small table, which `index_orders` fills.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 
 import structlog
@@ -29,7 +28,7 @@ _writer: LaterWriter[str] = LaterWriter("names", _write)
 
 
 def note_names(texts: Iterable[str | None]) -> None:
-    """Queue names for the spelling index. Runs inside a settle, so no I/O and no exceptions."""
+    """Queue the names of purchases that bypass the indexer, such as seeded ones."""
     for text in filter(None, texts):
         try:
             _note_name(text)
@@ -53,13 +52,16 @@ def write_names() -> None:
     _writer.write_out()
 
 
-def similar_names(text: str) -> dict[str, list[str]]:
-    """Return the names that differ by one letter from each word of a text, where there are any."""
-    similar = {word: _similar_to(word) for word in names_in(text)}
+def similar_names(text: str, *, also: Collection[str] = ()) -> dict[str, list[str]]:
+    """Return the names that differ by one letter from each word of a text, where there are any.
+
+    `also` are names that may not be in the table yet.
+    """
+    similar = {word: _similar_to(word, also) for word in names_in(text)}
     return {word: names for word, names in similar.items() if names}
 
 
-def _similar_to(word: str) -> list[str]:
-    rows = NameWord.objects.filter(neighbours__overlap=neighbours(word)).exclude(word=word)
-    names = rows.order_by("word").values_list("word", flat=True)
+def _similar_to(word: str, also: Collection[str]) -> list[str]:
+    rows = NameWord.objects.filter(neighbours__overlap=neighbours(word))
+    names = sorted({*rows.values_list("word", flat=True), *also} - {word})
     return [name for name in names if is_one_letter_off(word, name)][:MOST]

@@ -15,19 +15,19 @@ from operator import or_
 from typing import Any, TypeVar
 from zoneinfo import ZoneInfo
 
-from django.contrib.postgres.fields import ArrayField
-from django.db.models import BooleanField, F, Field, Func, Q, QuerySet, TextField, Value
+from django.db.models import BooleanField, F, Field, Func, Q, QuerySet
 from django.utils import timezone
 
 from orders.base.id_formats import ADDRESS, LONGEST, looks_like_an_id, unquoted
 from orders.base.inline import Inline
 from orders.models import CheckoutSession, ExternalMovement, Operation, Order
 from orders.search.lookups import Named, checkouts_of_buyer, has_email
-from orders.search.merchant_scope import IsAnyOf, Merchants, owned_by, probing
+from orders.search.merchant_scope import Merchants, is_among, owned_by, probing
 from orders.search.parse import Reading, readings
 from orders.search.references import find_named
 from orders.search.searchable_fields import total_mark
 from orders.search.similar_names import similar_names
+from orders.search.unindexed import CHECKOUTS, ORDERS, Unindexed
 from orders.search_words import query
 
 Row = TypeVar("Row", Order, CheckoutSession)
@@ -53,10 +53,7 @@ class Selection:
     @property
     def condition(self) -> Q:
         """The condition that a row is one of them."""
-        # One array parameter: Django takes longer over thousands of parameters than PostgreSQL.
-        ids = Value(sorted(self.ids), output_field=ArrayField(TextField()))
-        by_id = Q(IsAnyOf(F("pk"), ids)) if self.ids else Q(pk__in=[])
-        return reduce(or_, self.conditions, by_id)
+        return reduce(or_, self.conditions, is_among("pk", self.ids))
 
 
 NOTHING = Selection()
@@ -152,10 +149,13 @@ def text_matches(text: str, scope: Scope, *, now: datetime) -> Matches:
     if is_address and (matches := _of_address(text, scope)):
         return matches
     meant = list(readings(text, today=now.astimezone(ZoneInfo(scope.time_zone)).date()))
-    matches = _of_readings(meant, scope, similar={}, are_similar=is_address)
-    if not matches and (similar := similar_names(text)):
+    unindexed = Unindexed(ORDERS, scope.limit), Unindexed(CHECKOUTS, scope.limit)
+    if matches := _of_readings(meant, scope, unindexed, similar={}, are_similar=is_address):
+        return matches
+    new_names = {name for table in unindexed for row in table.terms for name in row.names}
+    if similar := similar_names(text, also=new_names):
         meant = [reading for reading in meant if reading.words]
-        matches = _of_readings(meant, scope, similar=similar, are_similar=True)
+        matches = _of_readings(meant, scope, unindexed, similar=similar, are_similar=True)
     return matches or NO_MATCHES
 
 
@@ -172,11 +172,13 @@ def _of_address(email: str, scope: Scope) -> Matches:
 def _of_readings(
     meant: list[Reading],
     scope: Scope,
+    unindexed: tuple[Unindexed, Unindexed],
     *,
     similar: Mapping[str, list[str]],
     are_similar: bool,
 ) -> Matches:
     orders = checkouts = NOTHING
+    new_orders, new_checkouts = unindexed
     for reading in meant:
         words = query(
             reading.words,
@@ -189,19 +191,26 @@ def _of_readings(
             continue
         own, days = owned_by(scope.limit), _on_days(reading, scope)
         total = _has_amount(reading, "amount_total", "currency")
-        has_words = Q(HasWords(words)) if words else Q()
+        has_words = _has_words(words, new_orders)
         by_merchant = probing(scope.limit) if total else Q()
         orders |= _selected(Order, own & total & days & has_words, using=by_merchant)
         if reading.amounts:
             orders |= _orders_among(_moved_amount(reading, scope), has_words)
             in_error = Q(pk__in=_charged_in_error(reading, scope).values("checkout"))
-            checkouts |= _selected(CheckoutSession, in_error & has_words & WITHOUT_ORDER)
+            has_words = _has_words(words, new_checkouts)
+            checkouts |= _selected(CheckoutSession, in_error & WITHOUT_ORDER & has_words)
         # No index has the totals of checkouts, but their words do.
         totals = " | ".join([f"'{total_mark(amount)}'" for amount in reading.amounts])
-        has_words &= Q(HasWords(totals)) if totals else Q()
+        both = " & ".join([f"({part})" for part in (words, totals) if part])
+        has_words = _has_words(both, new_checkouts)
         indexed = own & has_words if has_words else probing(scope.limit)
         checkouts |= _selected(CheckoutSession, indexed & total & days & WITHOUT_ORDER)
     return Matches(orders=orders, checkouts=checkouts, are_similar=are_similar)
+
+
+def _has_words(words: str, unindexed: Unindexed) -> Q:
+    """Return the condition that a row matches a text search query, whether indexed or not."""
+    return Q(HasWords(words)) | is_among("pk", unindexed.matching(words)) if words else Q()
 
 
 def _has_amount(reading: Reading, amount: str, currency: str) -> Q:

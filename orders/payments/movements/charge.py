@@ -19,8 +19,6 @@ from orders.payments.merchant_orders import follow_money
 from orders.payments.movements.base import Effect, origin_of
 from orders.payments.new_orders import create_order
 from orders.payments.prepared_charges import prepare_and_charge
-from orders.search.searchable_fields import add_checkout_search
-from orders.search.similar_names import note_names
 
 
 def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> Outcome:
@@ -121,8 +119,7 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
 
 def keep_findable(operation: Operation) -> None:
     """Have a checkout without an order found by what its charge was tried with."""
-    note_names([operation.buyer.get("name")])
-    add_checkout_search(operation.purchase, operation)
+    operation.purchase.queue_for_indexing()
 
 
 def hold_stray(operation: Operation) -> None:

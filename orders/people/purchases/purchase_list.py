@@ -23,6 +23,7 @@ from orders.purchases.purchase_lists import (
     purchases_page,
 )
 from orders.search.order_lists import NEWEST_FIRST, Count
+from orders.search.unindexed import is_index_behind
 
 AT_ONCE = 50
 
@@ -40,6 +41,7 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     if not form.is_valid():
         return viewer.page(request, "people/purchases.html", context, section="orders")
     filters = form.purchase_filters()
+    context["is_index_behind"] = bool(filters.text) and is_index_behind(filters.merchants)
     with planned_for_a_page():
         shown, links, count = _page_beside(filters, request)
         rows = purchase_rows(shown, viewer)

@@ -14,9 +14,10 @@ from django.db import connection
 
 from orders import search_words
 from orders.handlers.stripe import StripeHandler
-from orders.models import CheckoutSession
+from orders.models import CheckoutSession, Order
 from orders.payments import reconcile
-from orders.search import searchable_fields
+from orders.search.index_orders import write_terms
+from orders.search.unindexed import ORDERS
 from tests.shop import TEE, new_key
 
 AWKWARD = [
@@ -128,6 +129,8 @@ class TestOptionalData:
 
         order_id = acme.bought(buyer={"name": new_key("Unseen name")})
 
+        [terms] = ORDERS.terms_of(Order.objects.filter(id=order_id))
+        assert write_terms(ORDERS, [terms]) == 1
         monkeypatch.undo()
         assert [order["order_id"] for order in acme.orders(q=order_id[-8:])] == [order_id]
 
@@ -139,11 +142,17 @@ class TestOptionalData:
         assert acme.complete(checkout, new_key(), "pm_card_chargeDeclined").status == 402
 
 
+def write_an_empty_term(checkout):
+    """Fail a settle as a release did, which wrote search terms in it."""
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT $$''$$::tsvector")
+
+
 @pytest.mark.usefixtures("alone")
 def test_a_purchase_stuck_before_the_upgrade_recovers_without_a_retry(acme, stripe):
     checkout, key, buyer = acme.checkout(), new_key(), {"name": "Zoe¨ Martin"}
     with pytest.MonkeyPatch.context() as released_version:
-        released_version.setattr(searchable_fields, "vector", lambda **_: "''")
+        released_version.setattr(CheckoutSession, "complete", write_an_empty_term)
         acme.complete(checkout, key, buyer=buyer)
     acme.let_time_pass(30 * 86_400)
     assert acme.operations()[0]["status"] == "submitting"

@@ -1,39 +1,145 @@
-"""Orders that were made before orders had words to be searched by."""
+"""Purchases are indexed by a worker, and found before that too."""
 
 from __future__ import annotations
 
 from datetime import timedelta
 
+import psycopg
 import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
+from django.urls import reverse
 
-from orders.models import Order
-from orders.sandbox.client import SandboxControl
-from orders.search.index_orders import index_orders
+from orders.models import CheckoutSession, NameWord, Order
+from orders.search import index_orders as indexer
+from orders.search import unindexed
+from orders.search.index_orders import index_orders, write_terms
 from orders.search.search import search
-from tests.shop import Shop
+from orders.search.unindexed import CHECKOUTS, ORDERS
+from tests.databases import database_url_of
+from tests.people import member_of
+from tests.shop import Shop, new_key
 
 PATIENCE = timedelta(minutes=5)
+XENIA = {"name": "Xenia Quist", "email": "xq@example.com"}
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.usefixtures("alone", "stripe")
 
 
-class TestAnOrderOfBefore:
-    def test_is_indexed_by_a_worker_and_missed_until_then(
-        self, acme: Shop, stripe: SandboxControl
+@pytest.fixture(autouse=True)
+def _no_backlog(alone: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(indexer, "CHECKOUT_DELAY", timedelta(days=-1))
+    index_orders(at_most=PATIENCE)
+    NameWord.objects.all().delete()
+
+
+def found(text: str, shop: Shop) -> set[str]:
+    return {purchase.id for purchase in search(text, merchants=[shop.id]).purchases}
+
+
+def warnings(shop: Shop) -> list[bool]:
+    """Return whether the search page, the order list and the API say that results may lack."""
+    client = member_of(shop, "manager").client
+    pages = [reverse(f"pages:{name}", query={"q": "xenia"}) for name in ("search", "purchases")]
+    return [
+        *("Results may be incomplete" in client.get(page, follow=True).text for page in pages),
+        "Search-Incomplete" in shop.get("{m}/orders?q=xenia").headers,
+    ]
+
+
+def names() -> set[str]:
+    return set(NameWord.objects.values_list("word", flat=True))
+
+
+class TestAPurchase:
+    def test_writes_no_terms_and_is_found_alike_before_and_after_indexing(
+        self, acme: Shop, rival: Shop
     ) -> None:
-        order = Order.objects.get(id=acme.bought(buyer={"name": "Xenia Quist"}))
-        index_orders(at_most=PATIENCE)
-        assert search("xenia", merchants=[acme.id]).is_complete
-        Order.objects.filter(id=order.id).update(search=None)
+        order = Order.objects.get(id=acme.bought(buyer=XENIA))
+        paid, unpaid = order.checkout_id, acme.checkout(buyer={"name": "Yusuf Quist"})
+        expected = {
+            "xenia": {paid},
+            "xq@example.com": {paid},
+            "visa 4242": {paid},
+            order.id[-8:]: {paid},
+            "yusuf today": {unpaid},
+            "quist": {paid, unpaid},
+            "qiust": {paid, unpaid},
+            order.line_items[0]["name"]: {paid, unpaid},
+            f"quist {order.amount_total / 100:.2f}": {paid, unpaid},
+            "nobody": set(),
+        }
+        assert (order.search, CheckoutSession.objects.get(id=unpaid).search) == (None, "")
+
+        for backlog in (2, 0):
+            assert {text: found(text, acme) for text in expected} == expected
+            assert search("xenia", merchants=None).is_complete
+            assert not found("quist", rival)
+            assert index_orders(at_most=PATIENCE) == backlog
+        assert names() == {"xenia", "yusuf", "quist"}
+
+    def test_is_found_by_each_declined_attempt(self, acme: Shop) -> None:
+        checkout, keys = acme.checkout(), [new_key(), new_key()]
+        for key in keys:
+            assert acme.complete(checkout, key, "pm_card_chargeDeclined").status == 402
+            assert found(key[-8:], acme) == {checkout}
+            assert index_orders(at_most=PATIENCE) == 1
+
+        assert [found(key[-8:], acme) for key in keys] == [{checkout}, {checkout}]
+
+    def test_beyond_the_bound_is_reported_as_possibly_missing(
+        self, acme: Shop, rival: Shop, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr(unindexed, "MAX_MATCHED", 1)
+        monkeypatch.setattr(indexer, "PORTION", 1)
+        for _ in range(2):
+            acme.bought(buyer=XENIA)
 
         result = search("xenia", merchants=[acme.id])
-        assert result.is_empty
-        assert not result.is_complete
-        assert search(order.id, merchants=[acme.id]).is_exact
+        assert (len(result.purchases), result.is_complete) == (1, False)
+        assert search("xenia", merchants=[rival.id]).is_complete
+        assert len(found("xq@example.com", acme)) == 2
+        assert warnings(acme) == [True] * 3
 
-        assert index_orders(at_most=PATIENCE) == 1
+        assert index_orders(at_most=PATIENCE) == 2
+        result = search("xenia", merchants=[acme.id])
+        assert (len(result.purchases), result.is_complete) == (2, True)
+        assert warnings(acme) == [False] * 3
+
+
+class TestTheIndexer:
+    def test_needs_three_queries_for_a_batch(self, acme: Shop) -> None:
+        acme.bought(buyer=XENIA)
+        acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
+
+        with CaptureQueriesContext(connection) as queries:
+            assert index_orders(at_most=PATIENCE) == 2
+
+        assert len(queries) == 2 * 3
+
+    def test_skips_what_is_locked_changed_or_indexed_meanwhile(self, acme: Shop) -> None:
+        order = acme.bought(buyer=XENIA)
+        stale = ORDERS.terms_of(ORDERS.newest_first())
+
+        with psycopg.connect(database_url_of(connection.settings_dict["NAME"])) as other:
+            other.execute("""UPDATE orders_order SET buyer = '{"name": "Zora"}'""")
+            assert index_orders(at_most=PATIENCE) == 0
+        assert write_terms(ORDERS, stale) == 0
+        assert not names()
+
+        current = ORDERS.terms_of(ORDERS.newest_first())
+        assert [write_terms(ORDERS, current) for _ in range(2)] == [1, 0]
+        assert "xenia" not in Order.objects.get(id=order).search
+        assert names() == {"zora"}
+
+    def test_leaves_a_new_checkout_and_one_that_was_paid_meanwhile(
+        self, acme: Shop, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr(indexer, "CHECKOUT_DELAY", timedelta(days=1))
+        checkout = acme.checkout(buyer=XENIA)
         assert index_orders(at_most=PATIENCE) == 0
-        for text in ("xenia", "visa 4242"):
-            result = search(text, merchants=[acme.id])
-            assert [purchase.id for purchase in result.purchases] == [order.checkout_id], text
-            assert result.is_complete
+
+        stale = CHECKOUTS.terms_of(CHECKOUTS.newest_first())
+        assert acme.complete(checkout, new_key()).status == 200
+
+        assert (len(stale), write_terms(CHECKOUTS, stale)) == (1, 0)
