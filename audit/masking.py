@@ -73,10 +73,14 @@ def mask(text: str) -> str:
     if ":" in text or "=" in text or " " in text:
         text = _NAMED.sub(_only_begun, text)
     if "@" in text or "%40" in text:
-        text = _EMAIL.sub("[email]", text)
+        text = mask_emails(text)
     if len(text) < SHORTEST_CARD:
         return text
     return _CARD.sub(lambda match: "[card]" if passes_luhn_check(match[0]) else match[0], text)
+
+
+def mask_emails(text: str) -> str:
+    return _EMAIL.sub("[email]", text)
 
 
 def _only_begun(match: re.Match[str]) -> str:

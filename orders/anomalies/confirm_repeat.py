@@ -6,6 +6,7 @@ from datetime import datetime
 
 from django.db import transaction
 
+from audit.masking import mask_emails
 from audit.record import line_at_once, record
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.errors import Invalid
@@ -68,7 +69,7 @@ def remember_repeat(
                 checkout_session_id=second,
                 actor=actor,
                 handler_response={"other_checkout_session_id": first},
-                error_message=reason,
+                error_message=mask_emails(reason),
             )
         ]
     )

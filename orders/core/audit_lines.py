@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from audit.masking import mask_emails
 from audit.models import MutationAttempt
 from audit.record import line_at_once, new_mutation_id
 from idempotency.answers import Claim
@@ -286,7 +287,7 @@ def decided(
         from_status=from_status,
         to_status=to_status,
         handler_response=facts or {},
-        error_message=reason,
+        error_message=mask_emails(reason),  # an entry cannot be erased
     )
 
 

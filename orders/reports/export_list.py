@@ -6,6 +6,7 @@ from datetime import datetime
 
 from django.db import transaction
 
+from audit.masking import MASKED
 from audit.record import record
 from idempotency.answers import Claim
 from orders.core import audit_lines
@@ -14,5 +15,6 @@ from orders.core import audit_lines
 @transaction.atomic(durable=True)
 def note_export(*, name: str, filters: dict[str, str], claim: Claim, now: datetime) -> None:
     """Put into the trail that a list was taken away, and what it was narrowed to."""
-    facts = {"list": name, "filters": filters}
+    # A search text is often a buyer's name or address, and an entry cannot be erased.
+    facts = {"list": name, "filters": filters | {"q": MASKED} if "q" in filters else filters}
     record([audit_lines.decided(claim, "export_list", facts=facts, now=now)])
