@@ -24,8 +24,9 @@ def write_due_mail(event: OutboxEvent) -> None:
     """Queue the event's emails. The order's lock makes repeated deliveries queue them once."""
     order = locks.order(event.payload["order_id"])
     if event.payload["kind"] == Mail.Kind.RECEIPT:
-        letter: Letter | None = receipt(order)
-        recipients, cause = [order.buyer["email"]], f"receipt:{order.id}"
+        # The buyer may have been erased since the payment.
+        letter: Letter | None = receipt(order) if "email" in order.buyer else None
+        recipients, cause = [order.buyer.get("email", "")], f"receipt:{order.id}"
     else:
         letter = _notice(event.payload, order)
         recipients, cause = manager_emails(order.merchant_id), event.event_id

@@ -94,6 +94,7 @@ OTHERS = {
     "resolve_operation": "Resolved manually",
     "update_shipping": "Shipping details updated",
     "export_list": "Evidence exported",
+    "erase_buyer": "Buyer's personal data erased",
 }
 # A charge whose operation the database has lost.
 LOST = {

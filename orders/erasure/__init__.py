@@ -1,0 +1,1 @@
+"""Erase one buyer's personal data, and keep the records of money."""

@@ -1,0 +1,211 @@
+"""Erase one buyer's personal data at one merchant, in one transaction."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from django.db import connection, transaction
+
+from audit.record import line_at_once, record
+from idempotency import replay_cache
+from orders.erasure import obstacles
+from orders.erasure.copies import Copies, erase_copies, lock_copies
+from orders.erasure.notes import erase_mentions, erase_notes
+from orders.erasure.obstacles import Obstacle
+from orders.erasure.originals import documents_of, erase_originals
+from orders.erasure.purchases import Purchases, lock_purchases
+from orders.erasure.redaction import Redactor, identifying_values, is_same_email
+from orders.erasure.remains import remaining_mentions
+from orders.erasure.search_terms import delete_unused_names, rebuild_search_vectors
+from orders.erasure.selection import Selection, by_email, by_id
+from orders.errors import NotFound
+from orders.models import CheckoutSession, Merchant
+
+MUTATION_TYPE = "erase_buyer"
+# A few lookups have no index, and read all of a merchant's checkouts, keys or emails.
+STATEMENT_TIMEOUT = "10min"
+
+Progress = Callable[[str], None]
+
+
+class ErasureRefused(Exception):
+    """The buyer's data is still needed. Nothing was changed."""
+
+    def __init__(self, found: list[Obstacle]) -> None:
+        super().__init__(" ".join(obstacle.message for obstacle in found))
+        self.obstacles = found
+
+
+class CacheUnavailable(Exception):
+    """Redis does not respond, so its copies of responses would remain. Nothing was changed."""
+
+
+@dataclass(slots=True, kw_only=True)
+class Erasure:
+    """The result of an erasure or of its dry run.
+
+    `shared_ids` are other people's checkouts that name the buyer too. `counts` has the changed
+    rows by kind, and `remains` the records that still quote the buyer.
+    """
+
+    checkout_ids: list[str]
+    shared_ids: list[str]
+    cached_keys: set[str]
+    counts: Counter[str] = field(default_factory=Counter)
+    remains: list[str] = field(default_factory=list)
+    is_cache_cleared: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class _Group:
+    purchases: Purchases
+    copies: Copies
+    redactor: Redactor
+
+
+def erase_buyer(
+    selection: Selection,
+    *,
+    dry_run: bool = False,
+    force: bool = False,
+    progress: Progress = lambda _: None,
+    actor: str,
+    now: datetime,
+) -> Erasure:
+    """Erase the selected buyer. Amounts, statuses and the audit log's entries stay as they are.
+
+    Open checkouts are canceled, because nobody could ship them. A dry run does the same work and
+    rolls it back. `force` erases orders that are not finished, but never an unresolved payment.
+
+    Raises:
+        NotFound, ErasureRefused, CacheUnavailable
+    """
+    if not Merchant.objects.filter(id=selection.merchant_id).exists():
+        raise NotFound(f"There is no merchant {selection.merchant_id}.")
+    if not dry_run and not replay_cache.is_up():
+        raise CacheUnavailable
+    with transaction.atomic(durable=True):
+        with connection.cursor() as cursor:
+            cursor.execute(
+                "SELECT set_config('sarvex.erasing', 'on', true),"
+                " set_config('statement_timeout', %s, true)",
+                [STATEMENT_TIMEOUT],
+            )
+        erasure = _erase(selection, force=force, progress=progress, actor=actor, now=now)
+        transaction.set_rollback(dry_run)
+    if not dry_run:
+        erasure.is_cache_cleared = replay_cache.forget(
+            merchant=selection.merchant_id, keys=erasure.cached_keys
+        )
+    return erasure
+
+
+def _erase(
+    selection: Selection, *, force: bool, progress: Progress, actor: str, now: datetime
+) -> Erasure:
+    progress("Looking for purchases")
+    own, shared = _lock(selection)
+    progress(f"Purchases found: {len(own.checkouts) + len(shared.checkouts)}. Looking for copies")
+    own_copies, shared_copies = lock_copies(own), lock_copies(shared)
+    values = {
+        *selection.emails,
+        selection.customer,
+        *identifying_values([*documents_of(own), own_copies.responses()]),
+    }
+    redactor = Redactor(values)
+    groups = [
+        _Group(own, own_copies, redactor),
+        _Group(shared, shared_copies, Redactor(selection.emails, only_email=selection.email)),
+    ]
+    groups = [group for group in groups if group.purchases.checkouts]
+    _refuse_if_needed(own, groups, force=force, now=now)
+    names = {*values, *identifying_values(list(documents_of(shared)))}
+    erasure = Erasure(
+        checkout_ids=own.checkout_ids,
+        shared_ids=shared.checkout_ids,
+        cached_keys={record.key for group in groups for record in group.copies.records},
+    )
+
+    def steps() -> Iterator[tuple[str, int]]:
+        for group in groups:
+            yield from erase_originals(group.purchases, group.redactor)
+            rebuild_search_vectors(group.purchases)
+            yield from erase_copies(group.copies, group.redactor)
+            yield from erase_notes(group.purchases, group.redactor, now=now)
+        yield from erase_mentions(selection.merchant_id, selection.emails, redactor, now=now)
+        yield "spelling suggestions", delete_unused_names(names)
+        yield "open checkouts canceled", _cancel_open_checkouts(own, actor=actor, now=now)
+
+    for kind, count in steps():
+        if count:
+            erasure.counts[kind] += count
+            progress(f"  {kind}: {count}")
+    for group in groups:
+        erasure.remains += remaining_mentions(group.purchases, group.copies.records, group.redactor)
+    if erasure.counts:
+        _record(selection.merchant_id, groups, actor=actor, now=now)
+    return erasure
+
+
+def _lock(selection: Selection) -> tuple[Purchases, Purchases]:
+    """Return the buyer's own purchases, and those of other people that name the buyer too."""
+    named = by_id(selection)
+    purchases = lock_purchases(selection.merchant_id, named | by_email(selection))
+    # Read again under the locks: a cart may have been given another buyer meanwhile.
+    matched = by_email(selection) - named
+    shared = {
+        checkout_id
+        for checkout_id, email in purchases.owners().items()
+        if checkout_id in matched and email and not is_same_email(email, selection.email)
+    }
+    return purchases.only(named | (matched - shared)), purchases.only(shared)
+
+
+def _refuse_if_needed(own: Purchases, groups: list[_Group], *, force: bool, now: datetime) -> None:
+    found: list[Obstacle] = []
+    for group in groups:
+        found += obstacles.unresolved_payments(group.purchases)
+        found += obstacles.transfers_in_progress(group.purchases, group.copies.deliveries, now=now)
+    if not force:
+        found += obstacles.unfinished_orders(own)
+    if found:
+        raise ErasureRefused(found)
+
+
+def _cancel_open_checkouts(purchases: Purchases, *, actor: str, now: datetime) -> int:
+    status = CheckoutSession.Status
+    ids = [row.id for row in purchases.checkouts if row.status_at(now) == status.OPEN]
+    record(
+        line_at_once(
+            "cancel_checkout",
+            merchant_id=purchases.merchant_id,
+            checkout_session_id=checkout_id,
+            to_status=status.CANCELED,
+            actor=actor,
+            now=now,
+        )
+        for checkout_id in ids
+    )
+    return CheckoutSession.objects.filter(id__in=ids).update(status=status.CANCELED)
+
+
+def _record(merchant_id: str, groups: list[_Group], *, actor: str, now: datetime) -> None:
+    """Write an entry for each purchase, or one without any. None of them names the buyer."""
+    order_of: dict[str, str] = {}
+    for group in groups:
+        order_of |= dict.fromkeys(group.purchases.checkout_ids, "")
+        order_of |= {order.checkout_id: order.id for order in group.purchases.orders}
+    record(
+        line_at_once(
+            MUTATION_TYPE,
+            merchant_id=merchant_id,
+            checkout_session_id=checkout_id,
+            order_id=order_id,
+            actor=actor,
+            now=now,
+        )
+        for checkout_id, order_id in (order_of or {"": ""}).items()
+    )

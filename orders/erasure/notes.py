@@ -1,0 +1,135 @@
+"""Erase emails and the free texts in which people or other systems describe the buyer."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+from typing import Any
+from urllib.parse import parse_qsl
+
+from django.db.models import Model, Q, QuerySet
+
+from orders.base.actor_names import PEOPLE
+from orders.erasure.purchases import Purchases, locked, rewrite
+from orders.erasure.redaction import ERASED, Redactor, is_same_email
+from orders.models import (
+    Comment,
+    Finding,
+    IntendedRepeat,
+    Mail,
+    Member,
+    OfflineRefund,
+    RefundRequest,
+    SavedView,
+    ShipmentBatch,
+    ShipmentLine,
+    Store,
+    StoreOrder,
+)
+
+NOT_SENT = "Not sent: the buyer's personal data was erased."
+
+
+def erase_notes(
+    purchases: Purchases, redactor: Redactor, *, now: datetime
+) -> Iterator[tuple[str, int]]:
+    """Yield each kind of row with the number that changed."""
+
+    def erase(rows: QuerySet[Any], *, notes: str = "", texts: str = "") -> int:
+        """Erase the fields in `notes` as a whole, and the buyer's values in those in `texts`."""
+
+        def fields(row: Model) -> dict[str, Any]:
+            whole = {name: redactor.note(getattr(row, name)) for name in notes.split()}
+            return whole | {name: _redacted(row, name, redactor) for name in texts.split()}
+
+        return rewrite(locked(rows), fields)
+
+    checkouts, orders = purchases.checkout_ids, purchases.order_ids
+    of_checkouts, of_orders = Q(checkout__in=checkouts), Q(order__in=orders)
+    mails = locked(Mail.objects.filter(of_checkouts))
+    yield "emails", rewrite(mails, lambda mail: _mail(mail, redactor, now=now))
+    yield "comments", erase(Comment.objects.filter(of_checkouts), notes="text")
+    yield "refund requests", erase(RefundRequest.objects.filter(of_orders), notes="reason note")
+    yield "offline refunds", erase(OfflineRefund.objects.filter(of_orders), notes="note")
+    repeats = IntendedRepeat.objects.filter(Q(first__in=checkouts) | Q(second__in=checkouts))
+    yield "duplicate decisions", erase(repeats, notes="reason")
+    findings = Finding.objects.filter(
+        Q(subject__in=purchases.ids)
+        | Q(evidence__order_ids__has_any_keys=orders)
+        | Q(evidence__operation_ids__has_any_keys=purchases.ids)
+        | Q(evidence__checkout_session_ids__has_any_keys=checkouts),
+        merchant=purchases.merchant_id,
+    )
+    yield "findings", erase(findings, notes="closed_because", texts="detail")
+    yield "store errors", erase(StoreOrder.objects.filter(of_orders), texts="detail")
+    stores = Store.objects.filter(merchant=purchases.merchant_id).exclude(last_error="")
+    yield "store errors", erase(stores, texts="last_error")
+    lines = ShipmentLine.objects.filter(of_orders)
+    yield "shipment batches", erase(lines, texts="text detail warning")
+    batches = ShipmentBatch.objects.filter(id__in=lines.values("batch"))
+    yield "shipment batches", erase(batches, texts="source")
+
+
+def erase_mentions(
+    merchant_id: str, emails: set[str], redactor: Redactor, *, now: datetime
+) -> Iterator[tuple[str, int]]:
+    """Erase the buyer's email addresses from the merchant's rows outside the buyer's purchases.
+
+    A name could be another person's there. It only removes a saved view, which loses no record.
+    """
+    by_email = Redactor(emails)
+
+    def quoting(field: str) -> Q:
+        return Q(*(Q(**{f"{field}__icontains": email}) for email in emails), _connector=Q.OR)
+
+    def erase(rows: QuerySet[Any], field: str) -> int:
+        quoted = locked(rows.filter(quoting(field)))
+        return rewrite(quoted, lambda row: {field: _redacted(row, field, by_email)})
+
+    members = Member.objects.filter(merchant=merchant_id)
+    users = [
+        f"merchant:{name}{PEOPLE}" for name in members.values_list("user__username", flat=True)
+    ]
+    views = SavedView.objects.filter(Q(owner__in=users) | Q(owner__startswith="staff:"))
+    searches = [view.id for view in views if _searches_for(view, merchant_id, redactor)]
+    yield "saved views", SavedView.objects.filter(id__in=searches).delete()[0]
+    if not emails:
+        return
+    yield "comments", erase(Comment.objects.filter(merchant=merchant_id), "text")
+    yield "shipment batches", erase(ShipmentBatch.objects.filter(actor__in=users), "source")
+    yield "shipment batches", erase(ShipmentLine.objects.filter(batch__actor__in=users), "text")
+    receipts = Mail.objects.filter(merchant=merchant_id, kind=Mail.Kind.RECEIPT)
+    forwarded = [
+        mail
+        for mail in locked(receipts.filter(quoting("recipient")))
+        if any(is_same_email(mail.recipient, email) for email in emails)
+    ]
+    yield "emails", rewrite(forwarded, lambda mail: _erased_mail(mail, now=now))
+
+
+def _redacted(row: Model, name: str, redactor: Redactor) -> str:
+    """Return a field without the buyer's values. The placeholder can be longer than they are."""
+    max_length = getattr(row._meta.get_field(name), "max_length", None)
+    return str(redactor.text(getattr(row, name)))[:max_length]
+
+
+def _mail(mail: Mail, redactor: Redactor, *, now: datetime) -> dict[str, Any]:
+    is_notice_to_send = mail.kind != Mail.Kind.RECEIPT and mail.ended_at is None
+    if redactor.only_email or is_notice_to_send:
+        return {name: _redacted(mail, name, redactor) for name in ("subject", "text", "html")}
+    return _erased_mail(mail, now=now)
+
+
+def _erased_mail(mail: Mail, *, now: datetime) -> dict[str, Any]:
+    fields: dict[str, Any] = dict.fromkeys(("subject", "text", "html"), ERASED)
+    if mail.kind == Mail.Kind.RECEIPT:
+        fields["recipient"] = ERASED
+    if mail.status == Mail.Status.QUEUED:
+        fields |= {"status": Mail.Status.REFUSED, "ended_at": now, "error": NOT_SENT}
+    return fields
+
+
+def _searches_for(view: SavedView, merchant_id: str, redactor: Redactor) -> bool:
+    filters = dict(parse_qsl(view.query))
+    is_for_merchant = filters.get("merchant", merchant_id) == merchant_id
+    return is_for_merchant and redactor.is_quoted_in([view.name, *filters.values()])

@@ -1,0 +1,110 @@
+"""Reasons not to erase a buyer yet."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import datetime
+
+from django.db.models import Q
+
+from idempotency.models import OutboxEvent
+from orders.core.events import ORDER_CREATED
+from orders.erasure.purchases import Purchases, locked
+from orders.erasure.redaction import ERASED
+from orders.models import (
+    CheckoutSession,
+    ExternalMovement,
+    Merchant,
+    Operation,
+    Order,
+    RefundRequest,
+    StoreOrder,
+    WebhookDelivery,
+    WebhookEndpoint,
+)
+
+
+@dataclass(frozen=True, slots=True)
+class Obstacle:
+    """`can_force` if the merchant may still need the data, but no payment depends on it."""
+
+    message: str
+    can_force: bool = False
+
+
+def unresolved_payments(purchases: Purchases) -> Iterator[Obstacle]:
+    """Yield the payments that may still be sent, create an order or need a decision."""
+    if Merchant.objects.filter(id=purchases.merchant_id, restored_since__isnull=False).exists():
+        yield Obstacle("The merchant is closed after a restore. Finish after_restore first.")
+    strays = Operation.stray_charges().filter(checkout__in=purchases.checkout_ids)
+    unresolved = [*(row for row in purchases.operations if not row.is_final), *strays]
+    for operation in unresolved:
+        state = "was charged without an order" if operation.is_final else f"is {operation.status}"
+        yield Obstacle(f"The {operation.type} {operation.id} {state}. Resolve it first.")
+    explained = {operation.checkout_id for operation in unresolved}
+    for checkout in purchases.checkouts:
+        if checkout.status == CheckoutSession.Status.COMPLETING and checkout.id not in explained:
+            yield Obstacle(f"A payment holds checkout {checkout.id}. Resolve it first.")
+    waiting = RefundRequest.objects.filter(status=RefundRequest.Status.WAITING)
+    for requests in (waiting, RefundRequest.to_send_again()):
+        for request in requests.filter(order__in=purchases.order_ids):
+            yield Obstacle(f"Refund request {request.id} is open. Approve or reject it first.")
+
+
+def transfers_in_progress(
+    purchases: Purchases, deliveries: list[WebhookDelivery], *, now: datetime
+) -> Iterator[Obstacle]:
+    """Yield the senders that have read the data, and could store it again with their result.
+
+    The rows stay locked, so no other sender can claim them.
+    """
+    for row in locked(StoreOrder.objects.filter(order__in=purchases.order_ids)):
+        if row.lease_until and row.lease_until > now:
+            yield Obstacle(f"Order {row.order_id} is being synced. Try again in a minute.")
+    for delivery in deliveries:
+        if delivery.lease_until and delivery.lease_until > now:
+            yield Obstacle(f"Webhook {delivery.id} is being sent. Try again in a minute.")
+
+
+def unfinished_orders(purchases: Purchases) -> Iterator[Obstacle]:
+    """Yield the orders for which the merchant may still need the buyer's details."""
+    orders = [order for order in purchases.orders if _has_details(order)]
+    order_ids = [order.id for order in orders]
+    to_fulfil = [order for order in orders if order.status in Order.UNSHIPPED]
+    unannounced = _unannounced(purchases.merchant_id, [order.id for order in to_fulfil])
+    for order in to_fulfil:
+        if order.shipping_address:
+            yield Obstacle(f"Order {order.id} has not been shipped.", can_force=True)
+        elif order.status == Order.Status.CREATED:
+            yield Obstacle(f"Order {order.id} has not been confirmed.", can_force=True)
+        elif order.id in unannounced:
+            message = f"Order {order.id} has not reached the merchant's webhook endpoint."
+            yield Obstacle(message, can_force=True)
+    unwritten = StoreOrder.objects.filter(order__in=order_ids, stored_id="")
+    for row in unwritten.filter(state__in=[StoreOrder.State.PENDING, StoreOrder.State.REJECTED]):
+        yield Obstacle(f"Order {row.order_id} has not reached the store.", can_force=True)
+    for movement in ExternalMovement.objects.filter(order__in=order_ids):
+        if movement.is_undecided:
+            yield Obstacle(f"Order {movement.order_id} has an open dispute.", can_force=True)
+
+
+def _has_details(order: Order) -> bool:
+    address = order.shipping_address
+    return bool(order.buyer or (address and address.get("line1") != ERASED))
+
+
+def _unannounced(merchant_id: str, order_ids: list[str]) -> set[str]:
+    """Return the orders whose `order.created` event an endpoint of the merchant still lacks."""
+    wants_it = Q(event_types=[]) | Q(event_types__contains=[ORDER_CREATED])
+    endpoints = WebhookEndpoint.objects.filter(wants_it, merchant=merchant_id, deleted_at=None)
+    if not endpoints.exists():
+        return set()
+    events = list(OutboxEvent.objects.filter(subject__in=order_ids, topic=ORDER_CREATED))
+    deliveries = WebhookDelivery.objects.filter(
+        endpoint__in=endpoints, event__event_id__in=[event.event_id for event in events]
+    ).exclude(status=WebhookDelivery.Status.DELIVERED)
+    undelivered = set(deliveries.values_list("event__event_id", flat=True))
+    return {
+        event.subject for event in events if not event.delivered_at or event.event_id in undelivered
+    }

@@ -1,0 +1,95 @@
+"""Erase the buyer from checkouts, payment attempts and orders."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from orders.erasure.purchases import Purchases, locked, rewrite
+from orders.erasure.redaction import Redactor
+from orders.models import CheckoutSession, Operation, Order, ProviderEvent, ShippingCorrection
+
+ORDER_FIELDS = ("buyer", "shipping_address", "metadata")
+CHECKOUT_FIELDS = (*ORDER_FIELDS, "provider_customers")
+# All other client data is erased, so a field that a protocol adds later is erased too.
+KEPT_CLIENT_DATA = ("line_ids", "seller", "unused", "uses_discounts")
+
+
+def documents_of(purchases: Purchases) -> Iterator[Any]:
+    """Yield the JSON in which the purchases' own rows name their buyer."""
+    for checkout in purchases.checkouts:
+        yield [_fields(checkout, CHECKOUT_FIELDS), checkout.client_data]
+    yield [_fields(order, ORDER_FIELDS) for order in purchases.orders]
+    yield [operation.handler_request for operation in purchases.operations]
+    corrections = ShippingCorrection.objects.filter(order__in=purchases.order_ids)
+    yield list(corrections.values("previous", "corrected"))
+
+
+def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[str, int]]:
+    """Yield each kind of row with the number that changed."""
+    yield "checkouts", rewrite(purchases.checkouts, lambda row: _checkout(row, redactor))
+    yield "operations", rewrite(purchases.operations, lambda row: _operation(row, redactor))
+    yield (
+        "orders",
+        rewrite(purchases.orders, lambda row: redactor.document(_fields(row, ORDER_FIELDS))),
+    )
+    corrections = locked(ShippingCorrection.objects.filter(order__in=purchases.order_ids))
+    yield (
+        "shipping corrections",
+        rewrite(
+            corrections, lambda row: redactor.document(_fields(row, ("previous", "corrected")))
+        ),
+    )
+    references = {operation.reference for operation in purchases.operations} - {""}
+    events = ProviderEvent.objects.filter(merchant=purchases.merchant_id)
+    about = events.filter(payment__in=references) | events.filter(reference__in=references)
+    yield (
+        "provider events",
+        rewrite(locked(about), lambda row: {"evidence": _card(row.evidence, redactor)}),
+    )
+
+
+def _fields(
+    row: CheckoutSession | Order | ShippingCorrection, names: tuple[str, ...]
+) -> dict[str, Any]:
+    return {name: getattr(row, name) for name in names}
+
+
+def _checkout(checkout: CheckoutSession, redactor: Redactor) -> dict[str, Any]:
+    fields: dict[str, Any] = redactor.document(_fields(checkout, CHECKOUT_FIELDS))
+    if pricing := redactor.document(checkout.pricing):
+        # A connector's own data has no known fields.
+        pricing["quote"]["reference"] = redactor.text(pricing["quote"]["reference"])
+        fields["pricing"] = pricing
+    if redactor.only_email:
+        fields["client_data"] = redactor.document(checkout.client_data)
+    elif checkout.client_data:
+        fields["client_data"] = {
+            protocol: {name: kept[name] for name in KEPT_CLIENT_DATA if name in kept}
+            for protocol, kept in checkout.client_data.items()
+        }
+    return fields
+
+
+def _operation(operation: Operation, redactor: Redactor) -> dict[str, Any]:
+    request = dict(operation.handler_request)
+    personal = {name: request.pop(name) for name in ("buyer", "reason") if name in request}
+    if "return_url" in request:
+        request["return_url"] = redactor.url(request["return_url"])
+    erased = redactor.document(personal)
+    # In another person's purchase, the card is the buyer's if the attempt was.
+    is_own_card = not redactor.only_email or erased.get("buyer") != personal.get("buyer")
+    card = operation.payment_method
+    return {
+        "handler_request": request | erased,
+        "payment_method": _without_digits(card) if is_own_card else card,
+        "error_message": redactor.text(operation.error_message),
+    }
+
+
+def _card(evidence: dict[str, Any], redactor: Redactor) -> Any:
+    return redactor.text(evidence if redactor.only_email else _without_digits(evidence))
+
+
+def _without_digits(card: dict[str, Any]) -> dict[str, Any]:
+    return card | {"last4": ""} if card.get("last4") else card

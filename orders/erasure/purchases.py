@@ -1,0 +1,85 @@
+"""The locked rows of the purchases that an erasure changes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from django.db.models import Model, QuerySet
+
+from idempotency.models import IdempotencyRecord
+from orders.models import CheckoutSession, Operation, Order
+
+Row = TypeVar("Row", bound=Model)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Purchases:
+    """Checkouts with their operations and orders, each oldest first."""
+
+    merchant_id: str
+    checkouts: list[CheckoutSession]
+    operations: list[Operation]
+    orders: list[Order]
+
+    @property
+    def checkout_ids(self) -> list[str]:
+        return [checkout.id for checkout in self.checkouts]
+
+    @property
+    def order_ids(self) -> list[str]:
+        return [order.id for order in self.orders]
+
+    @property
+    def ids(self) -> list[str]:
+        return [*self.checkout_ids, *self.order_ids, *(row.id for row in self.operations)]
+
+    def only(self, checkout_ids: set[str]) -> Purchases:
+        return Purchases(
+            merchant_id=self.merchant_id,
+            checkouts=[row for row in self.checkouts if row.id in checkout_ids],
+            operations=[row for row in self.operations if row.checkout_id in checkout_ids],
+            orders=[row for row in self.orders if row.checkout_id in checkout_ids],
+        )
+
+    def owners(self) -> dict[str, str]:
+        """Return each checkout's email address: its newest order's, or else its own."""
+        emails = {row.id: row.buyer.get("email", "") for row in self.checkouts}
+        return emails | {row.checkout_id: row.buyer.get("email", "") for row in self.orders}
+
+
+def lock_purchases(merchant_id: str, checkout_ids: set[str]) -> Purchases:
+    """Lock in the order of `orders.core.locks`: keys, checkouts, operations, orders."""
+    operations = Operation.objects.filter(checkout__in=checkout_ids)
+    keys = IdempotencyRecord.objects.filter(id__in=operations.values("record"))
+    locked(keys.only("id"))
+    checkouts = locked(CheckoutSession.objects.filter(id__in=checkout_ids))
+    locked_operations = locked(operations)
+    orders = locked(Order.objects.filter(checkout__in=checkout_ids))
+    checkout_of = {checkout.id: checkout for checkout in checkouts}
+    for operation in locked_operations:
+        operation.checkout = checkout_of[operation.subject_id]
+    return Purchases(
+        merchant_id=merchant_id,
+        checkouts=checkouts,
+        operations=locked_operations,
+        orders=sorted(orders, key=lambda order: order.created_at),
+    )
+
+
+def locked(rows: QuerySet[Row]) -> list[Row]:
+    return list(rows.select_for_update(of=("self",), no_key=True).order_by("pk"))
+
+
+def rewrite(rows: Iterable[Row], fields_for: Callable[[Row], dict[str, Any]]) -> int:
+    """Give each row and its object the fields that differ; return how many rows changed."""
+    count = 0
+    for row in rows:
+        fields = {
+            name: value for name, value in fields_for(row).items() if value != getattr(row, name)
+        }
+        if fields:
+            count += type(row)._base_manager.filter(pk=row.pk).update(**fields)
+            vars(row).update(fields)
+    return count
