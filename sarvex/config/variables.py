@@ -35,12 +35,15 @@ class Variables(Mapping[str, str]):
         self.file_content = _read_file()
         self._assignments = parse(self.file_content)
         for name, assignment in self._assignments.items():
-            os.environ.setdefault(name, assignment.value)
+            # As bytes, because the locale may be unable to encode the value.
+            os.environb.setdefault(name.encode(), assignment.value.encode())
 
     def assignment_of(self, name: str) -> Assignment | None:
         """Return the line of `.env` that a variable comes from, here or in a parent process."""
         assignment = self._assignments.get(name)
-        return assignment if assignment and assignment.value == os.environ.get(name) else None
+        if assignment and assignment.value.encode() == os.environb.get(name.encode()):
+            return assignment
+        return None
 
     def label(self, name: str) -> str:
         """Name a variable and its line for an error message."""
@@ -65,7 +68,8 @@ class Variables(Mapping[str, str]):
                 )
             return self._resolve(target, (name, *referrers))
 
-        value, assignment = os.environ[name], self.assignment_of(name)
+        assignment = self.assignment_of(name)
+        value = assignment.value if assignment else os.environ[name]
         if assignment and assignment.is_literal:
             return value
         if reference := _WHOLE_REFERENCE.fullmatch(value):
