@@ -25,7 +25,9 @@ SETTINGS = "".join(
     path.read_text("utf-8")
     for path in (CHECKOUT / "sarvex/settings.py", *CHECKOUT.glob("sarvex/config/*.py"))
 )
-VARIABLE = re.compile(r"\b(?:env\.\w+|seconds|whole|switch|url|items)\(\s*\"([A-Z][A-Z_]+)\"")
+VARIABLE = re.compile(
+    r"\b(?:(?:env|source)\.\w+|seconds|whole|switch|url|items|hosts)\(\s*\"([A-Z][A-Z_]+)\""
+)
 ROUTE = re.compile(r"^### (GET|POST|PUT|PATCH|DELETE) (/\S*)$", re.MULTILINE)
 ERROR = re.compile(r"^\| `(\w+)` \| (\d{3}) \| (yes|no) \|", re.MULTILINE)
 PYTHON = re.compile(r"(?:manage\.py|sarvex) (?:db)?shell|python3? -c")
