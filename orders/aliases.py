@@ -309,5 +309,6 @@ ALIASES: dict[str, str] = {
     "orders.sandbox.signatures:signature": "orders.sandbox.stripe.signatures:signature",
     "orders.staff_trail": "orders.core.audit_lines",
     "orders.trail": "orders.core.audit_lines",
+    "sarvex.database.base:PAUSE": "sarvex.database.pool:RENEWAL_INTERVAL",
     "sarvex.dev.secret:development_secret": "sarvex.home:development_secret",
 }

@@ -44,7 +44,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
     """PostgreSQL, whose connections are given up once they are of no use."""
 
     # Django connects through this when it has no pool, as in management commands.
-    Database = SimpleNamespace(**vars(psycopg) | {"connect": Connection.connect})
+    Database = SimpleNamespace(**vars(psycopg) | {"connect": Connection.connect})  # type: ignore[assignment]
 
     @property
     def pool(self) -> Pool | None:
