@@ -13,6 +13,8 @@ from django.core.exceptions import ImproperlyConfigured
 from sarvex.home import read_env
 from sarvex.installation import IMPORT_ROOT
 
+WEB_SHUTDOWN_TIMEOUT = 40  # seconds for the current requests to finish
+
 
 def web(arguments: list[str]) -> None:
     parser = _parser("web", "Serve the API, the order pages and the back office.", "granian")
@@ -32,7 +34,7 @@ def web(arguments: list[str]) -> None:
         f"--blocking-threads={settings.SARVEX_WEB_THREADS}",
         "--http1-header-read-timeout=10000",
         "--respawn-failed-workers",
-        "--workers-kill-timeout=40",
+        f"--workers-kill-timeout={WEB_SHUTDOWN_TIMEOUT}",
         # With -P and the absolute target, this keeps the user's modules from shadowing ours.
         f"--working-dir={IMPORT_ROOT}",
         *extra,

@@ -13,6 +13,7 @@ import pytest
 
 from sarvex.dev import postgres, servers
 from sarvex.dev.places import places_of
+from sarvex.dev.procfile import DEVELOPMENT
 from tests.dev.conftest import clear_away, copy_home, short_folder
 from tests.dev.stacks import RunningStack, stand_in_procfile
 from tests.patience import PATIENCE
@@ -116,7 +117,7 @@ def stack(migrated: Path) -> Iterator[RunningStack]:
     """Run a stack with the real sandbox Stripe and a stand-in for everything else."""
     with short_folder() as made:
         procfile = stand_in_procfile(made)
-        lines = (servers.CHECKOUT / "Procfile").read_text().splitlines()
+        lines = DEVELOPMENT.read_text().splitlines()
         sandbox = next(line for line in lines if line.startswith("sandbox:"))
         procfile.write_text(f"{procfile.read_text()}{sandbox}\n")
         copy_home(migrated, made / "home")

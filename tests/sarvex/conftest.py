@@ -5,14 +5,13 @@ from __future__ import annotations
 import os
 import runpy
 from collections.abc import Iterator
-from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import patch
 
 import pytest
 
 from sarvex.config.variables import variables
-from sarvex.dev.procfile import commands_of
+from sarvex.dev.procfile import PRODUCTION, commands_of
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import database_url_of
 from tests.orders.api.conftest import quiet
@@ -27,17 +26,10 @@ def server(
     database: str, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
 ) -> Iterator[str]:
     """Run the Procfile's web process."""
-    from os import environ
-    from sys import executable
-
     port = str(free_port())
     url = f"http://127.0.0.1:{port}"
-    command = commands_of(
-        CHECKOUT / "Procfile",
-        {**environ, "PORT": port, "SANDBOX_PORT": "1", "MAILBOX_PORT": "1"},
-    )["web"]
-    command[0] = str(Path(executable).parent / command[0])
-    env = {"DATABASE_URL": database_url_of(database), **api_bases(stripe_url)}
+    command = [*commands_of(PRODUCTION, {})["web"], "--host", "127.0.0.1"]
+    env = {"PORT": port, "DATABASE_URL": database_url_of(database), **api_bases(stripe_url)}
     log = tmp_path_factory.mktemp("server") / "web.log"
     with running(command, url=f"{url}/readyz", log=log, env=env):
         yield url

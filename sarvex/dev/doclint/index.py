@@ -36,7 +36,7 @@ class Index:
                 self._add_test_module(path)
             elif path.suffix == ".py":
                 self._add_module(path)
-            elif path.suffix in {".sh", ".yml", ".toml"} or path.name == "Makefile":
+            elif path.suffix in {".sh", ".yaml", ".yml", ".toml"} or path.name == "Makefile":
                 self.names.update(WORD.findall(re.sub("#.*", "", path.read_text("utf-8"))))
 
     def has_path(self, pattern: str) -> bool:
