@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -39,3 +40,17 @@ class TestAProgram:
 
         assert (code, printed.count("\n")) == (1, 1)
         assert f"apt-get install {program}" in printed
+
+
+def test_installs_the_named_packages_without_starting_services(folder):
+    path = machine(folder, id="echo 0", apt_get='sbin/policy-rc.d; echo "$? $*"')
+    (folder / "sbin").mkdir()
+    script = SCRIPT.replace("/usr/sbin", "sbin")
+    (folder / "sbin" / "rm").symlink_to(shutil.which("rm"))
+
+    command = ["/bin/sh", "-c", script, "package.sh", "etcd", "etcd-server"]
+    subprocess.run(command, cwd=folder, env={"PATH": str(path)}, check=True)
+
+    install = (folder / ".sarvex" / "etcd-install.log").read_text().splitlines()[-1]
+    assert install == "101 install -q -y --no-install-recommends etcd-server"
+    assert not (folder / "sbin" / "policy-rc.d").exists()
