@@ -16,6 +16,7 @@ LONGEST = (
     "tests/upgrades/",
     "tests/wheel/",
     "tests/journeys/",
+    "tests/failover/",
     "tests/dev/",
     "tests/metrics/",
     "tests/adversarial/",

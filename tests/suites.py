@@ -6,7 +6,8 @@ A test is a system test if its id starts with an entry of SYSTEM. Every other te
 from __future__ import annotations
 
 SYSTEM = (
-    # These need Chromium, PgBouncer, Prometheus, curl, git or a package index.
+    # These need Chromium, Patroni, PgBouncer, Prometheus, curl, git or a package index.
+    "tests/failover/test_short_run.py",
     "tests/journeys/",
     "tests/metrics/",
     "tests/orders/api/acp/test_documentation.py",
@@ -41,6 +42,7 @@ SYSTEM = (
     "tests/sarvex/test_health.py",
     "tests/sarvex/test_logs.py",
     "tests/sarvex/test_migrate.py",
+    "tests/sarvex/test_unconfirmed_commits.py",
     "tests/sarvex/test_web_server.py",
     "tests/sarvex/test_web_server_bodies.py",
     "tests/test_suites.py::TestSelection",

@@ -1,0 +1,1 @@
+"""`make failover`: purchases on two Sarvex nodes while their database and Redis fail."""

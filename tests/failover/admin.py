@@ -1,0 +1,56 @@
+"""The two steps of a failover run that need Django. Each prints one line of JSON."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+from contextlib import suppress
+from io import StringIO
+
+import django
+from django.core.management import CommandError, call_command
+
+from tests.failover.nodes import MERCHANT, STRIPE_KEY, STRIPE_WEBHOOK_SECRET
+
+
+def prepare() -> object:
+    """Migrate, create the merchant and return its API keys."""
+    from orders.merchants.merchants import create_merchant
+
+    call_command("migrate", verbosity=0)
+    return create_merchant(
+        merchant_id=MERCHANT,
+        name="Failover",
+        currency="usd",
+        stripe_secret_key=STRIPE_KEY,
+        stripe_webhook_secret=STRIPE_WEBHOOK_SECRET,
+        confirm="automatic",
+        idempotency="required",
+    )
+
+
+def audit() -> object:
+    """Seal the rest of the audit log, verify it and return the fields of `records.Audit`."""
+    from audit.chain import seal_trail
+    from audit.models import MutationAttempt
+    from audit.verify import unsealed_lines
+
+    while unsealed_lines():
+        seal_trail()
+    output, is_intact = StringIO(), False
+    with suppress(CommandError):
+        call_command("verify_audit", stdout=output)
+        is_intact = True
+    created = MutationAttempt.objects.filter(mutation_type="create", local_status="succeeded")
+    return {
+        "is_intact": is_intact,
+        "report": output.getvalue().strip(),
+        "order_ids": list(created.values_list("order_id", flat=True)),
+    }
+
+
+if __name__ == "__main__":
+    os.environ["DJANGO_SETTINGS_MODULE"] = "sarvex.settings"
+    django.setup()
+    print(json.dumps({"prepare": prepare, "audit": audit}[sys.argv[1]]()))

@@ -1,0 +1,40 @@
+"""A small HTTP client for loopback, which uses no proxy and little CPU."""
+
+from __future__ import annotations
+
+import json
+from contextlib import closing
+from dataclasses import dataclass
+from http.client import HTTPConnection, HTTPException
+from typing import Any
+
+from tests.failover.rig import HOST
+
+
+@dataclass(frozen=True)
+class Response:
+    status: int  # 0 if none arrived
+    body: bytes = b""
+
+    def json(self) -> Any:
+        return json.loads(self.body)
+
+
+def request(
+    port: int,
+    path: str,
+    body: object = None,
+    *,
+    headers: dict[str, str] | None = None,
+    timeout: float = 2.0,
+) -> Response:
+    """GET the path, or POST to it if there is a body."""
+    method, content = ("GET", None) if body is None else ("POST", json.dumps(body))
+    try:
+        with closing(HTTPConnection(HOST, port, timeout=timeout)) as connection:
+            headers = {"Content-Type": "application/json", **(headers or {})}
+            connection.request(method, path, content, headers)
+            response = connection.getresponse()
+            return Response(response.status, response.read())
+    except (OSError, HTTPException):
+        return Response(0)

@@ -1,0 +1,195 @@
+"""The clients of a failover run: buyers that retry, an event poller and a webhook receiver."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import count, cycle
+from threading import Event, Thread
+from typing import Any
+
+from tests.failover.client import Response, request
+from tests.failover.nodes import MERCHANT
+from tests.failover.records import Document, Purchase
+from tests.failover.rig import HOST, TIMEOUT
+
+CLIENT_TIMEOUT = 10.0  # seconds; then the client retries on the other node
+RETRY_PAUSE = 0.5
+CARD = "pm_card_visa"
+
+
+class Traffic:
+    def __init__(self, ports: Sequence[int], keys: dict[str, str], *, buyers: int) -> None:
+        self._ports, self._keys = list(ports), keys
+        self._amounts = count(1000)
+        self._buyers = ThreadPoolExecutor(buyers)
+        self._stopped = Event()
+        self.purchases: list[Purchase] = []
+        self.polled_events: list[Document] = []
+        self.server_errors: list[str] = []
+        self.queued = 0
+
+    def stop(self) -> None:
+        self._stopped.set()
+        self._buyers.shutdown(wait=False, cancel_futures=True)
+
+    @property
+    def ended(self) -> int:
+        return sum(purchase.ended_at is not None for purchase in self.purchases)
+
+    def queue(self, purchases: int, *, pause: float) -> None:
+        """Have the buyers make more purchases, starting on alternate nodes."""
+
+        def buy(ports: list[int]) -> None:
+            self._buy(self._new_purchase(CARD), ports)
+            self._stopped.wait(pause)
+
+        self.queued += purchases
+        for number in range(purchases):
+            self._buyers.submit(buy, self._ports[:: 1 if number % 2 else -1])
+
+    def buy_now(self, ports: Sequence[int], token: str = CARD) -> Purchase:
+        """Start an additional purchase that tries these nodes in turn."""
+        self.queued += 1
+        purchase = self._new_purchase(token)
+        _in_background(lambda: self._buy(purchase, ports))
+        return purchase
+
+    def replay_all(self) -> None:
+        def replay(purchase: Purchase) -> None:
+            ports = self._ports[:: 1 if purchase.amount % 2 else -1]
+            purchase.replay = self._complete(purchase, ports).body
+
+        acknowledged = [purchase for purchase in self.purchases if purchase.response]
+        list(self._buyers.map(replay, acknowledged))
+
+    def start_polling(self) -> None:
+        def poll() -> None:
+            for port in cycle(self._ports):
+                self.polled_events += self._events_after(self.polled_events, port) or []
+                if self._stopped.wait(0.25):
+                    return
+
+        _in_background(poll)
+
+    def read_events(self) -> list[Document]:
+        events: list[Document] = []
+        while page := self._merchant_call(_events_path(events)).json()["data"]:
+            events += page
+        return events
+
+    def read_orders(self) -> list[Document]:
+        orders, query = [], "limit=100"
+        while True:
+            page = self._merchant_call(f"/merchants/{MERCHANT}/orders?{query}").json()
+            orders += page["data"]
+            if page["next_cursor"] is None:
+                return orders
+            query = f"limit=100&cursor={page['next_cursor']}"
+
+    def add_endpoint(self, url: str) -> None:
+        path = f"/merchants/{MERCHANT}/webhook-endpoints"
+        response = self._merchant_call(path, {"url": url}, key="endpoint")
+        assert response.status == 201, response
+
+    def _events_after(self, events: list[Document], port: int) -> list[Document] | None:
+        response = request(port, _events_path(events), headers=self._headers("merchant"))
+        return response.json()["data"] if response.status == 200 else None
+
+    def _new_purchase(self, token: str) -> Purchase:
+        purchase = Purchase(amount=next(self._amounts), started_at=time.monotonic(), token=token)
+        self.purchases.append(purchase)
+        return purchase
+
+    def _buy(self, purchase: Purchase, ports: Sequence[int]) -> None:
+        item = {"sku": "TEE", "name": "Tee", "quantity": 1, "unit_amount": purchase.amount}
+        basket = {"currency": "usd", "line_items": [item]}
+        headers = self._headers("merchant", f"checkout-{purchase.amount}")
+        response = self._until_final(ports, "/checkout", basket, headers, purchase)
+        if response.status == 201:
+            purchase.checkout_id = response.json()["id"]
+            response = self._complete(purchase, ports)
+        if response.status == 200:
+            purchase.response = response.body
+        else:
+            purchase.error = str(response)
+        purchase.ended_at = time.monotonic()
+
+    def _complete(self, purchase: Purchase, ports: Sequence[int]) -> Response:
+        path = f"/checkout/{purchase.checkout_id}/complete"
+        body = {"payment": {"handler": "stripe", "token": purchase.token}}
+        headers = self._headers("agent", f"purchase-{purchase.amount}")
+        return self._until_final(ports, path, body, headers, purchase)
+
+    def _merchant_call(self, path: str, body: object = None, *, key: str = "") -> Response:
+        return self._until_final(self._ports, path, body, self._headers("merchant", key))
+
+    def _until_final(
+        self,
+        ports: Sequence[int],
+        path: str,
+        body: object,
+        headers: dict[str, str],
+        purchase: Purchase | None = None,
+    ) -> Response:
+        """Repeat an identical request on each node in turn, for as long as the API advises it."""
+        deadline, turns = time.monotonic() + TIMEOUT, cycle(ports)
+        while True:
+            response = request(next(turns), path, body, headers=headers, timeout=CLIENT_TIMEOUT)
+            if response.status == 500:
+                self.server_errors.append(f"{path}: {response}")
+            if _is_final(response) or time.monotonic() > deadline:
+                return response
+            if self._stopped.wait(RETRY_PAUSE):
+                return response
+            if purchase:
+                purchase.retries += 1
+
+    def _headers(self, role: str, key: str = "") -> dict[str, str]:
+        authorization = {"Authorization": f"Bearer {self._keys[role]}"}
+        return {**authorization, "Idempotency-Key": key} if key else authorization
+
+
+def _is_final(response: Response) -> bool:
+    if response.status in {0, 202, 500}:
+        return False
+    return response.status < 400 or not response.json().get("retryable")
+
+
+def _events_path(events: list[Document]) -> str:
+    cursor = events[-1]["data"]["sequence"] if events else 0
+    return f"/merchants/{MERCHANT}/events?limit=100&after={cursor}"
+
+
+def _in_background(work: Callable[[], object]) -> None:
+    Thread(target=work, daemon=True).start()
+
+
+@contextmanager
+def webhook_receiver(port: int) -> Iterator[list[Document]]:
+    """Accept webhooks until the block ends, and yield the growing list of their events."""
+    received: list[Document] = []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self) -> None:
+            event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+            received.append({**event, "id": self.headers["webhook-id"]})
+            self.send_response(204)
+            self.end_headers()
+
+        def log_message(self, *_: Any) -> None:
+            pass
+
+    class Server(ThreadingHTTPServer):
+        request_queue_size = 64
+
+    with Server((HOST, port), Handler) as server:
+        _in_background(server.serve_forever)
+        try:
+            yield received
+        finally:
+            server.shutdown()
