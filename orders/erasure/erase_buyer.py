@@ -89,11 +89,8 @@ def erase_buyer(
         raise CacheUnavailable
     with transaction.atomic(durable=True):
         with connection.cursor() as cursor:
-            cursor.execute(
-                "SELECT set_config('sarvex.erasing', 'on', true),"
-                " set_config('statement_timeout', %s, true)",
-                [STATEMENT_TIMEOUT],
-            )
+            cursor.execute(f"SET LOCAL statement_timeout = '{STATEMENT_TIMEOUT}'")
+            cursor.execute("SET LOCAL sarvex.erasing = 'on'")  # the triggers ask for it
         erasure = _erase(selection, force=force, progress=progress, actor=actor, now=now)
         transaction.set_rollback(dry_run)
     if not dry_run:

@@ -62,8 +62,10 @@ def erase_notes(
     )
     yield "findings", erase(findings, notes="closed_because", texts="detail")
     yield "store errors", erase(StoreOrder.objects.filter(of_orders), texts="detail")
-    stores = Store.objects.filter(merchant=purchases.merchant_id).exclude(last_error="")
-    yield "store errors", erase(stores, texts="last_error")
+    # Every sync writes its store's row, so lock only a row that changes.
+    stores = Store.objects.filter(merchant=purchases.merchant_id)
+    quoting = [store.id for store in stores if redactor.is_quoted_in(store.last_error)]
+    yield "store errors", erase(stores.filter(id__in=quoting), texts="last_error")
     lines = ShipmentLine.objects.filter(of_orders)
     yield "shipment batches", erase(lines, texts="text detail warning")
     batches = ShipmentBatch.objects.filter(id__in=lines.values("batch"))

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from django.db.models import Q
+
 from orders.erasure.purchases import Purchases, locked, rewrite
 from orders.erasure.redaction import Redactor
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent, ShippingCorrection
@@ -27,6 +29,7 @@ def documents_of(purchases: Purchases) -> Iterator[Any]:
 
 def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[str, int]]:
     """Yield each kind of row with the number that changed."""
+    customers = {id_ for row in purchases.checkouts for id_ in row.provider_customers.values()}
     yield "checkouts", rewrite(purchases.checkouts, lambda row: _checkout(row, redactor))
     yield "operations", rewrite(purchases.operations, lambda row: _operation(row, redactor))
     yield (
@@ -41,12 +44,9 @@ def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[
         ),
     )
     references = {operation.reference for operation in purchases.operations} - {""}
-    events = ProviderEvent.objects.filter(merchant=purchases.merchant_id)
-    about = events.filter(payment__in=references) | events.filter(reference__in=references)
-    yield (
-        "provider events",
-        rewrite(locked(about), lambda row: {"evidence": _card(row.evidence, redactor)}),
-    )
+    about = Q(payment__in=references) | Q(reference__in=references | customers)
+    events = locked(ProviderEvent.objects.filter(about, merchant=purchases.merchant_id))
+    yield "provider events", rewrite(events, lambda row: _provider_event(row, redactor))
 
 
 def _fields(
@@ -87,8 +87,9 @@ def _operation(operation: Operation, redactor: Redactor) -> dict[str, Any]:
     }
 
 
-def _card(evidence: dict[str, Any], redactor: Redactor) -> Any:
-    return redactor.text(evidence if redactor.only_email else _without_digits(evidence))
+def _provider_event(event: ProviderEvent, redactor: Redactor) -> dict[str, Any]:
+    evidence = event.evidence if redactor.only_email else _without_digits(event.evidence)
+    return {"reference": redactor.text(event.reference), "evidence": redactor.text(evidence)}
 
 
 def _without_digits(card: dict[str, Any]) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from django.core.management import CommandError
 from django.db import connection
 from django.db.models.functions import Now
 
-from idempotency import replay_cache
+from idempotency import redis_backoff
 from idempotency.models import OutboxEvent
 from orders.mails.automatic import write_due_mail
 from orders.models import (
@@ -28,7 +28,7 @@ from tests.orders.api.test_webhooks import created
 from tests.orders.erasure.scans import erase, everything, holding, places
 from tests.orders.stores.test_sync import buy, connect
 from tests.people import staff_of
-from tests.shop import new_key
+from tests.shop import new_key, open_shop
 from tests.stores import stop_calling
 
 pytestmark = pytest.mark.usefixtures("alone")
@@ -156,6 +156,23 @@ class TestRunning:
 
         assert places(everything(), [email]) == set()
 
+    def test_leaves_orders_refundable_at_the_other_providers(self, stripe, email):
+        shop = open_shop("acme", handlers=("paypal", "adyen", "braintree", "shop_pay"))
+        orders = {name: shop.buy(handler=name, buyer={"email": email}) for name in shop.handlers}
+        for handler in shop.handlers:
+            shop.catch_up(handler)
+
+        erase(shop.id, "--email", email, "--yes")
+
+        for handler, order_id in orders.items():
+            shop.ask(order_id, "refund", {"amount": 100})
+            shop.catch_up(handler)
+            assert shop.order(order_id)["amount_refunded"] == 100, handler
+        assert places(everything(), [email]) == set()
+        assert not any(
+            row.payment_method.get("last4") for row in Operation.objects.filter(merchant=shop.id)
+        )
+
     def test_drops_a_receipt_that_was_due(self, acme, email):
         order_id = acme.bought(buyer={"email": email})
         erase(acme.id, "--email", email, "--yes")
@@ -223,7 +240,7 @@ class TestRefusing:
 
     def test_needs_redis(self, acme, email, monkeypatch):
         acme.bought(buyer={"email": email})
-        monkeypatch.setattr(replay_cache, "_resting_until", float("inf"))
+        monkeypatch.setattr(redis_backoff, "_resting_until", float("inf"))
 
         assert "Redis does not respond" in refusal(acme, "--email", email, "--yes")
 
