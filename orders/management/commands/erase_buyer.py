@@ -35,14 +35,14 @@ class Command(BaseCommand):
         buyer.add_argument(
             "--customer", metavar="ID", help="all purchases with this customer ID at a provider"
         )
-        for name in ("order", "checkout"):
+        for option in ("--order", "--checkout"):
             buyer.add_argument(
-                f"--{name}",
+                option,
                 metavar="ID",
                 action="extend",
                 nargs="+",
                 default=[],
-                help=f"the purchases with these {name} IDs",
+                help="only the purchases with these IDs",
             )
         parser.add_argument(
             "--dry-run", action="store_true", help="show the changes without making them"
