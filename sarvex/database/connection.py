@@ -67,7 +67,7 @@ class Connection(psycopg.Connection[Any]):
         """Connect, and read the `statement_timeout` of the URL, the role or the server."""
         connection = super().connect(conninfo, **options)
         # A pooler accepts connections without its server, so this is still part of connecting.
-        timeout = float(options.get("connect_timeout") or 0) or DEFAULT_STATEMENT_TIMEOUT
+        timeout = max(float(options.get("connect_timeout") or 0), 0) or DEFAULT_STATEMENT_TIMEOUT
         try:
             setting = connection.fetch_value(CONFIGURED_TIMEOUT, timeout=timeout)
         except BaseException:
