@@ -19,7 +19,8 @@ import requests
 from sarvex.dev.account import server_account
 from sarvex.dev.burst import PAYMENT, SESSION
 from sarvex.dev.tether import tethered
-from tests.databases import database_url_of, drop_database
+from tests.database_roles import documented_roles
+from tests.deployment_files import environment_of, health_check
 from tests.dev.conftest import short_folder
 from tests.dev.test_run import eventually
 from tests.patience import PATIENCE
@@ -81,12 +82,9 @@ def host(installations):
 
 
 @pytest.fixture
-def empty_database():
-    drop_database("sarvex_installed")
-    with psycopg.connect(os.environ["DATABASE_URL"], autocommit=True) as connection:
-        connection.execute("CREATE DATABASE sarvex_installed")
-    yield database_url_of("sarvex_installed")
-    drop_database("sarvex_installed")
+def roles():
+    with documented_roles() as created:
+        yield created
 
 
 def call(url, key="", body=None, **headers):
@@ -106,18 +104,26 @@ class TestWithoutExtras:
 
         assert 'install the "tracing" extra' in host.error_of("web")
 
-    def test_the_production_processes_complete_a_purchase(self, host, empty_database, stripe_url):
+    def test_the_settings_of_compose_pass_the_deployment_checks(self, host):
+        host.configure(**environment_of("web") | {"SARVEX_HOME": "home"})
+
+        host.run("check", "--deploy", "--fail-level=WARNING")
+
+    def test_the_production_processes_complete_a_purchase(self, host, roles, stripe_url):
+        host.configure(DATABASE_URL=roles.url(roles.owner))
+        host.run("migrate")
+        with psycopg.connect(roles.url(roles.owner)) as owner:
+            roles.grant(owner)
         port = free_port()
         url = f"http://127.0.0.1:{port}"
         host.configure(
             PORT=port,
-            DATABASE_URL=empty_database,
+            DATABASE_URL=roles.url(roles.app),
             REDIS_URL=os.environ["REDIS_URL"],
             SARVEX_REDIS_TIMEOUT=os.environ["SARVEX_REDIS_TIMEOUT"],
             STRIPE_API_BASE=stripe_url,
             SARVEX_METRICS_TOKEN="metrics",
         )
-        host.run("migrate")
         merchant = ("acme", "--name=Acme", "--currency=usd", "--stripe-secret-key=sk_test_wheel")
         key = json.loads(host.run("create_merchant", *merchant, "--json"))["api_keys"]["merchant"]
 
@@ -125,6 +131,8 @@ class TestWithoutExtras:
             for name in ("worker", "beat", "webhooks"):
                 processes.enter_context(host.running(name))
             processes.enter_context(host.running("web", ready_url=f"{url}/readyz"))
+            python, *script = health_check()
+            run(host.program.with_name(python), *script, env={"PORT": str(port)})
             checkout = call(f"{url}/checkout", key, SESSION).json()
             headers = {"Idempotency-Key": "once", "Prefer": "respond-async"}
             accepted = call(f"{url}/checkout/{checkout['id']}/complete", key, PAYMENT, **headers)

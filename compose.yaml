@@ -1,0 +1,138 @@
+# Sarvex on one machine. It needs a .env file: see docs/deployment.md#docker-compose.
+name: sarvex
+
+x-environment: &environment
+  SECRET_KEY: ${SECRET_KEY:?set it in .env}
+  SARVEX_ENCRYPTION_KEYS: ${SARVEX_ENCRYPTION_KEYS:?set it in .env}
+  SARVEX_METRICS_TOKEN: ${SARVEX_METRICS_TOKEN:?set it in .env}
+  ALLOWED_HOSTS: ${ALLOWED_HOSTS:?set it in .env}
+  SARVEX_URL: ${SARVEX_URL:?set it in .env}
+  DATABASE_URL: postgresql://sarvex_app:${POSTGRES_APP_PASSWORD:?set it in .env}@postgres:5432/sarvex
+  REDIS_URL: redis://redis:6379/0
+  PORT: "8000"
+  SARVEX_HOME: /var/lib/sarvex
+  # .env has these too. With either, a process could alter the audit log.
+  POSTGRES_PASSWORD: ""
+  POSTGRES_OWNER_PASSWORD: ""
+
+x-sarvex: &sarvex
+  build: .
+  env_file: .env
+  environment: *environment
+  init: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  restart: unless-stopped
+  # Longer than a provider call (20 s) and the web server's shutdown (40 s).
+  stop_grace_period: 60s
+  depends_on:
+    grant: {condition: service_completed_successfully}
+    redis: {condition: service_healthy}
+
+x-background: &background
+  <<: *sarvex
+  healthcheck: {disable: true}
+
+services:
+  web:
+    <<: *sarvex
+    command: web --host 0.0.0.0
+    # For a reverse proxy on this machine.
+    ports: ["127.0.0.1:${PORT:-8000}:8000"]
+
+  worker:
+    <<: *background
+    command: worker --queues celery --hostname urgent@%h
+
+  long-worker:
+    <<: *background
+    command: worker --queues long --hostname long@%h
+
+  webhooks:
+    <<: *background
+    command: webhooks
+
+  beat:
+    <<: *background
+    command: beat
+
+  migrate:
+    <<: *background
+    command: migrate --no-input
+    environment:
+      <<: *environment
+      DATABASE_URL: postgresql://sarvex_owner:${POSTGRES_OWNER_PASSWORD:?set it in .env}@postgres:5432/sarvex
+    restart: "no"
+    depends_on:
+      postgres: {condition: service_healthy}
+
+  # One transaction, so the app role never holds the privileges that the last line revokes.
+  grant:
+    image: postgres:18
+    user: postgres
+    environment:
+      PGHOST: postgres
+      PGDATABASE: sarvex
+      PGUSER: sarvex_owner
+      PGPASSWORD: ${POSTGRES_OWNER_PASSWORD:?set it in .env}
+    command:
+      - psql
+      - --command
+      - |
+        GRANT USAGE ON SCHEMA public TO sarvex_app;
+        GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO sarvex_app;
+        GRANT USAGE, SELECT ON ALL SEQUENCES IN SCHEMA public TO sarvex_app;
+        ALTER DEFAULT PRIVILEGES FOR ROLE sarvex_owner IN SCHEMA public
+            GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO sarvex_app;
+        ALTER DEFAULT PRIVILEGES FOR ROLE sarvex_owner IN SCHEMA public
+            GRANT USAGE, SELECT ON SEQUENCES TO sarvex_app;
+        REVOKE UPDATE, DELETE ON audit_mutationattempt, audit_link, audit_seal FROM sarvex_app;
+    depends_on:
+      migrate: {condition: service_completed_successfully}
+
+  postgres:
+    image: postgres:18
+    # The log settings keep buyers' data out of the log.
+    command: >-
+      postgres -c max_connections=200 -c log_error_verbosity=terse
+      -c log_min_error_statement=panic -c log_parameter_max_length=0
+    environment:
+      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?set it in .env}
+      POSTGRES_OWNER_PASSWORD: ${POSTGRES_OWNER_PASSWORD:?set it in .env}
+      POSTGRES_APP_PASSWORD: ${POSTGRES_APP_PASSWORD:?set it in .env}
+      # The built-in locale sorts the same in every image, so an update cannot corrupt indexes.
+      POSTGRES_INITDB_ARGS: --encoding=UTF8 --locale=C --locale-provider=builtin --builtin-locale=C.UTF-8
+    configs:
+      - {source: roles, target: /docker-entrypoint-initdb.d/roles.sql}
+    volumes: ["postgres:/var/lib/postgresql"]
+    shm_size: 256mb
+    restart: unless-stopped
+    stop_grace_period: 60s
+    healthcheck:
+      # Over TCP, which the image opens only after it has created the roles.
+      test: [CMD, pg_isready, --host=127.0.0.1, --username=postgres]
+      interval: 5s
+      start_period: 120s
+
+  redis:
+    image: redis:8
+    command: redis-server --appendonly yes --maxmemory-policy noeviction
+    volumes: ["redis:/data"]
+    restart: unless-stopped
+    healthcheck:
+      test: [CMD, redis-cli, ping]
+      interval: 5s
+
+configs:
+  # Runs once, when the postgres volume is empty.
+  roles:
+    content: |
+      \getenv owner_password POSTGRES_OWNER_PASSWORD
+      \getenv app_password POSTGRES_APP_PASSWORD
+      CREATE ROLE sarvex_owner LOGIN PASSWORD :'owner_password';
+      CREATE ROLE sarvex_app LOGIN PASSWORD :'app_password';
+      CREATE DATABASE sarvex OWNER sarvex_owner;
+
+volumes:
+  postgres:
+  redis:
