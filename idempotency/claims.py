@@ -12,6 +12,7 @@ from django.db import connection
 from idempotency.answers import Answer, Claim
 from idempotency.models import IdempotencyRecord
 from idempotency.rows import later, remembered
+from idempotency.statements import ClaimedId
 
 State = IdempotencyRecord.State
 
@@ -146,6 +147,44 @@ def claim_key(claim: Claim, *, operation_id: str) -> ClaimedKey:
             if row is not None:
                 return _standing(row)
     raise ClaimVanished(claim.key)
+
+
+def unused_key(claim: Claim, *, operation_id: str, now: datetime) -> ClaimedKey:
+    """Return what a key that has no record will mean once `first_record` is written."""
+    claimed_id: Any = ClaimedId()
+    return ClaimedKey(
+        record_id=claimed_id,
+        generation=0,
+        fingerprint=claim.fingerprint,
+        state=State.OPEN,
+        operation_id=operation_id,
+        result_id="",
+        first_seen_at=now,
+        told_at=now,
+        fresh=True,
+    )
+
+
+def first_record(claim: Claim, key: ClaimedKey) -> IdempotencyRecord:
+    """Return the row that `claim_key` would insert for an `unused_key`."""
+    return IdempotencyRecord(
+        merchant=claim.merchant,
+        key=claim.key,
+        generation=key.generation,
+        fingerprint=claim.fingerprint,
+        actor=claim.actor,
+        route=claim.route,
+        subject=claim.subject,
+        bound_to=claim.bound_to,
+        request_id=claim.request_id,
+        traceparent=claim.traceparent,
+        state=key.state,
+        operation_id=key.operation_id,
+        first_seen_at=key.first_seen_at,
+        sent_key=claim.sent_key,
+        platform=claim.platform,
+        min_window=claim.min_window,
+    )
 
 
 def read_key(*, merchant: str, key: str, fingerprint: str = "") -> ClaimedKey | None:

@@ -7,9 +7,12 @@ from datetime import datetime
 from typing import Any
 
 from idempotency.answers import Claim
+from idempotency.claims import ClaimedKey, unused_key
+from idempotency.guarded import NeedsLocks
 from idempotency.rows import Rows
 from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
+from orders.checkouts.unlocked_checkout import read_unlocked_checkout
 from orders.core import locks
 from orders.core.charge_details import Payment, describe
 from orders.core.checkout_rules import (
@@ -35,7 +38,7 @@ from orders.payments.orphans import (
     may_be_paid_already,
     no_such_checkout,
 )
-from orders.payments.plans import Plan, Turn
+from orders.payments.plans import Plan, Turn, UnlockedRead
 
 
 class NothingToCharge(Exception):
@@ -78,6 +81,29 @@ class Charge:
     requires_mandate: bool = False
     agent_wait: float = 0.0  # seconds until the caller's decline limit allows a new attempt
     quoter: Quoter = field(default_factory=new_quoter)
+
+    def read_unlocked(
+        self, claim: Claim, operation_id: str
+    ) -> UnlockedRead[ChargeSnapshot] | ClaimedKey:
+        """Read an ordinary purchase without locks. Raises `NeedsLocks` for any other."""
+        if self.mandate_id or self.agent_wait:  # a mandate's usage is summed after locking it
+            raise NeedsLocks
+        found = read_unlocked_checkout(claim, handler=self.payment.handler)
+        if isinstance(found, ClaimedKey):
+            return found
+        key = unused_key(claim, operation_id=operation_id, now=found.read_at)
+        turn = Turn(claim=claim, key=key, operation_id=operation_id)
+        snapshot = ChargeSnapshot(
+            actor=claim.actor,
+            checkout=CheckoutSeen(checkout=found.checkout),
+            planned_order_id=_planned_order_id(turn),
+            earlier=None,
+            paid_by=None,
+            hand_off_url=new_link(claim, base_url=self.base_url) if self.payment.return_url else "",
+        )
+        return UnlockedRead(
+            turn=turn, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
+        )
 
     def read(self, turn: Turn) -> ChargeSnapshot:
         """Lock the checkout and read its state.

@@ -9,10 +9,12 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import datetime
 from functools import partial
+from typing import NoReturn
 
 from idempotency.answers import Answer, Claim
 from idempotency.claims import State
 from idempotency.fingerprints import fingerprint
+from idempotency.guarded import NeedsLocks
 from orders.checkouts.charge import Charge, ChargeSnapshot
 from orders.checkouts.offers import read_offer
 from orders.core.charge_details import Payment
@@ -51,6 +53,10 @@ class RecoveringCharge(Charge):
 
     stray: Operation | None = None
     orphan: OrphanCharge | None = None
+
+    def read_unlocked(self, claim: Claim, operation_id: str) -> NoReturn:
+        """Always take locks: an unlocked read would not find the existing payment."""
+        raise NeedsLocks
 
     def read(self, turn: Turn) -> RecoverySnapshot:
         """Lock the checkout and find the existing payment.

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import lru_cache
-from itertools import islice
 from typing import Any, TypeVar
 
-from django.db import connection, models
+from django.db import DEFAULT_DB_ALIAS, connection, models
+from django.db.models.base import ModelState
+from django_fsm import ConcurrentTransitionMixin
 
 from idempotency.rows import remembered
 
@@ -27,22 +28,38 @@ def first_row(statement: Statement, replacements: dict[str, str]) -> Iterator[An
     return None if row is None else iter(row)
 
 
-def next_object(model: type[Row], values: Iterator[Any]) -> Row:
-    """Return an object made of as many values as its model has columns."""
-    names, readers = _columns(model)
-    row = list(islice(values, len(names)))
-    for index, reader in readers:
-        row[index] = reader(row[index], None, connection)
-    return remembered(model.from_db(connection.alias, names, row))
+def next_object(
+    model: type[Row], values: Iterator[Any], *, defer: tuple[str, ...] = (), version: str = ""
+) -> Row:
+    """Return an object made of as many values as its model has columns, less the deferred ones.
+
+    Skips `Model.__init__`, which costs several times as much as decoding the row.
+    """
+    names, readers = _columns(model, defer)
+    row = object.__new__(model)
+    fields = vars(row)
+    fields.update(zip(names, values, strict=False), _state=ModelState())
+    for name, reader in readers:
+        fields[name] = reader(fields[name], None, connection)
+    row._state.adding, row._state.db = False, DEFAULT_DB_ALIAS
+    if isinstance(row, ConcurrentTransitionMixin):
+        row._update_initial_state()
+    return remembered(row, version)
+
+
+def column_list(model: type[models.Model], alias: str, *, defer: tuple[str, ...] = ()) -> str:
+    """Return the SQL that selects the values for `next_object`."""
+    fields = model._meta.concrete_fields
+    return ", ".join(f"{alias}.{field.column}" for field in fields if field.attname not in defer)
 
 
 @lru_cache
-def _columns(model: type[models.Model]) -> tuple[list[str], list[tuple[int, Any]]]:
+def _columns(
+    model: type[models.Model], defer: tuple[str, ...]
+) -> tuple[list[str], list[tuple[str, Any]]]:
     """Return a model's attributes, and what reads the values that are not taken as they come."""
-    fields = model._meta.concrete_fields
+    fields = [field for field in model._meta.concrete_fields if field.attname not in defer]
     readers = [
-        (place, field.from_db_value)
-        for place, field in enumerate(fields)
-        if hasattr(field, "from_db_value")
+        (field.attname, field.from_db_value) for field in fields if hasattr(field, "from_db_value")
     ]
     return [field.attname for field in fields], readers

@@ -16,6 +16,7 @@ from itertools import islice
 import orjson
 from django.db import connection
 from django.db.models import Exists, F, FilteredRelation, Q
+from django.db.models.expressions import RawSQL
 
 from idempotency.models import IdempotencyRecord
 from idempotency.rows import remembered
@@ -102,8 +103,8 @@ def checkout_to_pay(
     if values is None:
         return None
     locked = next_object(CheckoutSession, values)
-    is_taken, has_orphans, credential_id, sealed = islice(values, 4)
-    locked.merchant = next_object(Merchant, values)
+    is_taken, has_orphans, credential_id, sealed, version = islice(values, 5)
+    locked.merchant = next_object(Merchant, values, version=version)
     if handler:
         stored = orjson.loads(sealed or "{}")
         ProviderCredential(id=credential_id, handler=handler, sealed=stored).pin_to(locked.merchant)
@@ -184,6 +185,7 @@ def _checkout_statement() -> Statement:
             ),
             credential_id=F("credential__id"),
             sealed=F("credential__sealed"),
+            merchant_version=RawSQL("orders_merchant.xmin::text", []),
         )
         .filter(merchant_id=MERCHANT, id=CHECKOUT)
         .query.sql_with_params()

@@ -10,29 +10,25 @@ from typing import TypeVar
 
 from django.db import IntegrityError, InterfaceError, OperationalError, connection, transaction
 
-from audit.record import new_mutation_id
 from idempotency import arrivals
 from idempotency.answers import Answer, Claim
-from idempotency.claims import ClaimedKey, State, claim_key, take_again
-from idempotency.rows import write
+from idempotency.claims import ClaimedKey, State, claim_key, first_record, key_to_answer, take_again
+from idempotency.guarded import NeedsLocks, without_queries, write_guarded
+from idempotency.rows import remembered, version_of, write
 from orders.base.constraints import violated_rule
 from orders.clock import Stopwatch
-from orders.core import audit_lines, events, locks
+from orders.core import locks
 from orders.core.answers import under_way
-from orders.core.restore_rules import refuse_after_restore
 from orders.errors import Refusal, ServiceUnavailable
-from orders.handlers.base import Handler
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.models.operations import Subject, handler_key, new_operation_id
-from orders.models.orders import request_digits
+from orders.models.operations import new_operation_id
 from orders.payments import exclusive_tokens, keys
 from orders.payments.equal_requests import answer_equal_request
 from orders.payments.merchant_orders import ONE_PAYMENT
+from orders.payments.new_operations import plan_operation
 from orders.payments.orphans import taken_up
-from orders.payments.plans import AskFirst, Intent, MoneyRequest, Plan, Turn
-from orders.payments.provider_time import begin_sending
-from orders.payments.reservations import reserve
+from orders.payments.plans import AskFirst, Intent, MoneyRequest, ReadUnlocked, Turn
 from orders.payments.submit import submit
 
 Seen = TypeVar("Seen")
@@ -91,44 +87,50 @@ def accept(
     worker will. Where the answer to COMMIT was lost, what was committed is read and not guessed: an
     intent that is found is ours to send, since nobody else knows of it.
 
+    A request with `read_unlocked` is first decided without locks, and committed by one guarded
+    statement. If that loses a race, the request is decided again under locks.
+
     Waiting longer than `lock_timeout` for any one lock raises `ServiceUnavailable`.
     """
     operation_id = new_operation_id()
+    read_unlocked: ReadUnlocked[Seen] | None = getattr(request, "read_unlocked", None)
     while True:
         begun_at = Stopwatch.now()
         try:
+            if read_unlocked is not None:
+                unlocked = read_unlocked(claim, operation_id)
+                if isinstance(unlocked, ClaimedKey):
+                    return unlocked
+                with without_queries():
+                    plan = request.decide(unlocked.snapshot)
+                    operation, handler, rows = plan_operation(
+                        unlocked.turn, plan, respond_async=respond_async, now=now
+                    )
+                    new_key = first_record(claim, unlocked.turn.key)
+                    write_guarded(rows, unlocked.guard, new_key=new_key)
+                return Intent(
+                    operation=operation, handler=handler, begun_at=begun_at, record=new_key
+                )
             with transaction.atomic(durable=True):
                 locks.limit_waiting(lock_timeout)
-                mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=request.mandate_id)
-                key = claim_key(claim, operation_id=operation_id)
-                keys.refuse_other_meaning(claim, key)
-                earlier = None
-                if not key.fresh:
-                    is_free = key.state == State.RELEASED and take_again(
-                        key.record_id, operation_id=operation_id, after=key.operation_id
-                    )
-                    if not is_free:
-                        return key
-                    earlier = Operation.objects.get(id=key.operation_id)
-                turn = Turn(
-                    claim=claim,
-                    key=key,
-                    operation_id=operation_id,
-                    earlier=earlier,
-                    mandate=mandate,
-                )
+                turn = _take_turn(claim, operation_id, mandate_id=request.mandate_id)
+                if isinstance(turn, ClaimedKey):
+                    return turn
                 plan = request.decide(request.read(turn))
-                if not (plan.spend and plan.spend.is_unapproved):  # which sends nothing
-                    refuse_after_restore(plan.target.merchant)
-                handler = handler_for(plan.handler, plan.target.merchant)
-                operation = _operation(turn, plan, plan.target, handler, now=now)
-                reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=key.told_at)
-                if not (respond_async or plan.queued):
-                    begin_sending(operation, handler, at=key.told_at, is_inbound=plan.inbound)
-                line = audit_lines.attempted(operation, plan.preconditions)
-                write([*plan.changed, operation, *reserved, line, events.order_intent(operation)])
+                operation, handler, rows = plan_operation(
+                    turn, plan, respond_async=respond_async, now=now
+                )
+                write(rows)
                 taken_up(operation)
-            return Intent(operation=operation, handler=handler, begun_at=begun_at)
+            # One transaction wrote both, so the key has the operation's version.
+            record = key_to_answer(turn.key.record_id, min_window=claim.min_window)
+            record = remembered(record, version_of(operation) if turn.key.fresh else "")
+            return Intent(operation=operation, handler=handler, begun_at=begun_at, record=record)
+        except (NeedsLocks, Refusal):
+            # Without locks even an error may be stale, or the key may have been taken meanwhile.
+            if read_unlocked is None:
+                raise
+            read_unlocked = None
         except AskFirst as missing:
             connection.close()
             missing.ask()
@@ -139,72 +141,28 @@ def accept(
             return _read_again(operation_id, begun_at=begun_at)
 
 
+def _take_turn(claim: Claim, operation_id: str, *, mandate_id: str) -> Turn | ClaimedKey:
+    """Lock the mandate and claim the key, or return the key if another request owns it."""
+    mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
+    key = claim_key(claim, operation_id=operation_id)
+    keys.refuse_other_meaning(claim, key)
+    earlier = None
+    if not key.fresh:
+        is_free = key.state == State.RELEASED and take_again(
+            key.record_id, operation_id=operation_id, after=key.operation_id
+        )
+        if not is_free:
+            return key
+        earlier = Operation.objects.get(id=key.operation_id)
+    return Turn(claim=claim, key=key, operation_id=operation_id, earlier=earlier, mandate=mandate)
+
+
 def _raise_unless_lost_race(error: IntegrityError) -> None:
     """Return only if another checkout paid the merchant's order first: the next read sees it."""
     if violated_rule(error) == exclusive_tokens.RULE:
         raise exclusive_tokens.TokenInUse from error
     if violated_rule(error) != ONE_PAYMENT:
         raise error
-
-
-def _operation(
-    turn: Turn, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
-) -> Operation:
-    """Return the operation as a worker will send it."""
-    claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, subject.merchant
-    digits = request_digits(merchant=claim.merchant, key=claim.key, generation=key.generation)
-    metadata = (
-        plan.checkout.provider_metadata(digits) if plan.checkout else {"sarvex_request": digits}
-    )
-    metadata |= plan.handler_request.get("metadata", {}) if plan.subject else {}
-    operation = Operation(
-        id=turn.operation_id,
-        merchant=merchant,
-        type=plan.type,
-        amount=plan.amount,
-        currency=subject.currency,
-        handler=plan.handler,
-        handler_key=handler_key(
-            merchant=claim.merchant,
-            key=claim.key,
-            generation=key.generation,
-            longest=handler.longest_key,
-        ),
-        handler_request={**plan.handler_request, "metadata": metadata},
-        mandate=plan.mandate,
-        order=plan.order,
-        planned_order_id=plan.planned_order_id,
-        record_id=key.record_id,
-        idempotency_key=claim.key,
-        generation=key.generation,
-        mutation_id=new_mutation_id(),
-        root_id=turn.operation_id,
-        actor=claim.actor,
-        request_id=claim.request_id,
-        traceparent=claim.traceparent,
-        created_at=now,
-    )
-    setattr(operation, operation.subject_field, subject)
-    if plan.checkout and handler.capabilities.exclusive_tokens:
-        operation.token_digest = exclusive_tokens.digest(plan)
-    if earlier is not None:
-        _go_on_from(earlier, operation, plan)
-    return operation
-
-
-def _go_on_from(earlier: Operation, operation: Operation, plan: Plan) -> None:
-    """Make an operation the next try of an earlier one: what the provider sees never changes."""
-    operation.root_id, operation.reference = earlier.root_id, earlier.contradicted_by
-    operation.handler_key = earlier.handler_key or operation.handler_key
-    operation.prepared = earlier.prepared
-    # Nothing for a key whose first try was sent without it, or was lost.
-    metadata = earlier.handler_request.get("metadata")
-    operation.handler_request = {
-        **plan.handler_request, **({"metadata": metadata} if metadata else {})
-    }  # fmt: skip
-    tries = Operation.objects.filter(merchant=operation.merchant, handler=earlier.handler)
-    # Those that were taken back count too.
-    operation.retry_count = tries.filter(handler_key=operation.handler_key).count()
 
 
 def _read_again(operation_id: str, *, begun_at: Stopwatch) -> Intent:

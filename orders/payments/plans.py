@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, Protocol, TypeVar
 
 from idempotency.answers import Claim
 from idempotency.claims import ClaimedKey
+from idempotency.guarded import Guard
+from idempotency.models import IdempotencyRecord
 from idempotency.rows import Rows
 from orders.clock import Stopwatch
 from orders.core.mandate_rules import Spend
@@ -105,6 +108,20 @@ class MoneyRequest(Protocol, Generic[Seen]):
         ...
 
 
+@dataclass(frozen=True, kw_only=True)
+class UnlockedRead(Generic[Seen]):
+    """A snapshot for an unused key, read without locks, and the guard that covers all of it."""
+
+    turn: Turn
+    snapshot: Seen
+    guard: Guard
+
+
+# A `MoneyRequest`'s optional `read_unlocked(claim, operation_id)`. It returns the key of an earlier
+# equal request, and raises `NeedsLocks` for anything that its guard could not cover.
+ReadUnlocked = Callable[[Claim, str], UnlockedRead[Seen] | ClaimedKey]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Intent:
     """An operation that is committed, and with what it is sent.
@@ -115,3 +132,5 @@ class Intent:
     operation: Operation
     handler: Handler
     begun_at: Stopwatch
+    # The operation's key as accept left it, if settle may decide on the rows in memory.
+    record: IdempotencyRecord | None = None

@@ -6,6 +6,8 @@ The request that sent it, the reconciler, a provider's event and the back office
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import asdict, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -17,7 +19,8 @@ from prometheus_client import Counter
 
 from idempotency.answers import Answer
 from idempotency.claims import answered, released
-from idempotency.rows import Rows, later, write
+from idempotency.guarded import Guard, NeedsLocks, without_queries, write_guarded
+from idempotency.rows import Rows, as_saved, later, write
 from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.core import audit_lines, events, locks
@@ -31,6 +34,7 @@ from orders.payments import mismatches, reservations
 from orders.payments.late_outcomes import record_late_outcome, response_for_audit
 from orders.payments.lost_requests import held_for_another
 from orders.payments.movements import MOVEMENTS
+from orders.payments.plans import Intent
 from orders.payments.unresolved import REFERENCE_TAKEN, record_unresolved
 
 log = structlog.get_logger(__name__)
@@ -49,7 +53,9 @@ CHARGES = Counter("sarvex_charges_succeeded_total", "Charges that ended with the
 ORDERS = Counter("sarvex_orders_created_total", "Orders that were made for charges.")
 
 
-def settle(operation_id: str, outcome: Outcome, *, actor: str, now: datetime) -> Answer:
+def settle(
+    operation_id: str, outcome: Outcome, *, actor: str, now: datetime, sent: Intent | None = None
+) -> Answer:
     """Give an operation its outcome, with everything that follows from it, in one transaction.
 
     An operation that already ended keeps its end, and its answer is returned. An outcome that is
@@ -57,9 +63,17 @@ def settle(operation_id: str, outcome: Outcome, *, actor: str, now: datetime) ->
 
     A connection that breaks may have committed: settling again finds out, since it changes nothing
     the second time.
+
+    The process that has just `sent` it first tries one guarded statement, without reading.
     """
+    in_memory = _rows_in_memory(sent, outcome)
     for tries_left in reversed(range(TRIES)):
         try:
+            if in_memory is not None:
+                (operation, guard), in_memory = in_memory, None
+                with suppress(NeedsLocks), without_queries():
+                    save = partial(write_guarded, guard=guard)
+                    return settle_locked(operation, outcome, actor=actor, now=now, save=save)
             with transaction.atomic(durable=True):
                 return settle_locked(locks.operation(operation_id), outcome, actor=actor, now=now)
         except (OperationalError, InterfaceError) as error:
@@ -77,8 +91,35 @@ def settle(operation_id: str, outcome: Outcome, *, actor: str, now: datetime) ->
     return settle(operation_id, unknown, actor=actor, now=now)
 
 
-def settle_locked(operation: Operation, outcome: Outcome, *, actor: str, now: datetime) -> Answer:
-    """Do what `settle` does to an operation that the caller's transaction has locked."""
+def _rows_in_memory(sent: Intent | None, outcome: Outcome) -> tuple[Operation, Guard] | None:
+    """Return copies of the rows that accept wrote, if they are all that settling needs.
+
+    That holds for a first attempt's successful charge, unless it needs stock or was prepared.
+    """
+    if sent is None or sent.record is None or outcome.result is not Result.SUCCEEDED:
+        return None
+    charge = sent.operation
+    is_first_charge = charge.type == Operation.Type.CHARGE and charge.root_id == charge.id
+    if not is_first_charge or charge.purchase.pricing is not None or charge.prepared:
+        return None
+    operation = as_saved(charge)
+    operation.record, operation.checkout = as_saved(sent.record), as_saved(charge.purchase)
+    operation.merchant = operation.purchase.merchant = charge.merchant
+    return operation, Guard(locked=[sent.record, charge.purchase, charge], read=[charge.merchant])
+
+
+def settle_locked(
+    operation: Operation,
+    outcome: Outcome,
+    *,
+    actor: str,
+    now: datetime,
+    save: Callable[[Rows], None] | None = None,
+) -> Answer:
+    """Do what `settle` does to an operation that the caller's transaction has locked.
+
+    `save` replaces `write` for a success.
+    """
     if operation.is_final or operation.status == Operation.Status.ACCEPTED:
         return record_late_outcome(operation, outcome, actor=actor, now=now)
     movement = MOVEMENTS[operation.type]
@@ -120,7 +161,7 @@ def settle_locked(operation: Operation, outcome: Outcome, *, actor: str, now: da
     answer = done(effect.document, status=effect.status)
     key = answered(operation.record, answer, effect.result_id, settings.SARVEX_REPLAY_WINDOW)
     count = partial(_count, operation.type, new_orders=_new_orders(effect.rows))
-    write([operation, key, line, *effect.rows])
+    (save or write)([operation, key, line, *effect.rows])
     transaction.on_commit(count, robust=True)
     return replace(answer, final=True, expires_at=key.expires_at)
 

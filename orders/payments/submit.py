@@ -115,7 +115,7 @@ def submit(intent: Intent, *, actor: str, known_outcome: Outcome | None = None) 
         if outcome.code == KEY_SPENT and operation.retry_count:
             outcome = _under_spent_key(operation, outcome)
     try:
-        answer = settle(operation.id, outcome, actor=actor, now=timezone.now())
+        answer = settle(operation.id, outcome, actor=actor, now=timezone.now(), sent=intent)
     except Exception:
         # Never report money that moved as failed: the next request looks it up.
         log.exception("settle_failed", operation=operation.id, result=outcome.result.value)

@@ -157,6 +157,9 @@ def install() -> None:
     reconcile.LOOK_MARGIN = timedelta(seconds=1)
     # The request's and the worker's way to the provider.
     _after(accept, "write", "web: accept not committed", "worker: accept not committed")
+    # A guarded statement commits by itself, so its last uncommitted moment is before it.
+    _before(accept, "write_guarded", "web: accept not committed")
+    _before(settle, "write_guarded", "web: settle not committed")
     _before(accept, "submit", "web: accepted, not sent", "worker: accepted, not sent")
     _wrap(prepared_charges, "_save", before=PREPARE[:1], after=PREPARE[1:])
     _before(submit, "_begin", "worker: claimed, not begun")

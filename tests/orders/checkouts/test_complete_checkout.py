@@ -80,19 +80,18 @@ class TestCompleteCheckout:
         assert again.replayed
         assert charges(stripe, acme) == 1
 
-    def test_costs_two_commits_one_call_and_at_most_fourteen_statements(
-        self, acme: Shop, stripe: SandboxControl
-    ) -> None:
-        acme.complete(acme.checkout(), new_key())  # the API key is known from here on
-        checkout = acme.checkout()
+    @pytest.mark.parametrize("metadata", [{}, {"merchant_order_id": "1001"}])
+    def test_costs_one_read_two_commits_and_one_call(self, acme, stripe, metadata):
+        acme.complete(acme.checkout(), new_key())  # the provider's time is known from here on
+        checkout = acme.checkout(metadata=metadata)
         before = len(stripe.requests(account=acme.account))
 
         with CaptureQueriesContext(connection) as captured:
             assert acme.complete(checkout, new_key()).status == 200
 
-        said = [one["sql"] for one in captured.captured_queries]
-        assert said.count("COMMIT") == 2
-        assert len([one for one in said if one not in {"BEGIN", "COMMIT"}]) <= 14
+        # Without BEGIN, each write commits by itself.
+        statements = [query["sql"] for query in captured if "apikey" not in query["sql"]]
+        assert [sql.split()[0] for sql in statements] == ["SELECT", "WITH", "WITH"]
         assert len(stripe.requests(account=acme.account)) == before + 1
 
     def test_replays_without_sql_from_the_cache_and_with_three_statements_without(

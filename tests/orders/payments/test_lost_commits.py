@@ -1,4 +1,4 @@
-"""Verbs that move no money, whose COMMIT was done and whose answer to it was lost."""
+"""Commits whose acknowledgement is lost, and statements that commit after their client left."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import pytest
 from tests.cut_wire import Wire, wire_to
 from tests.databases import database_url_of
 from tests.orders.api.problems import problem
+from tests.patience import PATIENCE
 from tests.processes import web_process
 from tests.shop import BASKET, Reply, Shop, new_key, open_shop
 
@@ -72,3 +73,51 @@ class TestACommitWhoseAnswerIsLost:
         assert "same Idempotency-Key" in told
         assert (again.status // 100, again.replayed) == (2, True)
         assert len(shop.mutations(idempotency_key=key)) == 1
+
+
+class TestAGuardedStatement:
+    # Of a purchase's statements only accept has the token, and only settle this actor.
+    @pytest.mark.parametrize("word", ["pm_card_visa", "system:auto-confirm"])
+    def test_whose_response_is_lost_still_gives_one_charge_and_one_order(self, wired, acme, word):
+        url, wire = wired
+        shop, checkout = acme.at(url), acme.checkout()
+
+        wire.cut_after_the_commit_of(word)
+        first, retry = shop.complete(checkout, "buy"), shop.complete(checkout, "buy")
+
+        assert wire.word == b""
+        assert (first.status, first.replayed, retry.content) == (200, False, first.content)
+        assert (acme.provider().summary().charges, len(acme.orders())) == (1, 1)
+
+    def test_that_accepts_after_the_client_has_left_is_not_accepted_twice(self, wired, acme):
+        url, wire = wired
+        shop, checkout = acme.at(url), acme.checkout()
+
+        wire.cut_before_delivering("pm_card_visa")
+        lost = shop.complete(checkout, "buy")
+        assert "not known" in problem(lost, "service_unavailable")["detail"]
+        assert acme.operations() == []
+        wire.released.set()
+        assert wire.delivered.wait(PATIENCE)
+
+        retry = shop.complete(checkout, "buy", headers={"Prefer": "respond-async"})
+        assert (retry.status, retry.json()["status"]) == (202, "submitting")
+        assert (len(acme.operations()), acme.provider().summary().charges) == (1, 0)
+
+    @pytest.mark.parametrize(
+        ("word", "first_status"), [("pm_card_visa", 503), ("system:auto-confirm", 200)]
+    )
+    def test_that_arrives_after_the_purchase_changes_nothing(self, wired, acme, word, first_status):
+        url, wire = wired
+        shop, checkout = acme.at(url), acme.checkout()
+
+        wire.cut_before_delivering(word)
+        first, retry = shop.complete(checkout, "buy"), shop.complete(checkout, "buy")
+        entries = acme.mutations()
+        wire.released.set()
+        assert wire.delivered.wait(PATIENCE)
+
+        assert (first.status, retry.status) == (first_status, 200)
+        assert acme.mutations() == entries
+        assert [operation["status"] for operation in acme.operations()] == ["succeeded"]
+        assert (acme.provider().summary().charges, len(acme.orders())) == (1, 1)

@@ -27,8 +27,8 @@ FOLDERS = (
     "handlers",
 )
 ROAD = tuple(f"orders/{folder}/" for folder in FOLDERS)
-# A refund has one more step: `hold_refund` checks the amount against the handler's limits.
-MOST = {purchase: 15, partial_refund: 16}
+# A refund has two more steps: it claims its key under locks, and `hold_refund` checks the amount.
+MOST = {purchase: 16, partial_refund: 18}
 
 
 def passed(ask: Callable[[], Any]) -> list[str]:

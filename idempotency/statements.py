@@ -1,0 +1,223 @@
+"""Build and run the SQL that writes several rows in one statement.
+
+Django takes longer to compile such writes than PostgreSQL takes to run them, so each statement is
+built once per combination of rows. All table and column names come from models.
+"""
+# ruff: noqa: S608
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from datetime import datetime, timedelta
+from functools import lru_cache
+from itertools import count
+from typing import Any, NamedTuple
+
+import orjson
+from django.db import models, transaction
+from django.db.models.expressions import DatabaseDefault
+from django_fsm import FSMField
+
+Model = type[models.Model]
+
+
+class Later(NamedTuple):
+    """The database's time of the write, plus an interval."""
+
+    after: timedelta
+
+
+class ClaimedId:
+    """The id of the key that the same statement inserts."""
+
+
+class Part(NamedTuple):
+    """One row's INSERT or UPDATE, without its values. `returned` are computed by the database."""
+
+    model: Model
+    is_new: bool
+    columns: tuple[str, ...]
+    later: frozenset[str]
+    returned: tuple[str, ...]
+
+
+class Layout(NamedTuple):
+    """How to turn a row's values into parameters: which to pass, and which to encode as text."""
+
+    part: Part
+    passed: tuple[int, ...]
+    encoders: tuple[tuple[int, Callable[[Any], str]], ...]
+
+    def parameters(self, values: list[Any]) -> list[Any]:
+        for index, encode in self.encoders:
+            values[index] = encode(values[index])
+        return values if len(values) == len(self.passed) else [values[i] for i in self.passed]
+
+
+class GuardShape(NamedTuple):
+    """A guard without its values. `absent` has a model, its compared and its null columns."""
+
+    locked: tuple[Model, ...]
+    read: tuple[Model, ...]
+    absent: tuple[tuple[Model, tuple[str, ...], tuple[str, ...]], ...]
+    # The first part inserts a key, and does nothing if this constraint is violated.
+    key_constraint: str
+
+
+@lru_cache(maxsize=2048)
+def layout(model: Model, is_new: bool, names: tuple[str, ...], types: tuple[type, ...]) -> Layout:
+    """Return the layout for values of these types. An update's values end with `identity`."""
+    primary = model._meta.pk.attname
+    left_out = {
+        name
+        for name, kind in zip(names, types, strict=False)
+        if is_new and (kind is DatabaseDefault or (name == primary and kind is type(None)))
+    }
+    kinds = {name: kind for name, kind in zip(names, types, strict=False) if name not in left_out}
+    part = Part(
+        model=model,
+        is_new=is_new,
+        columns=tuple(kinds),
+        later=frozenset(name for name, kind in kinds.items() if kind is Later),
+        returned=tuple(name for name, kind in kinds.items() if kind in (Later, ClaimedId)),
+    )
+    passed = [
+        (index, _encoder(_field(model, name), kind))
+        for index, (name, kind) in enumerate(
+            zip(names if is_new else names + identity(model), types, strict=True)
+        )
+        if name not in left_out and kind is not ClaimedId
+    ]
+    return Layout(
+        part=part,
+        passed=tuple(index for index, _ in passed),
+        encoders=tuple((index, encode) for index, encode in passed if encode),
+    )
+
+
+@lru_cache
+def identity(model: Model) -> tuple[str, ...]:
+    """Return the attributes that an UPDATE compares: the primary key and the status."""
+    statuses = (field for field in model._meta.concrete_fields if isinstance(field, FSMField))
+    return tuple(str(field.attname) for field in (model._meta.pk, *statuses))
+
+
+@lru_cache(maxsize=256)
+def statement(parts: tuple[Part, ...], guard: GuardShape | None = None) -> str:
+    """Return the SQL. Its parameters are those of the parts, then those of the guard.
+
+    It returns the number of rows written, their new version, each part's `returned` columns, and
+    the id of a new key. With a guard it commits by itself, so it fails if it writes only some rows.
+    """
+    places = (f"${number}" for number in count(1))
+    claims_key = bool(guard and guard.key_constraint)
+    steps = []
+    for number, part in enumerate(parts):
+        if guard and claims_key and not number:
+            conflict = f" ON CONFLICT ON CONSTRAINT {guard.key_constraint} DO NOTHING"
+            sql = f"{_write(part, places, is_guarded=False)}{conflict} RETURNING id,"
+        else:
+            sql = f"{_write(part, places, is_guarded=guard is not None)} RETURNING"
+        returned = ", ".join(["xmin AS version", *_columns(part.model, part.returned)])
+        steps.append(f"w{number} AS ({sql} {returned})")
+    written = " + ".join(f"(SELECT count(*) FROM w{number})" for number in range(len(parts)))
+    if guard:
+        steps.insert(int(claims_key), f"guard AS MATERIALIZED ({_guard(guard, places)})")
+        written = f"CASE {written} WHEN {len(parts)} THEN {len(parts)} WHEN 0 THEN 0"
+        written += " ELSE fail_partial_write() END"
+    results = [
+        f"(SELECT {column} FROM w{number})"
+        for number, part in enumerate(parts)
+        for column in _columns(part.model, part.returned)
+    ]
+    if claims_key:
+        results.append("(SELECT id FROM w0)")
+    selected = ", ".join([written, "(SELECT version::text FROM w0)", *results])
+    return f"WITH {', '.join(steps)} SELECT {selected}"
+
+
+def _write(part: Part, places: Iterator[str], *, is_guarded: bool) -> str:
+    table, columns = part.model._meta.db_table, _columns(part.model, part.columns)
+    values = [_value(part, name, places) for name in part.columns]
+    if part.is_new:
+        listed = ", ".join(values)
+        source = f"SELECT {listed} FROM guard" if is_guarded else f"VALUES ({listed})"
+        return f"INSERT INTO {table} ({', '.join(columns)}) {source}"
+    changes = ", ".join(f"{name} = {value}" for name, value in zip(columns, values, strict=True))
+    where = [f"{column} = {next(places)}" for column in _columns(part.model, identity(part.model))]
+    if is_guarded:
+        where.append("EXISTS (SELECT FROM guard)")
+    return f"UPDATE {table} SET {changes} WHERE {' AND '.join(where)}"
+
+
+def _value(part: Part, name: str, places: Iterator[str]) -> str:
+    if name in part.later:
+        return f"statement_timestamp() + {next(places)}::interval"
+    return "(SELECT id FROM w0)" if name in part.returned else next(places)
+
+
+def _guard(guard: GuardShape, places: Iterator[str]) -> str:
+    """Return the query that has one row if the guard holds.
+
+    It never waits: a row that another transaction has locked is probably about to change.
+    """
+    tables = ["w0"] if guard.key_constraint else []
+    where = []
+    for number, model in enumerate((*guard.locked, *guard.read)):
+        tables.append(f"{model._meta.db_table} AS g{number}")
+        where.append(f"g{number}.{model._meta.pk.column} = {next(places)}")
+        where.append(f"g{number}.xmin = {next(places)}::xid")
+    for model, compared, null in guard.absent:
+        conditions = [f"a.{column} = {next(places)}" for column in _columns(model, compared)]
+        conditions += [f"a.{column} IS NULL" for column in _columns(model, null)]
+        found = f"SELECT FROM {model._meta.db_table} AS a WHERE {' AND '.join(conditions)}"
+        where.append(f"NOT EXISTS ({found})")
+    locked = ", ".join(f"g{number}" for number in range(len(guard.locked)))
+    return (
+        f"SELECT FROM {', '.join(tables)} WHERE {' AND '.join(where)}"
+        f" FOR NO KEY UPDATE OF {locked} SKIP LOCKED"
+    )
+
+
+def _columns(model: Model, attributes: Sequence[str]) -> list[str]:
+    return [str(_field(model, attribute).column) for attribute in attributes]
+
+
+def _field(model: Model, attribute: str) -> models.Field[Any, Any]:
+    return next(field for field in model._meta.concrete_fields if field.attname == attribute)
+
+
+def _encoder(field: models.Field[Any, Any], kind: type) -> Callable[[Any], str] | None:
+    """Return what turns a value into text, which PostgreSQL reads as the column's type."""
+    if kind is type(None):
+        return None
+    if kind is Later:
+        return lambda value: f"{value.after.total_seconds()} seconds"
+    if isinstance(field, models.JSONField):
+        return lambda value: orjson.dumps(value).decode()
+    if isinstance(field, models.BinaryField):
+        return lambda value: f"\\x{bytes(value).hex()}"
+    if isinstance(field, models.DateTimeField):
+        return _moment
+    if isinstance(field, models.DurationField):
+        return lambda value: f"{value.total_seconds()} seconds"
+    return None if kind is str else str
+
+
+def _moment(value: datetime) -> str:
+    if value.tzinfo is None:
+        raise ValueError("times have a time zone here")
+    return value.isoformat()
+
+
+def fetch_row(sql: str, parameters: Sequence[str | None]) -> tuple[Any, ...]:
+    """Run a statement with `$1` placeholders, with Django's errors and log; `()` without a row."""
+    connection: Any = transaction.get_connection()
+    began = time.monotonic()
+    with connection.wrap_database_errors, connection.raw_cursor() as cursor:
+        row = cursor.execute(sql, parameters).fetchone()
+    if connection.queries_logged:
+        took = f"{time.monotonic() - began:.3f}"
+        connection.queries_log.append({"sql": sql, "time": took})
+    return row or ()

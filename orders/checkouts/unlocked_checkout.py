@@ -1,0 +1,94 @@
+"""Read, without locks, a checkout whose payment depends on nothing but a few versioned rows."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime
+from itertools import islice
+
+from idempotency.answers import Claim
+from idempotency.claims import ClaimedKey, State, read_key
+from idempotency.guarded import Guard, NeedsLocks
+from idempotency.statements import fetch_row
+from orders.core.compiled import column_list, next_object
+from orders.models import CheckoutSession, Merchant, Order, OrphanCharge, ProviderCredential
+
+# Columns that neither accept, submit nor settle uses.
+CHECKOUT_DEFERRED = ("search", "client_data")
+MERCHANT_DEFERRED = ("created_at", "compared_until", "support_refund_limits")
+CREDENTIAL_DEFERRED = ("updated_at",)
+
+# If no other checkout or order has the merchant's order id, none has paid for it, and a unique
+# index decides between two that try at once. OFFSET keeps those subqueries index lookups.
+_READ = f"""
+SELECT
+    EXISTS (SELECT FROM idempotency_idempotencyrecord WHERE merchant = $1 AND key = $2),
+    c.status = 'open' AND c.pricing IS NULL AND c.amount_total > 0 AND c.declines = 0
+    AND NOT EXISTS (
+        SELECT FROM orders_orphancharge WHERE merchant_id = $1 AND operation_id IS NULL
+    )
+    AND (
+        c.metadata ->> 'merchant_order_id' IS NULL
+        OR m.order_payments = 'one'
+        AND NOT EXISTS (
+            SELECT FROM orders_checkoutsession AS other
+            WHERE other.merchant_id = $1 AND other.id <> c.id
+            AND other.metadata ->> 'merchant_order_id' = c.metadata ->> 'merchant_order_id' OFFSET 0
+        )
+        AND NOT EXISTS (
+            SELECT FROM orders_order WHERE merchant_id = $1
+            AND merchant_order_id = c.metadata ->> 'merchant_order_id' OFFSET 0
+        )
+    ),
+    statement_timestamp(), c.xmin::text, m.xmin::text, p.xmin::text,
+    {column_list(CheckoutSession, "c", defer=CHECKOUT_DEFERRED)},
+    {column_list(Merchant, "m", defer=MERCHANT_DEFERRED)},
+    {column_list(ProviderCredential, "p", defer=CREDENTIAL_DEFERRED)}
+FROM orders_checkoutsession AS c, orders_merchant AS m, orders_providercredential AS p
+WHERE c.id = $3 AND c.merchant_id = $1 AND m.id = $1 AND p.merchant_id = $1 AND p.handler = $4
+"""  # noqa: S608 (only model columns are inserted)
+
+
+@dataclass(frozen=True, slots=True)
+class UnlockedCheckout:
+    """An open checkout with its merchant, as of the database's time `read_at`."""
+
+    checkout: CheckoutSession
+    credential: ProviderCredential
+    read_at: datetime
+
+    def guard(self, planned_order_id: str) -> Guard:
+        return Guard(
+            locked=[self.checkout],
+            read=[self.checkout.merchant, self.credential],
+            absent=[
+                (Order, {"id": planned_order_id}),
+                (OrphanCharge, {"merchant_id": self.checkout.merchant_id, "operation_id": None}),
+            ],
+        )
+
+
+def read_unlocked_checkout(claim: Claim, *, handler: str) -> UnlockedCheckout | ClaimedKey:
+    """Return the claim's checkout if its key is unused, or the key of an earlier equal request.
+
+    Raises:
+        NeedsLocks: the checkout is not open, is free, store-priced or declined, or may be paid.
+    """
+    row = fetch_row(_READ, [claim.merchant, claim.key, claim.subject, handler])
+    if not row:
+        raise NeedsLocks
+    values = iter(row)
+    is_key_used, is_plain, read_at, *versions = islice(values, 6)
+    if is_key_used:
+        key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
+        if key and key.fingerprint == claim.fingerprint and key.state != State.RELEASED:
+            return key
+    if is_key_used or not is_plain:
+        raise NeedsLocks
+    checkout = next_object(CheckoutSession, values, defer=CHECKOUT_DEFERRED, version=versions[0])
+    checkout.merchant = next_object(Merchant, values, defer=MERCHANT_DEFERRED, version=versions[1])
+    credential = next_object(
+        ProviderCredential, values, defer=CREDENTIAL_DEFERRED, version=versions[2]
+    )
+    credential.pin_to(checkout.merchant)
+    return UnlockedCheckout(checkout, credential, read_at)

@@ -1,0 +1,99 @@
+"""Turn a plan into its operation and the rows that are committed with it."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from audit.record import new_mutation_id
+from idempotency.rows import Rows
+from orders.core import audit_lines, events
+from orders.core.restore_rules import refuse_after_restore
+from orders.handlers.base import Handler
+from orders.handlers.registry import handler_for
+from orders.models import Operation
+from orders.models.operations import Subject, handler_key
+from orders.models.orders import request_digits
+from orders.payments import exclusive_tokens
+from orders.payments.plans import Plan, Turn
+from orders.payments.provider_time import begin_sending
+from orders.payments.reservations import reserve
+
+
+def plan_operation(
+    turn: Turn, plan: Plan, *, respond_async: bool, now: datetime
+) -> tuple[Operation, Handler, Rows]:
+    """Return the operation, its handler and every row to write.
+
+    Raises:
+        ClosedAfterRestore, MandateError, AskFirst
+    """
+    if not (plan.spend and plan.spend.is_unapproved):  # which sends nothing
+        refuse_after_restore(plan.target.merchant)
+    handler = handler_for(plan.handler, plan.target.merchant)
+    operation = _operation(turn, plan, plan.target, handler, now=now)
+    reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.told_at)
+    if not (respond_async or plan.queued):
+        begin_sending(operation, handler, at=turn.key.told_at, is_inbound=plan.inbound)
+    entry = audit_lines.attempted(operation, plan.preconditions)
+    rows = [*plan.changed, operation, *reserved, entry, events.order_intent(operation)]
+    return operation, handler, rows
+
+
+def _operation(
+    turn: Turn, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
+) -> Operation:
+    """Return the operation as a worker will send it."""
+    claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, subject.merchant
+    digits = request_digits(merchant=claim.merchant, key=claim.key, generation=key.generation)
+    metadata = (
+        plan.checkout.provider_metadata(digits) if plan.checkout else {"sarvex_request": digits}
+    )
+    metadata |= plan.handler_request.get("metadata", {}) if plan.subject else {}
+    operation = Operation(
+        id=turn.operation_id,
+        merchant=merchant,
+        type=plan.type,
+        amount=plan.amount,
+        currency=subject.currency,
+        handler=plan.handler,
+        handler_key=handler_key(
+            merchant=claim.merchant,
+            key=claim.key,
+            generation=key.generation,
+            longest=handler.longest_key,
+        ),
+        handler_request={**plan.handler_request, "metadata": metadata},
+        mandate=plan.mandate,
+        order=plan.order,
+        planned_order_id=plan.planned_order_id,
+        record_id=key.record_id,
+        idempotency_key=claim.key,
+        generation=key.generation,
+        mutation_id=new_mutation_id(),
+        root_id=turn.operation_id,
+        actor=claim.actor,
+        request_id=claim.request_id,
+        traceparent=claim.traceparent,
+        created_at=now,
+    )
+    setattr(operation, operation.subject_field, subject)
+    if plan.checkout and handler.capabilities.exclusive_tokens:
+        operation.token_digest = exclusive_tokens.digest(plan)
+    if earlier is not None:
+        _go_on_from(earlier, operation, plan)
+    return operation
+
+
+def _go_on_from(earlier: Operation, operation: Operation, plan: Plan) -> None:
+    """Make an operation the next try of an earlier one: what the provider sees never changes."""
+    operation.root_id, operation.reference = earlier.root_id, earlier.contradicted_by
+    operation.handler_key = earlier.handler_key or operation.handler_key
+    operation.prepared = earlier.prepared
+    # Nothing for a key whose first try was sent without it, or was lost.
+    metadata = earlier.handler_request.get("metadata")
+    operation.handler_request = {
+        **plan.handler_request, **({"metadata": metadata} if metadata else {})
+    }  # fmt: skip
+    tries = Operation.objects.filter(merchant=operation.merchant, handler=earlier.handler)
+    # Those that were taken back count too.
+    operation.retry_count = tries.filter(handler_key=operation.handler_key).count()

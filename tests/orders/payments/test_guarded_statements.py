@@ -1,0 +1,229 @@
+"""Accept and settle without locks: each race is detected, and decided again under locks."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import pytest
+from django.db import connection, transaction
+from django.db.models import F
+from django.utils import timezone
+
+from idempotency.guarded import NeedsLocks
+from idempotency.models import IdempotencyRecord
+from orders.models import (
+    CheckoutSession,
+    Merchant,
+    Operation,
+    Order,
+    OrphanCharge,
+    ProviderCredential,
+)
+from orders.payments import accept, settle
+from tests.patience import eventually
+from tests.threads import Threads, at_once
+
+WAITS_FOR_US = """
+SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)
+"""
+
+
+@pytest.fixture
+def race(monkeypatch):
+    """Run a change on another connection just before a phase's first guarded statement.
+
+    Returns a list that then says whether that statement won or lost.
+    """
+
+    def before(phase, change):
+        real, results = phase.write_guarded, []
+
+        def write_guarded(rows, *args, **kwargs):
+            monkeypatch.setattr(phase, "write_guarded", real)
+            at_once(partial(change, rows))
+            try:
+                real(rows, *args, **kwargs)
+            except NeedsLocks:
+                results.append("lost")
+                raise
+            results.append("won")
+
+        monkeypatch.setattr(phase, "write_guarded", write_guarded)
+        return results
+
+    return before
+
+
+def operation_in(rows):
+    return next(row for row in rows if isinstance(row, Operation))
+
+
+def order_id_thief(shop):
+    """Return a change that gives the planned order id to another order."""
+    order, checkout = Order.objects.get(id=shop.bought()), shop.checkout()
+
+    def take(rows):
+        order.id, order.checkout_id = operation_in(rows).planned_order_id, checkout
+        order.idempotency_key, order.payment_reference = "other", "pi_other"
+        Order.objects.bulk_create([order])
+
+    return take
+
+
+def charges(shop):
+    return shop.provider().summary().charges
+
+
+def test_both_paths_store_the_same_key(acme, race):
+    def stored(key):
+        assert acme.complete(acme.checkout(), key).status == 200
+        record = IdempotencyRecord.objects.filter(merchant=acme.id, key=key).values().get()
+        return {name: bool(value) for name, value in record.items()}
+
+    guarded = stored("guarded")
+    results = race(accept, lambda _: Merchant.objects.filter(id=acme.id).update(name="New"))
+
+    assert (stored("locked"), results) == (guarded, ["lost"])
+
+
+class TestAccept:
+    def test_notices_a_change_that_leaves_the_status_as_it_was(self, acme, race):
+        checkout = acme.checkout()
+        rows = CheckoutSession.objects.filter(id=checkout)
+        race(accept, lambda _: rows.update(expires_at=F("created_at")))
+
+        assert acme.complete(checkout, "buy").json()["code"] == "checkout_expired"
+        assert charges(acme) == 0
+
+    def test_leaves_the_key_unused_when_the_checkout_was_cancelled(self, acme, race):
+        checkout = acme.checkout()
+        race(accept, lambda _: acme.call("POST", f"/checkout/{checkout}/cancel", role="merchant"))
+
+        assert acme.complete(checkout, "buy").json()["code"] == "checkout_canceled"
+        assert not IdempotencyRecord.objects.filter(merchant=acme.id, key="buy").exists()
+        assert acme.complete(acme.checkout(), "buy").status == 200
+
+    def test_sends_nothing_once_a_restore_is_declared(self, acme, race):
+        merchant, now = Merchant.objects.filter(id=acme.id), timezone.now()
+        checkout = acme.checkout()
+        race(accept, lambda _: merchant.update(restored_since=now))
+
+        status = acme.complete(checkout, "buy").status
+        merchant.update(restored_since=None)
+
+        assert (status, acme.operations(), charges(acme)) == (503, [], 0)
+
+    def test_notices_changed_credentials(self, acme, race):
+        credentials = ProviderCredential.objects.filter(merchant=acme.id)
+        results = race(accept, lambda _: credentials.update(updated_at=timezone.now()))
+
+        acme.bought()
+
+        assert (results, charges(acme)) == (["lost"], 1)
+
+    def test_does_not_pay_a_checkout_whose_lost_charge_was_just_found(self, acme, race):
+        checkout, now = acme.checkout(), timezone.now()
+        orphan = OrphanCharge(
+            merchant_id=acme.id,
+            handler="stripe",
+            reference="pi_lost",
+            checkout_session_id=checkout,
+            amount=3500,
+            currency="usd",
+            made_at=now,
+        )
+        race(accept, lambda _: orphan.save())
+
+        assert acme.complete(checkout, "buy").json()["code"] == "checkout_in_progress"
+        assert charges(acme) == 0
+
+    def test_picks_another_order_id_if_the_planned_one_is_taken(self, acme, race):
+        results = race(accept, order_id_thief(acme))
+
+        assert acme.complete(acme.checkout(), "buy").status == 200
+        assert (results, len(acme.orders())) == (["lost"], 3)
+
+    def test_replays_a_duplicate_that_overtook_it(self, acme, race):
+        checkout = acme.checkout()
+        race(accept, lambda _: acme.complete(checkout, "buy"))
+
+        response = acme.complete(checkout, "buy")
+
+        assert (response.status, response.replayed, charges(acme)) == (200, True, 1)
+
+    def test_rejects_a_key_that_another_checkout_has_just_used(self, acme, race):
+        checkout, other = acme.checkout(), acme.checkout()
+        race(accept, lambda _: acme.complete(other, "buy"))
+
+        assert acme.complete(checkout, "buy").json()["code"] == "idempotency_key_reused"
+        assert (CheckoutSession.objects.get(id=checkout).status, charges(acme)) == ("open", 1)
+
+    def test_does_not_pay_a_merchant_order_that_was_just_paid(self, acme, race):
+        new_checkout = partial(acme.checkout, metadata={"merchant_order_id": "1001"})
+        checkout = new_checkout()
+        race(accept, lambda _: acme.complete(new_checkout(), "other"))
+
+        assert acme.complete(checkout, "buy").json()["code"] == "merchant_order_already_paid"
+        assert charges(acme) == 1
+
+    def test_waits_for_a_locked_checkout_and_sees_its_change(self, acme):
+        rows = CheckoutSession.objects.filter(id=acme.checkout())
+
+        def is_waited_for():
+            with connection.cursor() as cursor:
+                cursor.execute(WAITS_FOR_US)
+                return cursor.fetchone()[0]
+
+        with Threads(1) as threads:
+            with transaction.atomic():
+                checkout = rows.select_for_update(no_key=True).get()
+                response = threads.submit(acme.complete, checkout.id, "buy")
+                eventually(is_waited_for)
+                rows.update(status="canceled")
+
+            assert response.result().json()["code"] == "checkout_canceled"
+
+
+class TestSettle:
+    def test_uses_a_setting_that_changed_during_the_provider_call(self, acme, race):
+        race(settle, lambda _: Merchant.objects.filter(id=acme.id).update(confirm="manual"))
+
+        assert acme.complete(acme.checkout(), "buy").json()["status"] == "created"
+
+    @pytest.mark.parametrize(
+        ("model", "column", "change"),
+        [
+            (Operation, "id", {"looks": 1}),
+            (CheckoutSession, "checkout_id", {"metadata": {"note": "late"}}),
+            (IdempotencyRecord, "record_id", {"state": "unresolved"}),
+        ],
+    )
+    def test_notices_a_change_to_each_row(self, acme, race, model, column, change):
+        def update(rows):
+            model.objects.filter(id=getattr(operation_in(rows), column)).update(**change)
+
+        results = race(settle, update)
+
+        order = acme.order(acme.bought())
+
+        assert (results, order["status"], charges(acme)) == (["lost"], "confirmed", 1)
+
+    def test_returns_the_order_that_another_process_settled_first(self, acme, race):
+        def settle_first(rows):
+            acme.let_time_pass(120)
+            assert acme.complete(operation_in(rows).checkout_id, "buy").status == 200
+
+        results = race(settle, settle_first)
+
+        response = acme.complete(acme.checkout(), "buy")
+
+        assert (results, response.status, response.replayed) == (["lost"], 200, False)
+        assert [order["order_id"] for order in acme.orders()] == [response.json()["order_id"]]
+
+    def test_never_ends_a_charge_without_its_order(self, acme, race):
+        race(settle, order_id_thief(acme))
+
+        response = acme.complete(acme.checkout(), "buy")
+
+        assert (response.status, response.json()["status"]) == (202, "submitting")
+        assert acme.operations(idempotency_key="buy")[0]["status"] == "submitting"
