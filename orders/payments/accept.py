@@ -166,10 +166,13 @@ def _raise_unless_lost_race(error: IntegrityError) -> None:
 
 
 def _read_again(operation_id: str, *, begun_at: Stopwatch) -> Intent:
-    """Return the intent whose COMMIT was not answered, or say what is known of it."""
-    written = Operation.objects.select_related("checkout", "merchant", "record")
+    """Return the intent whose COMMIT was not answered, or say what is known of it.
+
+    It may be visible and not replicated yet. Committing a lock on it waits until it is.
+    """
     try:
-        operation = written.get(id=operation_id)
+        with transaction.atomic(durable=True):
+            operation = locks.operation(operation_id)
     except (Operation.DoesNotExist, OperationalError, InterfaceError) as error:
         # What cannot be found may still be committed: the server can be at work on it yet.
         raise ServiceUnavailable(
