@@ -46,9 +46,11 @@ conformance: ## Validate provider requests and responses against their schemas (
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@SARVEX_SCHEMAS="$$(CDPATH= cd "$(SCHEMAS)" && pwd)" $(BIN)/python -m pytest tests/conformance $(ARGS)
 
-bench: ## Measure throughput and latency against a view without idempotency
+bench: ## Measure throughput, latency and the speed targets (ARGS=--targets, ARGS=--quick)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
-	@$(BIN)/python -m sarvex.dev.bench
+	@$(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes \
+		--only-binary=:all: -r requirements/bench.txt
+	@$(BIN)/python -m sarvex.dev.bench $(ARGS)
 
 proof: ## Run both suites at full depth, the crash matrix and storms (an hour or more)
 	@SARVEX_PROOF=full $(MAKE) test test-system
