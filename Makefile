@@ -6,8 +6,10 @@ BIN := $(VENV)/bin
 # System tests often wait for other processes, so they get one more worker.
 WORKERS = $(if $(filter test-system,$@),4,3)
 PYTEST = $(BIN)/python -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
+INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etcd" "etcd etcd-server" haproxy pgbouncer; \
+	do sh sarvex/dev/package.sh $$needed || exit; done
 .DEFAULT_GOAL := help
-.PHONY: help run test test-system check lint test-wheel conformance bench proof crash-matrix storms screenshots lock
+.PHONY: help run test test-system check lint test-wheel conformance bench proof crash-matrix storms failover screenshots lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -27,6 +29,7 @@ test-system: ## Run the remaining tests: browser, pooler, alerts, packaging, upg
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@sh sarvex/dev/chromium.sh
 	@for program in curl git pgbouncer prometheus redis-server; do sh sarvex/dev/package.sh $$program || exit; done
+	@$(INSTALL_CLUSTER)
 	@$(PYTEST) --suite=system $(ARGS)
 
 check: lint test test-system ## Run lint, test and test-system
@@ -65,6 +68,11 @@ crash-matrix: ## Kill a process at each step of a payment (TIMES=50, STACKS=8, O
 storms: ## Kill processes and databases at random under load (TIMES=10, REQUESTS=500)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m tests.crashes.matrix --storms $(or $(TIMES),10) --requests $(or $(REQUESTS),500)
+
+failover: ## Fail the primary, a node and Redis during 2,000 purchases (ARGS=--short)
+	@sh sarvex/dev/venv.sh "$(PYTHON)" test
+	@$(INSTALL_CLUSTER)
+	@$(BIN)/python -m tests.failover $(ARGS)
 
 screenshots: ## Retake the screenshots that the docs embed
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
