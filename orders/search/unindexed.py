@@ -27,10 +27,11 @@ MAX_MATCHED = 500  # rows of a table whose terms one search builds
 MAX_SCANNED = 5_000  # rows of all merchants among which it looks for them
 MAX_ATTEMPTS = 20  # latest payment attempts by which a checkout is found
 
-_SHARED_FIELDS = ("merchant", "buyer", "shipping_address", "line_items")
+_VERSION = RawSQL("xmin::text", ())
+_SHARED_FIELDS = ("id", "merchant_id", "buyer", "shipping_address", "line_items")
 _ORDER_FIELDS = (
-    "checkout", "merchant_order_id", "carrier", "tracking_number", "payment_reference",
-    "idempotency_key",
+    *_SHARED_FIELDS, "checkout_id", "merchant_order_id", "carrier", "tracking_number",
+    "payment_reference", "idempotency_key",
 )  # fmt: skip
 _ATTEMPT_FIELDS = (
     "checkout", "handler_request", "payment_method", "reference", "idempotency_key",
@@ -52,20 +53,16 @@ class Terms:
     names: set[str]
 
 
-def _versioned(rows: QuerySet[Any], *fields: str) -> list[Any]:
-    version = RawSQL("xmin::text", ())
-    return list(rows.only(*_SHARED_FIELDS, *fields).annotate(row_version=version))
-
-
 def _order_terms(rows: QuerySet[Order]) -> list[Terms]:
-    # `status` is not a term, but a model with transitions reads it when it is loaded.
-    orders = _versioned(rows, "status", *_ORDER_FIELDS)
+    # Named tuples stand in for the models, which cost more to build than their terms.
+    versioned = rows.annotate(row_version=_VERSION)
+    orders: list[Any] = list(versioned.values_list(*_ORDER_FIELDS, "row_version", named=True))
     charges = Operation.objects.filter(
         is_among("order", [order.id for order in orders]), type=Inline(Operation.Type.CHARGE)
     )
     # An order that was charged twice is found by its first charge.
-    latest_first = charges.only("order", "status", "payment_method").order_by("-created_at")
-    charge_of = {charge.order_id: charge for charge in latest_first}
+    latest = charges.order_by("-created_at").values_list("order_id", "payment_method", named=True)
+    charge_of = {charge.order_id: charge for charge in latest}
     return [
         Terms(row.id, row.row_version, order_search(row, charge_of.get(row.id)), buyer_names([row]))
         for row in orders
@@ -73,7 +70,9 @@ def _order_terms(rows: QuerySet[Order]) -> list[Terms]:
 
 
 def _checkout_terms(rows: QuerySet[CheckoutSession]) -> list[Terms]:
-    checkouts = _versioned(rows, "status", "metadata", "amount_total")
+    # `status` is not a term, but a model with transitions reads it when it is loaded.
+    rows = rows.only(*_SHARED_FIELDS, "status", "metadata", "amount_total")
+    checkouts = list(rows.annotate(row_version=_VERSION))
     charges = Operation.objects.filter(
         is_among("checkout", [checkout.id for checkout in checkouts]),
         type=Inline(Operation.Type.CHARGE),
