@@ -59,6 +59,13 @@ class Command(BaseCommand):
             metavar="M",
             help="spread the purchases over M new merchants, instead of using --merchant",
         )
+        parser.add_argument(
+            "--jobs",
+            type=int,
+            choices=range(1, 5),
+            default=1,
+            help="batches to write at once; 2 keeps PostgreSQL and Python both busy (default: 1)",
+        )
         parser.add_argument("--yes", action="store_true", help="required if DATABASE_URL is set")
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -72,28 +79,28 @@ class Command(BaseCommand):
             raise CommandError("--days must be 1 or more")
         count, until = options["count"], timezone.now() - timedelta(minutes=5)
         since, run = until - timedelta(days=options["days"]), f"seed-{secrets.token_hex(4)}"
-        began = time.monotonic()
+        began, jobs = time.monotonic(), options["jobs"]
         if new_merchants := options["new_merchants"]:
             merchants, whose = _new_merchants(new_merchants, run), f"{new_merchants:,} merchants"
-            self._write(_spread(count, merchants, since=since, until=until), count)
+            self._write(_spread(count, merchants, since=since, until=until), count, jobs)
         else:
             merchant = self._merchant(options["merchant"])
             whose, first = merchant.id, FIRST_NUMBER + merchant.checkouts.count()
             inventor = Inventor(
                 merchant=merchant.id, currency=merchant.currency, run=run, first_number=first
             )
-            self._write(inventor.purchases(count, since=since, until=until), count)
+            self._write(inventor.purchases(count, since=since, until=until), count, jobs)
             self._summarise(merchant, run=run, since=since)
         self.stdout.write("refreshing the planner's statistics …")
         writing.refresh_statistics()
         took = time.monotonic() - began
         self.stdout.write(f"{count:,} purchases written for {whose} in {took:.0f} s")
 
-    def _write(self, purchases: Iterator[Purchase], count: int) -> None:
+    def _write(self, purchases: Iterator[Purchase], count: int, jobs: int) -> None:
         began, written = time.monotonic(), 0
-        while batch := list(islice(purchases, AT_ONCE)):
-            writing.write(batch)
-            written += len(batch)
+        batches = iter(lambda: list(islice(purchases, AT_ONCE)), [])
+        for size in writing.write_all(batches, jobs=jobs):
+            written += size
             self._show(written, count, took=time.monotonic() - began)
 
     def _summarise(self, merchant: Merchant, *, run: str, since: datetime) -> None:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
 from django.db import connection, transaction
@@ -28,6 +30,25 @@ RECORD_IDS = """SELECT key, id FROM idempotency_idempotencyrecord
 JOIN unnest(%s::text[], %s::text[]) AS wanted (merchant, key) USING (merchant, key)
 WHERE generation = 0"""
 ENDED = "UPDATE orders_operation SET status = %s, settled_at = submitted_at + %s"
+
+
+def write_all(batches: Iterable[Sequence[Purchase]], *, jobs: int) -> Iterator[int]:
+    """Write batches, `jobs` at a time, and yield the size of each when it is committed."""
+    pending: deque[Future[int]] = deque()
+    with ThreadPoolExecutor(jobs) as threads:
+        for batch in batches:
+            if len(pending) == jobs:
+                yield pending.popleft().result()
+            pending.append(threads.submit(_write_in_thread, batch))
+        yield from (future.result() for future in pending)
+
+
+def _write_in_thread(purchases: Sequence[Purchase]) -> int:
+    try:
+        write(purchases)
+    finally:
+        connection.close()
+    return len(purchases)
 
 
 @transaction.atomic(durable=True)

@@ -74,7 +74,7 @@ def seeded(alone: None) -> Shop:
     """
     shop = open_shop("seeded")
     seed(open_shop("small"), 500)
-    seed(shop, SEEDED)
+    seed(shop, SEEDED, "--jobs=2")
     return shop
 
 
