@@ -6,12 +6,17 @@ import os
 import re
 import subprocess
 import sys
+from array import array
+from collections import Counter
 from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
 
+from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.page_requests import MERCHANT_PAGES, STAFF_PAGES
+from sarvex.dev.bench.phases import Figures
+from sarvex.dev.bench.targets import targets
 from sarvex.dev.servers import CHECKOUT
 
 ROWS = ["naive view", "fresh keys", "replays, warm", "replays, cold"]
@@ -22,7 +27,19 @@ NOT_INSTALLED = r"^naive \+ idemkit +not installed: \.venv/bin/pip install -r (\
 LINES = (
     r"^idle stack: [\d.]+% of a core \(web .*, beat .*, PostgreSQL .*\)$",
     r"^burst of 50, .* 50 answers, 49 replays, 1 charge",
-    r"^web processes' memory: \d+ MiB after 20 requests",
+    *(
+        rf"^{target}  +[+-]?\d.*  (met|missed)$"
+        for target in (
+            "warm replays / naive view",
+            "added to 300 ms at 50/s, p50",
+            "added to 300 ms at 50/s, p99",
+            "others' p99 beside 50 duplicates / alone",
+            "rate beside 10 / beside 100",
+            "web memory after 60 requests",
+            "web memory growth since request 20",
+        )
+    ),
+    r"^CPU per purchase, with workers +[\d.]+ ms +none +-$",
     r"^fresh keys +[\d.]+ +[\d.]+ +[\d.]+ +[\d.]+ +[+-][\d.]+ +[\d.]+ +[\d.]+ +[+-][\d.]+ +0$",
     r"^outbox, 2 worker processes: \d+ deliveries/s",
     r"^outbox lag under 200 completes/s: .* 0 errors\)$",
@@ -65,6 +82,26 @@ def bench(home: Path, *words: str) -> str:
     )
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
+
+
+@pytest.mark.parametrize(
+    ("rounds_ms", "status", "measured", "verdicts"),
+    [
+        ([305, 310, 900], 200, "10.0 ms", ["met", "met"]),
+        ([305, 320, 330], 200, "20.0 ms", ["missed", "met"]),
+        ([305, 310, 310], 503, "10.0 ms", ["missed (3 errors)"] * 2),
+    ],
+)
+def test_a_target_is_judged_by_the_median_round_and_missed_with_errors(
+    rounds_ms: list[int], status: int, measured: str, verdicts: list[str]
+) -> None:
+    rounds = [
+        Result(latencies=array("d", [ms / 1000]), statuses=Counter([status])) for ms in rounds_ms
+    ]
+
+    rows = list(targets(Figures(latency=rounds)))
+
+    assert [(row.measured, row.verdict) for row in rows] == [(measured, each) for each in verdicts]
 
 
 # Many processes start, one after the other, beside other tests: no time is asserted.

@@ -10,25 +10,37 @@ import argparse
 import re
 import signal
 import sys
-
-import psycopg
+from contextlib import ExitStack
+from dataclasses import replace
 
 from sarvex.dev import servers
-from sarvex.dev.bench import people, phases, table
-from sarvex.dev.bench.page_requests import MERCHANT
+from sarvex.dev.bench import people, phases, scale, table
+from sarvex.dev.bench.progress import step
 from sarvex.dev.bench.sizes import FULL, QUICK, TINY, Size
 from sarvex.dev.bench.stack import Stack, stack
-from sarvex.dev.console import say, show
+from sarvex.dev.console import show
 from sarvex.dev.refusals import Refused
 from sarvex.dev.tether import follow_parent
+
+MAX_SECONDS = 600
 
 
 def main() -> None:
     """Measure and print; exit 1 with one line when something cannot be measured."""
     parser = argparse.ArgumentParser(prog="python -m sarvex.dev.bench", description=__doc__)
     sizes = parser.add_mutually_exclusive_group()
-    sizes.add_argument("--quick", action="store_true", help="about a minute, rough figures")
+    sizes.add_argument("--quick", action="store_true", help="rough figures; alone, of the targets")
     sizes.add_argument("--tiny", action="store_true", help="only show that it works")
+    parser.add_argument(
+        "--targets",
+        nargs="*",
+        choices=phases.TARGETS,
+        metavar="NAME",
+        help=f"only the speed targets, or only these: {', '.join(phases.TARGETS)}",
+    )
+    parser.add_argument(
+        "--seconds", type=float, metavar="S", help="the length of each row in each round"
+    )
     parser.add_argument(
         "--redis", action="store_true", help="only what it costs when Redis is stopped or hangs"
     )
@@ -51,14 +63,21 @@ def main() -> None:
     if arguments.keep and not arguments.pages:
         parser.error("--keep needs --pages")
     size = QUICK if arguments.quick else TINY if arguments.tiny else FULL
+    if arguments.seconds is not None:
+        if not 0 < arguments.seconds <= MAX_SECONDS:
+            parser.error(f"--seconds must be above 0 and at most {MAX_SECONDS}")
+        size = replace(size, seconds=arguments.seconds)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     follow_parent(signal.SIGTERM)
     home = servers.default_home() / "bench"
     try:
-        say("starting the servers, and migrating the database")
-        with stack(home, keep_as=str(arguments.pages) if arguments.keep else "") as running:
+        with ExitStack() as started:
+            with step("starting the servers, and migrating the database"):
+                keep_as = str(arguments.pages) if arguments.keep else ""
+                running = started.enter_context(stack(home, keep_as=keep_as))
             if purchases := arguments.pages or arguments.seeded:
-                _seed(running, purchases)
+                with step("preparing the purchases"):
+                    scale.seed(running, purchases)
             figures = _measure(running, size, arguments)
     except Refused as refusal:
         sys.exit(f"sarvex: {refusal}")
@@ -67,18 +86,6 @@ def main() -> None:
     show("")
     for line in table.lines(figures):
         show(line)
-
-
-def _seed(running: Stack, purchases: int) -> None:
-    """Seed the purchases that a kept database lacks."""
-    with psycopg.connect(running.database_url) as database:
-        count = "SELECT count(*) FROM orders_checkoutsession WHERE merchant_id = %s"
-        [(seeded,)] = database.execute(count, [MERCHANT]).fetchall()
-    if seeded < purchases:
-        say(f"seeding {purchases - seeded:,} purchases")
-        running.manage("seed_orders", str(purchases - seeded), "--yes")
-    else:
-        say(f"reusing {seeded:,} purchases")
 
 
 def _measure(running: Stack, size: Size, arguments: argparse.Namespace) -> phases.Figures:
@@ -92,8 +99,13 @@ def _measure(running: Stack, size: Size, arguments: argparse.Namespace) -> phase
         "protocols": phases.measure_protocols,
         "redis": phases.measure_without_redis,
     }
-    chosen = (measure for name, measure in parts.items() if getattr(arguments, name))
-    return next(chosen, phases.measure)(running, size)
+    for name, measure in parts.items():
+        if getattr(arguments, name):
+            with step(f"measuring: {name}"):
+                return measure(running, size)
+    if arguments.targets is not None or arguments.quick:
+        return phases.measure_targets(running, size, arguments.targets or phases.TARGETS)
+    return phases.measure(running, size)
 
 
 if __name__ == "__main__":

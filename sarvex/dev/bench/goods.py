@@ -22,14 +22,12 @@ WEBHOOK_SECRET = "whsec_bench"  # noqa: S105 (for the sandbox)
 AMOUNT = 3500
 LINE_ITEMS = [{"sku": "TEE-M", "name": "Black tee", "quantity": 2, "unit_amount": 1500}]
 BUYER = {"email": "buyer@example.com", "name": "A Buyer"}
-# What a checkout is searched by, but for its id.
-WORDS = vector(
-    merchant=MERCHANT, texts=[*BUYER.values(), "Black tee", "TEE-M"], ids=[], marks=["$3500"]
-)
+TEXTS = [*BUYER.values(), "Black tee", "TEE-M"]  # what a checkout is searched by
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 PURCHASE = {"amount": AMOUNT, "currency": "usd", "token": "pm_card_visa"}
 
 FRESH, WARM, COLD = "fresh keys", "replays, warm", "replays, cold"
+MOST_PER_SECOND = 2_000  # completes that a second may take from the stock
 REPEATS = 9  # of each request that is mixed in, where memory is measured
 
 CHECKOUTS = """
@@ -42,26 +40,42 @@ SELECT id, %s, 'open', 'usd', 'automatic', %s, 3000, 500, 0, 0, %s, %s, '{}',
 FROM unnest(%s::text[]) AS id
 """
 NAIVE_TABLE = """
-CREATE TABLE bench_naiveorder (
+CREATE TABLE IF NOT EXISTS bench_naiveorder (
     id varchar(40) PRIMARY KEY, merchant_id varchar(64) NOT NULL, amount bigint NOT NULL,
     currency varchar(3) NOT NULL, reference varchar(255) NOT NULL, created_at timestamptz NOT NULL
 )
+"""
+# Gives an existing merchant sandbox credentials, and prints API keys as `create_merchant` does.
+EQUIP = """
+import json
+from django.utils import timezone
+from orders.merchants.merchants import create_api_key
+from orders.merchants.set_merchant import set_merchant
+common = dict(merchant_id={merchant!r}, actor="system:bench", now=timezone.now())
+set_merchant(changes=dict(stripe_secret_key={account!r}), takes_other_account=True, **common)
+keys = [(role, create_api_key(role=role, name="", **common)[0]) for role in ("agent", "merchant")]
+print(json.dumps(dict(api_keys=dict(keys))))
 """
 
 
 class Goods:
     """One merchant's open checkouts, and the keys under which the others were completed."""
 
-    def __init__(self, stack: Stack) -> None:
-        merchant = stack.manage(
-            *("create_merchant", MERCHANT, "--name", "Bench", "--currency", "usd", "--json"),
-            *("--stripe-secret-key", ACCOUNT, "--skip-key-check"),
-            *("--stripe-webhook-secret", WEBHOOK_SECRET),
-        )
+    def __init__(self, stack: Stack, merchant: str = MERCHANT, *, exists: bool = False) -> None:
+        self.merchant, self.account = merchant, f"sk_test_{merchant.replace('-', '')}"
+        if exists:
+            code = EQUIP.format(merchant=merchant, account=self.account)
+            printed = stack.manage("shell", "-c", code)
+        else:
+            printed = stack.manage(
+                *("create_merchant", merchant, "--name", "Bench", "--currency", "usd", "--json"),
+                *("--stripe-secret-key", self.account, "--skip-key-check"),
+                *("--stripe-webhook-secret", WEBHOOK_SECRET),
+            )
         self.database = psycopg.connect(stack.database_url, autocommit=True)
         self.redis = redis.Redis.from_url(stack.redis_url)
         self.database.execute(NAIVE_TABLE)
-        api_keys = json.loads(merchant)["api_keys"]
+        api_keys = json.loads(printed.splitlines()[-1] if exists else printed)["api_keys"]
         self.authorization = f"Bearer {api_keys['agent']}"
         self.merchant_authorization = f"Bearer {api_keys['merchant']}"
         self._open: deque[str] = deque()
@@ -73,7 +87,8 @@ class Goods:
         if missing <= 0:
             return
         ids = [f"cs_{uuid6.uuid7().hex}" for _ in range(missing)]
-        values = (MERCHANT, json.dumps(LINE_ITEMS), AMOUNT, json.dumps(BUYER), WORDS, ids)
+        words = vector(merchant=self.merchant, texts=TEXTS, ids=[], marks=["$3500"])
+        values = (self.merchant, json.dumps(LINE_ITEMS), AMOUNT, json.dumps(BUYER), words, ids)
         self.database.execute(CHECKOUTS, values)
         self._open.extend(ids)
 

@@ -12,6 +12,7 @@ from array import array
 from collections import Counter, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import partial
 
 REPLAYED = b"idempotent-replayed: true"
 LOST = 0  # in place of a status: the connection ended
@@ -79,6 +80,30 @@ def pour(
     at even distances instead, and a latency counts from the moment at which its request was due.
     """
     return asyncio.run(_Pour(port, requests, seconds, rate).run(connections))
+
+
+def volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
+    """Send requests at once, in order, each on a connection of its own that is already open.
+
+    Each comes with the name of its group; returns each group's result.
+    """
+    return asyncio.run(_volley(port, requests))
+
+
+async def _volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
+    loop = asyncio.get_running_loop()
+    pours = {group: _Pour(port, iter(()), 0.0, None) for group in dict(requests)}
+    lanes = []
+    for group, _ in requests:
+        _, lane = await loop.create_connection(partial(_Lane, pours[group]), "127.0.0.1", port)
+        pours[group].open += 1
+        lanes.append(lane)
+    await asyncio.sleep(0.2)  # for the server to accept them
+    for lane, (_, request) in zip(lanes, requests, strict=True):
+        lane.send(request, time.perf_counter())
+    for each in pours.values():
+        await each.over.wait()
+    return {group: each.result for group, each in pours.items()}
 
 
 class _Pour:

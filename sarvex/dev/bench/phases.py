@@ -2,39 +2,41 @@
 
 from __future__ import annotations
 
-import time
 from collections import defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from importlib.util import find_spec
 from itertools import islice
 
-from orders.sandbox.client import SandboxControl
 from sarvex.dev.bench import (
     catalogue,
+    duplicates,
     idle,
+    memory,
     outbox,
     people,
     protocols,
     redis_away,
+    scale,
     spending,
     store_sync,
     turns,
     webhooks,
+    workers,
 )
-from sarvex.dev.bench.goods import ACCOUNT, COLD, FRESH, REPEATS, WARM, Goods
+from sarvex.dev.bench.goods import ACCOUNT, COLD, FRESH, MOST_PER_SECOND, WARM, Goods
 from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.progress import step
+from sarvex.dev.bench.provider import provider_delay
 from sarvex.dev.bench.sizes import Size
-from sarvex.dev.bench.stack import Process, Server, Stack
+from sarvex.dev.bench.stack import TWO_BY_FOUR, Process, Server, Stack
 from sarvex.dev.console import say
 
-# The comparison's web server: what the published figures of other layers were taken with.
-TWO_BY_FOUR = {"--workers": "2", "--blocking-threads": "4"}
 BURST = 50
 PROVIDER_MS = 250
 NAIVE, IDEMKIT = "naive view", "naive + idemkit"
-MOST_PER_SECOND = 2_000  # completes that a second may take from the stock
+TARGETS = ("throughput", "latency", "duplicates", "scale", "memory", "cpu")
 
 
 @dataclass
@@ -45,6 +47,7 @@ class Row:
     result: Result = field(default_factory=Result)
     cpu: dict[str, float] = field(default_factory=lambda: defaultdict(float))  # of each process
     errors: int = 0
+    rounds: list[Result] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -53,14 +56,6 @@ class Burst:
 
     result: Result
     charges: int
-
-
-@dataclass(frozen=True)
-class Memory:
-    """Bytes that the web processes hold after so many requests."""
-
-    requests: int
-    bytes: int
 
 
 @dataclass(frozen=True)
@@ -79,7 +74,11 @@ class Figures:
     idle: dict[str, float] = field(default_factory=dict)  # each process's share of a core
     rows: list[Row] = field(default_factory=list)
     bursts: list[Burst] = field(default_factory=list)
-    memory: list[Memory] = field(default_factory=list)  # early and late
+    latency: list[Result] = field(default_factory=list)  # this and the next four: by round
+    duplicates: list[duplicates.Round] = field(default_factory=list)
+    scale: tuple[scale.Side, scale.Side] | None = None
+    memory: list[tuple[memory.Memory, memory.Memory]] = field(default_factory=list)
+    cpu: list[workers.CpuRound] = field(default_factory=list)
     without_redis: list[redis_away.Row] = field(default_factory=list)
     deliveries: outbox.Deliveries | None = None
     webhooks: webhooks.Webhooks | None = None
@@ -90,19 +89,65 @@ class Figures:
 
 
 def measure(stack: Stack, size: Size) -> Figures:
+    """Measure everything."""
+    figures = Figures()
     with _service(stack) as (goods, web, sandbox):
-        return Figures(
-            idle=idle.measure(stack, goods, {"web": web, "sandbox": sandbox}, size),
-            rows=_compare(stack, goods, sandbox, size),
-            bursts=[_burst(web, goods, sandbox) for _ in range(size.bursts)],
-            memory=_memory(web, goods, size),
-            without_redis=redis_away.measure(stack, goods, web, size),
-            deliveries=outbox.measure(stack, goods, web, size),
-            webhooks=webhooks.measure(stack, goods, size),
-            stores=_stores(stack, goods, web, sandbox, size),
-            protocols=protocols.measure(stack, goods, web, size),
-            spending=spending.measure(stack, goods, web, sandbox, size),
-        )
+        with step("measuring the idle stack"):
+            figures.idle = idle.measure(stack, goods, {"web": web, "sandbox": sandbox}, size)
+        _targets(figures, stack, (goods, web, sandbox), size, TARGETS, with_cold=True)
+        with step("measuring bursts"):
+            figures.bursts = [_burst(web, goods, sandbox) for _ in range(size.bursts)]
+        with step("measuring without Redis"):
+            figures.without_redis = redis_away.measure(stack, goods, web, size)
+        with step("measuring the outbox"):
+            figures.deliveries = outbox.measure(stack, goods, web, size)
+        with step("measuring webhooks"):
+            figures.webhooks = webhooks.measure(stack, goods, size)
+        with step("measuring stores"):
+            figures.stores = _stores(stack, goods, web, sandbox, size)
+        with step("measuring the agent protocols"):
+            figures.protocols = protocols.measure(stack, goods, web, size)
+        with step("measuring mandates and cards"):
+            figures.spending = spending.measure(stack, goods, web, sandbox, size)
+    return figures
+
+
+def measure_targets(stack: Stack, size: Size, names: Collection[str]) -> Figures:
+    """Measure only these of the `TARGETS`."""
+    figures = Figures()
+    with _service(stack) as service:
+        _targets(figures, stack, service, size, names)
+    return figures
+
+
+def _targets(
+    figures: Figures,
+    stack: Stack,
+    service: tuple[Goods, Server, Server],
+    size: Size,
+    names: Collection[str],
+    *,
+    with_cold: bool = False,
+) -> None:
+    goods, web, sandbox = service
+    if "throughput" in names:
+        with step("measuring throughput"):
+            figures.rows = _compare(stack, goods, sandbox, size, with_cold=with_cold)
+    if "duplicates" in names:
+        with step("measuring purchases beside duplicates"):
+            figures.duplicates = duplicates.measure(goods, web, sandbox, size)
+    if {"latency", "cpu"} & set(names):
+        with step("measuring with workers"), workers.running(stack) as running:
+            if "cpu" in names:
+                figures.cpu = workers.measure_cpu(running, sandbox, size)
+            if "latency" in names:
+                figures.latency = workers.measure_latency(running, web, sandbox, size)
+    if "memory" in names:
+        with step("measuring memory"):
+            figures.memory = memory.measure(stack, goods, size)
+    if "scale" in names:
+        with step(f"measuring beside {size.purchases:,} purchases"):
+            figures.scale = scale.measure(stack, size)
 
 
 def measure_spending(stack: Stack, size: Size) -> Figures:
@@ -163,7 +208,9 @@ def _stores(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size
     )
 
 
-def _compare(stack: Stack, goods: Goods, sandbox: Server, size: Size) -> list[Row]:
+def _compare(
+    stack: Stack, goods: Goods, sandbox: Server, size: Size, *, with_cold: bool
+) -> list[Row]:
     settings = {"DJANGO_SETTINGS_MODULE": "sarvex.dev.bench.naive_settings"}
     with (
         stack.running("web-2x4", "web", replaced=TWO_BY_FOUR) as sarvex,
@@ -176,6 +223,8 @@ def _compare(stack: Stack, goods: Goods, sandbox: Server, size: Size) -> list[Ro
             WARM: (sarvex, goods.warm),
             COLD: (sarvex, goods.cold),
         }
+        if not with_cold:
+            del ways[COLD]
         if find_spec("idemkit"):
             stack.python("-m", "idemkit.cli", "init-pg", stack.database_url)
         else:
@@ -187,7 +236,7 @@ def _compare(stack: Stack, goods: Goods, sandbox: Server, size: Size) -> list[Ro
         for web, requests in ways.values():
             goods.stock(int(MOST_PER_SECOND * size.warm_up))
             pour(web.port, requests(), seconds=size.warm_up)
-        for number in range(size.rounds):
+        for number in range(size.target_rounds):
             for name, (web, requests) in ways.items():
                 goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
                 goods.vacuum()
@@ -208,33 +257,17 @@ def _measured(
         row.cpu[name] += process.cpu() - before[name]
     row.errors += result.errors(replays=row.name in {WARM, COLD})
     row.result.add(result)
+    row.rounds.append(result)
     return result
 
 
 def _burst(web: Server, goods: Goods, sandbox: Server) -> Burst:
     """Send fifty equal requests at once while the provider takes its time."""
-    control = SandboxControl(sandbox.url)
     goods.stock(1)
-    before = control.summary(ACCOUNT).charges
     request = next(goods.fresh())
-    control.settings(default_delay_ms=PROVIDER_MS)
-    try:
+    with provider_delay(sandbox, PROVIDER_MS) as control:
+        before = control.summary(ACCOUNT).charges
         result = pour(web.port, iter([request] * BURST), connections=BURST)
-    finally:
-        control.settings(default_delay_ms=0)
-    charges = control.summary(ACCOUNT).charges - before
+        charges = control.summary(ACCOUNT).charges - before
     say(f"burst of {BURST}: {result.seconds:.3f} s, {charges} charge")
     return Burst(result, charges)
-
-
-def _memory(web: Server, goods: Goods, size: Size) -> list[Memory]:
-    """Look at the memory after some requests, and after many."""
-    looks: list[Memory] = []
-    for count in (size.memory_early, size.memory_late):
-        missing = count - (looks[0].requests if looks else 0)
-        goods.stock(missing // (1 + REPEATS) + 1)
-        pour(web.port, islice(goods.mixed(), missing))
-        time.sleep(1.0)  # what is written later is written
-        looks.append(Memory(count, web.memory()))
-        say(f"memory: {looks[-1].bytes / 2**20:.0f} MiB")
-    return looks

@@ -20,9 +20,11 @@ from orders.webhooks.webhook_endpoints import create_endpoint  # noqa: E402
 
 
 def main(url: str, merchant_ids: list[str]) -> None:
-    """Create each merchant with one endpoint that gets everything."""
+    """Give each merchant, created if it is missing, one endpoint that gets everything."""
     for merchant_id in merchant_ids:
-        Merchant.objects.create(id=merchant_id, name=merchant_id, currency="usd")
+        Merchant.objects.get_or_create(
+            id=merchant_id, defaults={"name": merchant_id, "currency": "usd"}
+        )
         create_endpoint(
             merchant_id=merchant_id,
             url=url,

@@ -9,16 +9,20 @@ from dataclasses import dataclass
 class Size:
     """How long, how often and how many."""
 
-    rounds: int  # each has every row of the comparison once, so that all meet the same conditions
+    rounds: int  # each has every row of a comparison once, so that all meet the same conditions
+    target_rounds: int  # the same for the speed targets, which report the median
     warm_up: float  # seconds before each row
     seconds: float  # of each row in each round
     idle: float  # seconds without a request; beat's rarest tasks but one come every minute
     bursts: int
+    lead_in: float  # seconds of load before latency counts; recovery events are due after 62
+    duplicates: int  # a multiple of 50
+    purchases: int  # in the larger database; the smaller has a tenth
     memory_early: int  # requests before the first look at the memory
     memory_late: int  # and before the second
     away: float  # seconds of each row in each state of Redis in each round
     backlog: int  # events, at least
-    paced: float  # seconds of 200 completes a second
+    paced: float  # seconds of each load at a fixed rate
     reservations: int  # under the older mandate
     products: int  # in the smaller import; the larger has ten times as many
     stuck_orders: int  # waiting for the store that hangs
@@ -29,10 +33,14 @@ class Size:
 
 FULL = Size(
     rounds=3,
+    target_rounds=5,
     warm_up=1.0,
     seconds=6.0,
     idle=60.0,
     bursts=5,
+    lead_in=65.0,
+    duplicates=500,
+    purchases=1_000_000,
     memory_early=5_000,
     memory_late=50_000,
     away=3.0,
@@ -47,10 +55,14 @@ FULL = Size(
 )
 QUICK = Size(
     rounds=1,
+    target_rounds=1,
     warm_up=1.0,
     seconds=3.0,
     idle=10.0,
     bursts=2,
+    lead_in=2.0,
+    duplicates=500,
+    purchases=5_000,
     memory_early=1_000,
     memory_late=5_000,
     away=2.0,
@@ -65,10 +77,14 @@ QUICK = Size(
 )
 TINY = Size(
     rounds=1,
+    target_rounds=1,
     warm_up=0.1,
     seconds=0.3,
     idle=0.5,
     bursts=1,
+    lead_in=0.1,
+    duplicates=50,
+    purchases=100,
     memory_early=20,
     memory_late=60,
     away=0.3,

@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from urllib.parse import urlsplit, urlunsplit
 
@@ -23,6 +23,9 @@ from sarvex.dev.refusals import Refused
 from sarvex.dev.supervisor import MARK, Supervisor
 
 DATABASE = "sarvex_bench"
+EMPTY = f"{DATABASE}_empty"  # migrated, to be copied
+# The comparison's web server: what the published figures of other layers were taken with.
+TWO_BY_FOUR = {"--workers": "2", "--blocking-threads": "4"}
 PATIENCE = 60.0  # seconds for a process to answer
 
 
@@ -32,6 +35,7 @@ class Stack:
 
     home: Path
     environment: dict[str, str]
+    server_url: str  # of a database that is not measured
     database_url: str
     redis_url: str
     processes: dict[str, Process]  # PostgreSQL and Valkey
@@ -66,6 +70,45 @@ class Stack:
         finally:
             supervisor.stop(threading.Event())
 
+    def kept(self, suffix: str) -> Stack:
+        """Return this stack with a migrated database that outlives the run."""
+        name = f"{DATABASE}_{suffix}"
+        other = self._with_database(name)
+        try:
+            self._create(name, template=EMPTY)
+        except psycopg.errors.DuplicateDatabase:
+            other.manage("migrate", "--no-input")
+        return other
+
+    @contextmanager
+    def copy(self, suffix: str) -> Iterator[Stack]:
+        """Use a copy of the database, which must have no connections, until the block ends."""
+        name = f"{DATABASE}_{suffix}"
+        self.clone(name)
+        try:
+            yield self._with_database(name)
+        finally:
+            self._drop(name)
+
+    def clone(self, name: str) -> None:
+        """Replace the database of this name with a copy of this one."""
+        self._drop(name)
+        self._create(name, template=urlsplit(self.database_url).path[1:])
+
+    def _create(self, name: str, *, template: str) -> None:
+        with psycopg.connect(self.server_url, autocommit=True) as connection:
+            # Since PostgreSQL 15, the default writes every page to the WAL too.
+            strategy = "STRATEGY FILE_COPY" if connection.info.server_version >= 150_000 else ""
+            connection.execute(f"CREATE DATABASE {name} TEMPLATE {template} {strategy}")
+
+    def _drop(self, name: str) -> None:
+        with psycopg.connect(self.server_url, autocommit=True) as connection:
+            connection.execute(f"DROP DATABASE IF EXISTS {name} WITH (FORCE)")
+
+    def _with_database(self, name: str) -> Stack:
+        url = _url_of(self.server_url, name)
+        return replace(self, environment=self.environment | {"DATABASE_URL": url}, database_url=url)
+
     def _supervisor(self, name: str, environment: dict[str, str]) -> Supervisor:
         marked = {**environment, MARK: f"{self.home}#{name}"}
         return Supervisor(marked, servers.CHECKOUT, self.home / "logs", threading.Event())
@@ -79,8 +122,12 @@ class Process:
 
     def cpu(self) -> float:
         """CPU seconds that they have used."""
-        # Of each the four: its own, and those of its children that have ended.
-        return sum(sum(process.cpu_times()[:4]) for process in self._family())
+        while True:
+            # Of each the four: its own, and those of its children that have ended.
+            with suppress(psutil.NoSuchProcess):  # a child ended: its parent has its time now
+                return sum(sum(process.cpu_times()[:4]) for process in self._family())
+            if not psutil.pid_exists(self.pid):
+                raise Refused(f"process {self.pid} has ended")
 
     def memory(self) -> int:
         """Bytes that they hold, pages that they share counted for each."""
@@ -120,6 +167,7 @@ def stack(home: Path, *, keep_as: str = "") -> Iterator[Stack]:
     name = f"{DATABASE}_{keep_as}" if keep_as else DATABASE
     for log in (places_of(home).logs).glob("*.log"):
         log.unlink()
+    (home / "sandbox.json").unlink(missing_ok=True)  # the payments of earlier runs
     started = servers.start(home, kept=False)
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ.get('PATH', os.defpath)}"
     try:
@@ -128,13 +176,14 @@ def stack(home: Path, *, keep_as: str = "") -> Iterator[Stack]:
                 connection.execute(f"DROP DATABASE IF EXISTS {name} WITH (FORCE)")
             with suppress(psycopg.errors.DuplicateDatabase):
                 connection.execute(f"CREATE DATABASE {name}")
-        address = urlunsplit(urlsplit(started.database_url)._replace(path=f"/{name}"))
+        address = _url_of(started.database_url, name)
         environment = {
             **os.environ,
             "SARVEX_HOME": str(home),
             "DATABASE_URL": address,
             "REDIS_URL": started.redis_url,
             "SARVEX_INSECURE_HTTP": "1",
+            "STRIPE_API_BASE": "http://127.0.0.1:1",  # until a sandbox runs
             "LOG_LEVEL": "INFO",
             "PATH": path,
         }
@@ -142,11 +191,19 @@ def stack(home: Path, *, keep_as: str = "") -> Iterator[Stack]:
             "PostgreSQL": Process(started.postgres_pid),
             "Valkey": Process(started.valkey_pid),
         }
-        running = Stack(home, environment, address, started.redis_url, processes)
+        running = Stack(
+            home, environment, started.database_url, address, started.redis_url, processes
+        )
         running.manage("migrate", "--no-input")
+        if not keep_as:
+            running.clone(EMPTY)
         yield running
     finally:
         servers.stop(home)
+
+
+def _url_of(server_url: str, database: str) -> str:
+    return urlunsplit(urlsplit(server_url)._replace(path=f"/{database}"))
 
 
 def _answers(port: int, path: str) -> bool:

@@ -5,13 +5,21 @@ from __future__ import annotations
 from itertools import groupby
 from statistics import median
 
-from sarvex.dev.bench import outbox, people, redis_away, spending, store_sync, turns, webhooks
+from sarvex.dev.bench import (
+    outbox,
+    people,
+    redis_away,
+    spending,
+    store_sync,
+    targets,
+    turns,
+    webhooks,
+)
 from sarvex.dev.bench.load import Result
-from sarvex.dev.bench.phases import BURST, IDEMKIT, PROVIDER_MS, Burst, Figures, Memory, Row, Stores
+from sarvex.dev.bench.phases import BURST, IDEMKIT, PROVIDER_MS, Burst, Figures, Row, Stores
 
 INSTALL_IDEMKIT = ".venv/bin/pip install -r requirements/bench.txt"
 PAGE_BUDGET = 0.3  # seconds
-MIB = 2**20
 
 
 def lines(figures: Figures) -> list[str]:
@@ -20,7 +28,6 @@ def lines(figures: Figures) -> list[str]:
         *_comparison(figures.rows),
         *_idle(figures.idle),
         *_bursts(figures.bursts),
-        *_memory(figures.memory),
         *_without_redis(figures.without_redis),
         *(_outbox(figures.deliveries) if figures.deliveries else []),
         *(_webhooks(figures.webhooks) if figures.webhooks else []),
@@ -28,6 +35,7 @@ def lines(figures: Figures) -> list[str]:
         *_protocols(figures.protocols),
         *(_spending(figures.spending) if figures.spending else []),
         *_waits(figures.waits),
+        *_targets(figures),
     ]
 
 
@@ -210,13 +218,12 @@ def _waits(waits: list[people.Wait]) -> list[str]:
     return table
 
 
-def _memory(looks: list[Memory]) -> list[str]:
-    if not looks:
+def _targets(figures: Figures) -> list[str]:
+    """The closing table: each target's median, and whether it is met."""
+    rows = [(row.name, row.measured, row.target, row.verdict) for row in targets.targets(figures)]
+    if not rows:
         return []
-    early, late = looks
-    grown = late.bytes / early.bytes - 1 if early.bytes else 0.0
-    line = (
-        f"web processes' memory: {early.bytes / MIB:.0f} MiB after {early.requests:,} requests,"
-        f" {late.bytes / MIB:.0f} MiB after {late.requests:,} ({grown:+.1%})"
-    )
-    return [line]
+    rows.insert(0, ("median of the rounds", "measured", "target", "result"))
+    widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
+    table = ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
+    return [*targets.notes(figures), "", *table]

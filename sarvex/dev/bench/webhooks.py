@@ -77,7 +77,7 @@ class Webhooks:
 
 def measure(stack: Stack, goods: Goods, size: Size) -> Webhooks:
     """Send a backlog to fifty shops, then events as they come, then the same beside a dead shop."""
-    with _live_shop() as live, _dead_shop() as dead:
+    with live_shop() as live, _dead_shop() as dead:
         stack.environment["SARVEX_WEBHOOK_ALLOW_PRIVATE"] = "1"
         stack.python("-m", "sarvex.dev.bench.shops", live, *SHOPS)
         stack.python("-m", "sarvex.dev.bench.shops", dead, DEAD)
@@ -139,7 +139,7 @@ class _Answer(asyncio.Protocol):
 
 
 @contextmanager
-def _live_shop() -> Iterator[str]:
+def live_shop() -> Iterator[str]:
     """Serve all live shops from a thread of this process, which has nothing else to do."""
     loop = asyncio.new_event_loop()
     server = loop.run_until_complete(loop.create_server(_Answer, "127.0.0.1", 0, backlog=512))

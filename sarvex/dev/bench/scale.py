@@ -1,0 +1,63 @@
+"""New purchases of a merchant that has many, against one that has a tenth as many."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+
+import psycopg
+
+from sarvex.dev.bench.goods import MOST_PER_SECOND, Goods
+from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.page_requests import MERCHANT
+from sarvex.dev.bench.sizes import Size
+from sarvex.dev.bench.stack import TWO_BY_FOUR, Server, Stack
+from sarvex.dev.console import say
+
+
+@dataclass
+class Side:
+    """Each round's purchases beside so many existing ones."""
+
+    purchases: int
+    rounds: list[Result] = field(default_factory=list)
+
+
+def seed(stack: Stack, purchases: int) -> None:
+    """Seed the purchases that a kept database lacks."""
+    with psycopg.connect(stack.database_url) as database:
+        count = "SELECT count(*) FROM orders_checkoutsession WHERE merchant_id = %s"
+        [(seeded,)] = database.execute(count, [MERCHANT]).fetchall()
+    if seeded < purchases:
+        say(f"seeding {purchases - seeded:,} purchases")
+        stack.manage("seed_orders", str(purchases - seeded), "--jobs=2", "--yes")
+    else:
+        say(f"reusing {seeded:,} purchases")
+
+
+def measure(stack: Stack, size: Size) -> tuple[Side, Side]:
+    """Buy in both databases in turn; return the smaller's results, then the larger's.
+
+    The seeded databases are kept for the next run, and only copies of them are written to.
+    """
+    small, large = Side(size.purchases // 10), Side(size.purchases)
+    with ExitStack() as started:
+        turns: list[tuple[Side, Goods, Server]] = []
+        for name, side in (("small", small), ("large", large)):
+            kept = stack.kept(str(side.purchases))
+            seed(kept, side.purchases)
+            copy = started.enter_context(kept.copy(name))
+            goods = Goods(copy, MERCHANT, exists=True)
+            web = started.enter_context(copy.running(f"web-{name}", "web", replaced=TWO_BY_FOUR))
+            web.wait("/readyz")
+            goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
+            pour(web.port, goods.fresh(), seconds=size.warm_up)
+            goods.vacuum()
+            turns.append((side, goods, web))
+        for number in range(size.target_rounds):
+            for side, goods, web in turns[::-1] if number % 2 else turns:
+                goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
+                pour(web.port, goods.fresh(), seconds=size.warm_up)
+                side.rounds.append(result := pour(web.port, goods.fresh(), seconds=size.seconds))
+                say(f"round {number + 1}: {result.per_second():.0f}/s beside {side.purchases:,}")
+    return small, large
