@@ -99,7 +99,7 @@ class TestCompose:
             assert int(SERVICES[name]["stop_grace_period"].removesuffix("s")) > longest
 
     def test_requires_what_the_guide_sets_and_has_no_default_secret(self):
-        script = GUIDE.partition("cat > .env <<EOF\n")[2].partition("\nEOF")[0]
+        script = GUIDE.partition("cat > .env) <<EOF\n")[2].partition("\nEOF")[0]
 
         assert set(REQUIRED_VARIABLE.findall(COMPOSE_TEXT)) == set(DOTENV)
         assert set(re.findall(r"^(\w+)=", script, re.MULTILINE)) == set(DOTENV)
