@@ -6,7 +6,7 @@ A test is a system test if its id starts with an entry of SYSTEM. Every other te
 from __future__ import annotations
 
 SYSTEM = (
-    # These need Chromium, Patroni, PgBouncer, Prometheus, curl, git or a package index.
+    # These need Chromium, Patroni, PgBouncer, Prometheus, Redis, curl, git or a package index.
     "tests/failover/test_short_run.py",
     "tests/journeys/",
     "tests/metrics/",
@@ -15,6 +15,7 @@ SYSTEM = (
     "tests/orders/api/ucp/test_example.py",
     "tests/sarvex/test_database_outages.py",
     "tests/sarvex/test_pooler.py",
+    "tests/sarvex/test_redis_urls.py",
     "tests/upgrades/",
     "tests/wheel/",
     # These start or kill processes of their own.
