@@ -8,13 +8,15 @@ import sys
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.management import execute_from_command_line
-from django.db.utils import OperationalError
+from django.db.migrations.exceptions import MigrationSchemaMissing
+from django.db.utils import OperationalError, ProgrammingError
+from psycopg.errors import InsufficientPrivilege
 
 from sarvex.installation import run_command
 
 
 def execute(argv: list[str]) -> None:
-    """Run the command. Invalid settings or an unreachable database exit 1 with one line."""
+    """Run the command. Invalid settings, no database or a missing privilege exit with one line."""
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
     try:
         # A command has one thread: a pool would only delay a connection error.
@@ -24,6 +26,19 @@ def execute(argv: list[str]) -> None:
         sys.exit(f"settings: {error}")
     except OperationalError as error:
         sys.exit(_database_error_message(error))
+    except (MigrationSchemaMissing, ProgrammingError) as error:
+        if not (denial := _missing_privilege(error)):
+            raise
+        sys.exit(
+            f"the database of DATABASE_URL: {denial.diag.message_primary}: run `migrate` as the"
+            " database's owner, then grant the privileges (docs/security.md#database-roles)"
+        )
+
+
+def _missing_privilege(error: BaseException | None) -> InsufficientPrivilege | None:
+    if error is None or isinstance(error, InsufficientPrivilege):
+        return error
+    return _missing_privilege(error.__cause__ or error.__context__)
 
 
 def _database_error_message(error: Exception) -> str:

@@ -17,7 +17,7 @@ from audit.chain import seal_trail
 from audit.models import MutationAttempt
 from audit.prune import PRUNED
 from audit.retention import store_retention
-from orders.models import Merchant
+from orders.models import Merchant, Order
 from sarvex.celery import app
 from tests.audit.lines import a_written_line, days_ago
 from tests.audit.rules import sql, undone
@@ -138,13 +138,14 @@ class TestTheAppRole:
         assert sql("DELETE FROM added_later") == 1
 
     def test_runs_purchases_scheduled_tasks_and_commands(self, acme, monkeypatch):
-        order_id = acme.bought()
+        order_id = acme.bought(buyer={"email": "ada@example.com", "name": "Ada Lovelace"})
         assert acme.ask(order_id, "refund", {"amount": 1000}).status == 200
         assert member_of(acme, "manager").client.get(f"/orders/{order_id}").status_code == 200
 
         app.loader.import_default_modules()
         for entry in settings.CELERY_BEAT_SCHEDULE.values():
             assert app.tasks[entry["task"]].apply(throw=True).successful(), entry["task"]
+        assert "lovelace" in Order.objects.get(id=order_id).search
 
         monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [Fernet.generate_key().decode()])
         assert "nothing needs a former key" in command("rotate_secrets")
@@ -153,9 +154,11 @@ class TestTheAppRole:
             ["deliver_webhooks", "--once"],
             ["reconcile_provider", acme.id],
             ["rotate_signing_key", acme.id],
+            ["erase_buyer", acme.id, "--email", "ada@example.com", "--yes"],
             ["verify_audit"],
         ):
             command(*arguments)
+        assert "Ada" not in str(acme.order(order_id))
 
         close_all()
         assert after_restore()[1] == ""

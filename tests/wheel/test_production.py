@@ -110,8 +110,12 @@ class TestWithoutExtras:
         host.run("check", "--deploy", "--fail-level=WARNING")
 
     def test_the_production_processes_complete_a_purchase(self, host, roles, stripe_url):
+        host.configure(DATABASE_URL=roles.url(roles.app))
+        assert "as the database's owner" in host.error_of("migrate", "--verbosity=0")
         host.configure(DATABASE_URL=roles.url(roles.owner))
         host.run("migrate")
+        host.configure(DATABASE_URL=roles.url(roles.app))
+        assert "grant the privileges" in host.error_of("verify_audit")
         with psycopg.connect(roles.url(roles.owner)) as owner:
             roles.grant(owner)
         port = free_port()
