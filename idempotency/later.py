@@ -22,6 +22,7 @@ log = structlog.get_logger(__name__)
 # Short enough to be there when somebody looks, long enough to gather a burst into one statement.
 MOMENT = 0.05  # seconds
 BATCH = 500
+RETRY_AFTER = 1.0  # seconds, after a failed write
 # About 20 MB; past this PostgreSQL has been away for long, and the oldest notes are dropped.
 MOST_KEPT = 50_000
 
@@ -95,7 +96,7 @@ class LaterWriter(Generic[Note]):
 
     def _run(self) -> None:
         while True:
-            self._something.wait()
+            self._something.wait(RETRY_AFTER if self._waiting else None)
             time.sleep(self._gather)
             self._something.clear()
             try:

@@ -104,6 +104,15 @@ class TestLaterWriter:
 
         assert paper.notes == expected
 
+    def test_retries_without_waiting_for_another_note(
+        self, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr(later, "RETRY_AFTER", 0.01)
+        paper = Paper(fail_at_first(OperationalError("away")))
+        LaterWriter("paper", paper.write).add(LAST)
+
+        assert paper.complete.wait(PATIENCE)
+
     def test_lets_go_of_what_the_database_refuses_for_ever(self) -> None:
         paper = Paper(fail_at_first(DataError("too long")))
         writer = Quiet("paper", paper.write)
