@@ -27,9 +27,9 @@ class Round:
 
     @property
     def errors(self) -> int:
-        """Count failed purchases, and charges beyond or short of one for each key."""
+        """Count failed purchases, and charges beyond or short of one for each other key."""
         failed = self.alone.errors(replays=False) + self.beside.errors(replays=False)
-        return failed + abs(self.charges - (2 * OTHERS + 1))
+        return failed + abs(self.charges - (2 * OTHERS + 1 - failed))
 
 
 def measure(goods: Goods, web: Server, sandbox: Server, size: Size) -> list[Round]:

@@ -60,9 +60,9 @@ def targets(figures: Figures) -> Iterator[Target]:
 def notes(figures: Figures) -> Iterator[str]:
     """Yield the details that the table has no room for."""
     if figures.duplicates:
-        statuses = sum((each.duplicates.statuses for each in figures.duplicates), Counter[int]())
-        counts = (f"{n} x {status or 'connection lost'}" for status, n in sorted(statuses.items()))
-        yield f"responses to the duplicates of all rounds: {', '.join(counts)}"
+        repeated = _statuses(each.duplicates for each in figures.duplicates)
+        others = _statuses(each.beside for each in figures.duplicates)
+        yield f"responses in all rounds, duplicates: {repeated}; purchases beside them: {others}"
     if figures.cpu:
         shares = (
             f"{name} {median(each.cpu_ms[name] for each in figures.cpu):.2f}"
@@ -124,6 +124,11 @@ def _memory(rounds: list[tuple[Memory, Memory]]) -> Iterator[Target]:
     yield Target(name, f"{mib:.0f} MiB", f"< {MAX_MIB} MiB", mib < MAX_MIB, errors)
     name = f"web memory growth since request {first:,}"
     yield Target(name, f"{growth:+.1%}", f"<= {MAX_GROWTH:.0%}", growth <= MAX_GROWTH, errors)
+
+
+def _statuses(rounds: Iterable[Result]) -> str:
+    counts = sum((result.statuses for result in rounds), Counter[int]())
+    return ", ".join(f"{n} x {status or 'connection lost'}" for status, n in sorted(counts.items()))
 
 
 def _rate(rounds: list[Result]) -> float:
