@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import secrets
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
 from urllib.parse import urlsplit
 
 from sarvex.dev import spawning
@@ -77,6 +80,14 @@ class Nodes:
             "/readyz",
             lambda: all(request(self.port(node), "/readyz").status == 200 for node in NODES),
         )
+        rig.wait_for("schedulers", lambda: all(self._schedule_lock(n).exists() for n in NODES))
+
+    def require_schedulers(self) -> None:
+        """Fail unless both nodes run a scheduler. Each holds a lock for as long as it runs."""
+        for node in NODES:
+            with self._schedule_lock(node).open("rb") as lock, suppress(BlockingIOError):
+                fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                raise Failed(f"the scheduler of node {node} has stopped")
 
     def administer(self, leader: Leader, task: str) -> str:
         """Run a task of `tests.failover.admin` directly on the primary, and return its output."""
@@ -96,6 +107,9 @@ class Nodes:
         if result.returncode:
             raise Failed(f"{task} failed: {result.stderr[-2000:]}")
         return result.stdout.splitlines()[-1]
+
+    def _schedule_lock(self, node: str) -> Path:
+        return self._rig.home / node / "celerybeat-schedule.lock"
 
     def _start_proxies(self, node: str, *, redis_address: str) -> None:
         rig = self._rig

@@ -47,15 +47,16 @@ class Run:
 
     def _start(self, redis_url: str) -> Traffic:
         cluster, nodes, profile = self._cluster, self._nodes, self._profile
-        self._say("starting etcd, three PostgreSQL nodes, Redis and two Sarvex nodes")
+        self._say("starting etcd and three PostgreSQL nodes")
         cluster.start()
         nodes.start_sandbox()
-        for node in NODES:
-            nodes.start(node, profile.processes, redis_url)
         leader = cluster.wait_until_healthy()
         self._say(f"the primary is {leader}; migrating")
         cluster.create_database(leader, profile.schema)
         keys = json.loads(nodes.administer(leader, "prepare"))
+        self._say("starting two Sarvex nodes")
+        for node in NODES:
+            nodes.start(node, profile.processes, redis_url)
         nodes.wait_until_ready()
         return Traffic([nodes.port(node) for node in NODES], keys, buyers=profile.buyers)
 
@@ -101,6 +102,7 @@ class Run:
         orders = traffic.read_orders()
         events = self._wait_for_events(traffic, leader, webhooks, orders=len(orders))
         rig.require_running()
+        self._nodes.require_schedulers()
         return Records(
             purchases=traffic.purchases,
             faults=faults,
