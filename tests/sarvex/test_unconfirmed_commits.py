@@ -6,99 +6,103 @@ PostgreSQL reports one with only a warning, although a failover would lose it.
 from __future__ import annotations
 
 import time
+from contextlib import contextmanager
 from unittest.mock import patch
 
 import psycopg
 import pytest
-from django.db import OperationalError, connection, connections, transaction
+from django.db import OperationalError, connection, transaction
 
-from sarvex.dev import postgres, servers
+from sarvex.dev import postgres
+from tests.own_postgres import connected_to, own_postgres
 from tests.patience import eventually
+from tests.shop import new_key, open_shop
 from tests.threads import Threads
 
-ALIAS = "without_standby"
-WAITING = "SELECT pid FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
-INSERT = "INSERT INTO intents DEFAULT VALUES"
+WAITING = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
 
 
 @pytest.fixture(scope="module")
-def admin(tmp_path_factory):
-    """Run a primary whose standby never connects. Only sessions under ALIAS wait for it."""
-    home = tmp_path_factory.mktemp("primary")
-    server_settings = {"synchronous_standby_names": "absent", "synchronous_commit": "local"}
-    with patch.dict(postgres.SETTINGS, server_settings):
-        url = servers.start(home, kept=False, redis=False).database_url
-    try:
-        with psycopg.connect(url, autocommit=True) as admin:
-            admin.execute("CREATE TABLE intents (id serial)")
-            admin.execute("ALTER ROLE CURRENT_USER SET synchronous_commit = on")
-            info = admin.info
-            database = connection.settings_dict | {
-                "HOST": info.host,
-                "PORT": info.port,
-                "USER": info.user,
-                "PASSWORD": info.password,
-                "NAME": info.dbname,
-            }
-            with patch.dict(connections.settings, {ALIAS: database}):
-                yield admin
-                connections[ALIAS].close_pool()
-                del connections[ALIAS]
-    finally:
-        servers.stop(home)
+def url(alone, tmp_path_factory):
+    """Run a primary whose standby never connects. By default, no session waits for it."""
+    settings = {"synchronous_standby_names": "absent", "synchronous_commit": "local"}
+    with (
+        patch.dict(postgres.SETTINGS, settings),
+        own_postgres(tmp_path_factory.mktemp("primary")) as server,
+    ):
+        yield server.url
 
 
-def execute(statement):
-    with connections[ALIAS].cursor() as cursor:
-        cursor.execute(statement)
+@pytest.fixture(scope="module")
+def admin(url):
+    with psycopg.connect(url, autocommit=True) as admin:
+        admin.execute("CREATE TABLE intents (id serial)")
+        yield admin
+
+
+@contextmanager
+def waiting_for_standby(url):
+    with connected_to(f"{url}?options=-csynchronous_commit%3Don"), Threads(1) as threads:
+        yield threads
+
+
+def interrupt_until_done(admin, result, function):
+    def is_done():
+        admin.execute(f"SELECT {function}(pid) {WAITING}")
+        return result.done()
+
+    eventually(is_done)
 
 
 def autocommit():
-    execute(INSERT)
+    with connection.cursor() as cursor:
+        cursor.execute("INSERT INTO intents DEFAULT VALUES")
 
 
 def commit():
-    with transaction.atomic(using=ALIAS):
-        execute(INSERT)
-
-
-def start(threads, write):
-    def write_and_close():
-        try:
-            write()
-        finally:
-            connections[ALIAS].close()
-
-    return threads.submit(write_and_close)
+    with transaction.atomic():
+        autocommit()
 
 
 @pytest.mark.parametrize("write", [commit, autocommit])
-@pytest.mark.parametrize("interrupt", ["pg_cancel_backend", "pg_terminate_backend"])
-def test_an_interrupted_wait_is_an_error(admin, write, interrupt):
-    with Threads(1) as threads:
-        result = start(threads, write)
-        eventually(lambda: admin.execute(WAITING).fetchall())
+@pytest.mark.parametrize("function", ["pg_cancel_backend", "pg_terminate_backend"])
+def test_an_interrupted_wait_is_an_error(url, admin, write, function):
+    with waiting_for_standby(url) as threads:
+        result = threads.submit(write)
+        interrupt_until_done(admin, result, function)
 
-        admin.execute(f"SELECT {interrupt}(pid) FROM ({WAITING}) AS waiting")  # noqa: S608
-
-        assert isinstance(result.exception(), OperationalError)
+    assert isinstance(result.exception(), OperationalError)
 
 
 @pytest.mark.full_proof
 @pytest.mark.parametrize("write", [commit, autocommit])
-def test_statement_timeout_does_not_end_the_wait(admin, write):
+def test_statement_timeout_does_not_end_the_wait(url, admin, write):
     def write_with_timeout():
-        execute("SET statement_timeout = '1s'")
+        with connection.cursor() as cursor:
+            cursor.execute("SET statement_timeout = '1s'")
         write()
 
     count = "SELECT count(*) FROM intents"
     before = admin.execute(count).fetchone()
-    with Threads(1) as threads:
-        result = start(threads, write_with_timeout)
-        eventually(lambda: admin.execute(WAITING).fetchall())
-
-        time.sleep(1.3)
-
+    with waiting_for_standby(url) as threads:
+        result = threads.submit(write_with_timeout)
+        eventually(lambda: admin.execute(f"SELECT {WAITING}").fetchall())
+        time.sleep(1.5)
         seen = result.done(), admin.execute(count).fetchone()
-        admin.execute(f"SELECT pg_terminate_backend(pid) FROM ({WAITING}) AS waiting")  # noqa: S608
+        interrupt_until_done(admin, result, "pg_terminate_backend")
+
     assert seen == (False, before)
+
+
+def test_an_unconfirmed_purchase_is_not_sent(url, admin, stripe):
+    with connected_to(url):
+        shop = open_shop("acme")
+        checkout = shop.checkout()
+
+    with waiting_for_standby(url) as threads:
+        result = threads.submit(shop.complete, checkout, new_key())
+        interrupt_until_done(admin, result, "pg_cancel_backend")
+
+    assert result.result().status in {202, 503}
+    assert admin.execute("SELECT status FROM orders_operation").fetchall() == [("submitting",)]
+    assert stripe.requests(account=shop.account, method="POST") == []
