@@ -14,6 +14,7 @@ from django.db import OperationalError, connection, transaction
 from django.test import override_settings
 
 from idempotency import arrivals
+from idempotency.guarded import NeedsLocks, write_guarded
 from idempotency.models import OutboxEvent
 from orders.api import authentication
 from orders.handlers.stripe.handler import StripeHandler
@@ -153,7 +154,13 @@ class TestFrozenDatabase:
 
     @pytest.mark.parametrize(
         ("moment", "status", "charges"),
-        [("accept's commit", 503, 0), ("charge", 202, 1), ("settle's commit", 202, 1)],
+        [
+            ("accept's statement", 503, 0),
+            ("accept's commit", 503, 0),
+            ("charge", 202, 1),
+            ("settle's statement", 202, 1),
+            ("settle's commit", 202, 1),
+        ],
     )
     def test_a_purchase_is_never_guessed_and_is_made_once(
         self, server, acme, stripe, monkeypatch, moment, status, charges
@@ -174,6 +181,20 @@ class TestFrozenDatabase:
             freeze_at("charge")
             return outcome
 
+        def freeze_and_write(*arguments, **options):
+            if moment.endswith("commit"):
+                raise NeedsLocks
+            connection.ensure_connection()
+            freeze_at("settle's statement" if charged.is_set() else "accept's statement")
+            write_guarded(*arguments, **options)
+
+        def retry_later():
+            """The abandoned write may commit at any moment after the thaw."""
+            acme.let_time_pass(61)
+            retried = acme.complete(checkout, key).status
+            assert retried in (200, 202, 409)
+            return retried == 200
+
         def freeze_and_commit(session):
             if deadlines._current.get():  # not a background writer
                 freeze_at("settle's commit" if charged.is_set() else "accept's commit")
@@ -182,14 +203,15 @@ class TestFrozenDatabase:
         with only_the_deadline_ends_waits(), monkeypatch.context() as patch:
             patch.setattr(StripeHandler, "charge", charge_and_freeze)
             patch.setattr(connections.Connection, "commit", freeze_and_commit)
+            patch.setattr("orders.payments.accept.write_guarded", freeze_and_write)
+            patch.setattr("orders.payments.settle.write_guarded", freeze_and_write)
             [response] = answered(partial(acme.complete, checkout, key))
         server.thaw()
 
         assert (response.status, stripe.summary(acme.account).charges) == (status, charges)
         if status == 503:
             assert "not known" in problem(response, "service_unavailable")["detail"]
-        acme.let_time_pass(61)
-        assert acme.complete(checkout, key).status == 200
+        eventually(retry_later)
         assert stripe.summary(acme.account).charges == len(acme.orders()) == 1
 
     @direct_only
