@@ -84,8 +84,7 @@ def accept(
     """Lock, decide, write: the intent stands before any money moves. Or say how the key stands.
 
     The operation is `submitting` already when the caller is about to send it, and `accepted` when a
-    worker will. Where the answer to COMMIT was lost, what was committed is read and not guessed: an
-    intent that is found is ours to send, since nobody else knows of it.
+    worker will. Where the answer to COMMIT was lost, what was committed is read and not guessed.
 
     A request with `read_unlocked` is first decided without locks, and committed by one guarded
     statement. If that loses a race, the request is decided again under locks.
@@ -95,7 +94,7 @@ def accept(
     operation_id = new_operation_id()
     read_unlocked: ReadUnlocked[Seen] | None = getattr(request, "read_unlocked", None)
     while True:
-        begun_at = Stopwatch.now()
+        begun_at, operation = Stopwatch.now(), None
         try:
             if read_unlocked is not None:
                 unlocked = read_unlocked(claim, operation_id)
@@ -138,7 +137,7 @@ def accept(
             _raise_unless_lost_race(error)
         except (OperationalError, InterfaceError):
             connection.close()
-            return _read_again(operation_id, begun_at=begun_at)
+            return _read_again(operation_id, planned=operation, begun_at=begun_at)
 
 
 def _take_turn(claim: Claim, operation_id: str, *, mandate_id: str) -> Turn | ClaimedKey:
@@ -165,7 +164,7 @@ def _raise_unless_lost_race(error: IntegrityError) -> None:
         raise error
 
 
-def _read_again(operation_id: str, *, begun_at: Stopwatch) -> Intent:
+def _read_again(operation_id: str, *, planned: Operation | None, begun_at: Stopwatch) -> Intent:
     """Return the intent whose COMMIT was not answered, or say what is known of it.
 
     It may be visible and not replicated yet. Committing a lock on it waits until it is.
@@ -179,5 +178,8 @@ def _read_again(operation_id: str, *, begun_at: Stopwatch) -> Intent:
             "The database connection was lost while saving the request, so it is not known"
             " whether it was accepted. Retry the request with the same Idempotency-Key."
         ) from error
+    if planned is not None and planned.status == Operation.Status.ACCEPTED:
+        # A worker may have begun sending it since, which must not look like our turn to send.
+        operation = planned
     handler = handler_for(operation.handler, operation.merchant)
     return Intent(operation=operation, handler=handler, begun_at=begun_at)

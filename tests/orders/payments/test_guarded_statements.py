@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 import pytest
-from django.db import connection, transaction
+from django.db import OperationalError, connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
@@ -19,7 +19,8 @@ from orders.models import (
     OrphanCharge,
     ProviderCredential,
 )
-from orders.payments import accept, settle
+from orders.payments import accept, settle, submit
+from orders.payments.plans import Intent
 from tests.patience import eventually
 from tests.threads import Threads, at_once
 
@@ -227,3 +228,27 @@ class TestSettle:
 
         assert (response.status, response.json()["status"]) == (202, "submitting")
         assert acme.operations(idempotency_key="buy")[0]["status"] == "submitting"
+
+
+@pytest.mark.parametrize("verb", ["charge", "refund"])
+def test_a_queued_operation_whose_commit_was_not_acknowledged_is_left_to_the_worker(
+    acme, stripe, monkeypatch, verb
+):
+    later = {"Prefer": "respond-async"}
+    if verb == "charge":
+        request = partial(acme.complete, acme.checkout(), "key", headers=later)
+    else:
+        request = partial(acme.ask, acme.bought(), "refund", key="key", headers=later)
+    requests_before = len(stripe.requests(account=acme.account))
+
+    def lose_response_while_a_worker_begins(**fields):
+        monkeypatch.setattr(accept, "Intent", Intent)
+        at_once(partial(submit._begin, Operation.objects.get(id=fields["operation"].id)))
+        raise OperationalError
+
+    # `Intent` is built right after the commit.
+    monkeypatch.setattr(accept, "Intent", lose_response_while_a_worker_begins)
+    response = request()
+
+    assert response.status == 202
+    assert len(stripe.requests(account=acme.account)) == requests_before
