@@ -15,7 +15,10 @@ from threading import Lock
 
 from django.conf import settings
 
+from idempotency.answers import Claim
+from idempotency.in_flight import flight_of
 from orders.errors import ServiceUnavailable
+from orders.payments.keys import RequestInProgress
 
 
 class Places:
@@ -54,13 +57,23 @@ _places_of_events = Places((settings.SARVEX_WEB_THREADS - settings.SARVEX_SLOW_R
 
 
 @contextmanager
-def slow_request(merchant_id: str) -> Iterator[None]:
+def slow_request(merchant_id: str, claim: Claim | None = None) -> Iterator[None]:
     """Hold one place for a merchant's request that may take as long as a provider does.
+
+    Duplicates of a `claim` that is in flight have their own share, so that a retry storm leaves
+    room for the merchant's other purchases.
 
     Raises:
         ServiceUnavailable: there is none for this merchant; nothing was begun.
+        RequestInProgress: there is none for another duplicate.
     """
-    with _places.place_for(merchant_id) as has_place:
+    is_duplicate = claim is not None and flight_of(claim) is not None
+    owner = f"{merchant_id}:duplicates" if is_duplicate else merchant_id
+    with _places.place_for(owner) as has_place:
+        if is_duplicate and not has_place:
+            raise RequestInProgress(
+                "The original request is still in progress. Retry with the same Idempotency-Key."
+            )
         if not has_place:
             raise ServiceUnavailable("Too many requests are waiting for payment providers.")
         yield

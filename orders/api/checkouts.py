@@ -137,7 +137,7 @@ class CompleteCheckout(DirectEndpoint):
         fields = validated(CompleteInput, body)
         payment = payment_of(fields)
         respond_async = prefers_async(request._request)
-        with slow_request(principal.merchant_id):
+        with slow_request(principal.merchant_id, claim):
             answer = complete_checkout(
                 claim=claim,
                 payment=payment,

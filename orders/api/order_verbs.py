@@ -87,7 +87,7 @@ class OrderVerb(DirectEndpoint):
         verb_request = VerbRequest(
             claim=claim, order=order, fields=fields, respond_async=respond_async, now=now
         )
-        with slow_request(self.principal.merchant_id):
+        with slow_request(self.principal.merchant_id, claim):
             answer = self.do(verb_request)
         return reply(answer, key=key, respond_async=respond_async)
 

@@ -148,7 +148,7 @@ class ExecuteMandate(_KeyedEndpoint, DirectEndpoint):
         if cached := keys.cached_answer(claim, now=now):
             return reply(cached, key=key)
         respond_async = prefers_async(request._request)
-        with slow_request(merchant_id):
+        with slow_request(merchant_id, claim):
             response = execute_mandate.execute_mandate(
                 claim=claim,
                 beneficiary_id=fields["beneficiary"],

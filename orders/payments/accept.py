@@ -14,6 +14,7 @@ from idempotency import arrivals
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, State, claim_key, first_record, key_to_answer, take_again
 from idempotency.guarded import NeedsLocks, without_queries, write_guarded
+from idempotency.in_flight import flight_of, new_flight
 from idempotency.rows import remembered, version_of, write
 from orders.base.constraints import violated_rule
 from orders.clock import Stopwatch
@@ -24,7 +25,7 @@ from orders.handlers.registry import handler_for
 from orders.models import Operation
 from orders.models.operations import new_operation_id
 from orders.payments import exclusive_tokens, keys
-from orders.payments.equal_requests import answer_equal_request
+from orders.payments.equal_requests import answer_equal_request, follow
 from orders.payments.merchant_orders import ONE_PAYMENT
 from orders.payments.new_operations import plan_operation
 from orders.payments.orphans import taken_up
@@ -49,24 +50,34 @@ def move_money(
         KeyReused, RequestInProgress: the key stands for something else; its owner is not done.
         What `read` and `decide` raise: nothing was begun, and the key is free.
     """
-    for _ in range(MOST_ROUNDS):
-        try:
-            accepted = accept(request, claim, respond_async=respond_async, now=now)
-        except Refusal as refusal:
-            request.note(claim, refusal)
-            raise
-        if isinstance(accepted, ClaimedKey):
-            answer = answer_equal_request(claim, accepted, patient=not respond_async, now=now)
-        else:
-            operation = accepted.operation
-            if operation.retry_count:
-                again = "taken_up" if operation.reference else "sent_again"
-                arrivals.remember(claim, again, now=now)
-            if operation.status == Operation.Status.ACCEPTED:
-                return under_way(operation)
-            answer = submit(accepted, actor=claim.actor)
-        if answer is not None:
-            return keys.cache_answer(claim, answer, now=now)
+    waited = timedelta(0)
+    if not respond_async and (first := flight_of(claim)):
+        began = Stopwatch.now()
+        if answer := follow(claim, first, now=now):
+            return answer
+        waited = began.ago()
+    with new_flight(claim) as flight:
+        for _ in range(MOST_ROUNDS):
+            try:
+                accepted = accept(request, claim, respond_async=respond_async, now=now)
+            except Refusal as refusal:
+                request.note(claim, refusal)
+                raise
+            if isinstance(accepted, ClaimedKey):
+                answer = answer_equal_request(
+                    claim, accepted, patient=not respond_async, waited=waited, now=now
+                )
+            else:
+                operation = accepted.operation
+                if operation.retry_count:
+                    again = "taken_up" if operation.reference else "sent_again"
+                    arrivals.remember(claim, again, now=now)
+                if operation.status == Operation.Status.ACCEPTED:
+                    return under_way(operation)
+                answer = submit(accepted, actor=claim.actor)
+            if answer is not None:
+                flight.answer = keys.cache_answer(claim, answer, now=now)
+                return flight.answer
     raise keys.RequestInProgress(
         "Concurrent attempts at this request could not be sent to the provider. Retry the request"
         " with the same Idempotency-Key."

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import datetime
+from dataclasses import replace
+from datetime import datetime, timedelta
 
 import structlog
 from django.conf import settings
@@ -10,7 +11,8 @@ from django.db import InterfaceError, OperationalError
 
 from idempotency import arrivals
 from idempotency.answers import Answer, Claim
-from idempotency.claims import ClaimedKey, State
+from idempotency.claims import ClaimedKey, State, read_key
+from idempotency.in_flight import Flight
 from idempotency.waiting import wait_for_owner
 from orders.clock import database_now
 from orders.core.answers import answer_of, under_way
@@ -21,13 +23,33 @@ from orders.payments.repeats import repeated_answer
 
 log = structlog.get_logger(__name__)
 
+# Then a duplicate polls instead: a provider's event may settle a call that hangs.
+MAX_FOLLOW = timedelta(seconds=1)
+
+
+def follow(claim: Claim, first: Flight, *, now: datetime) -> Answer | None:
+    """Return the response of an equal request in this process; None if it has none soon."""
+    first.ended.wait(min(MAX_FOLLOW, settings.SARVEX_DUPLICATE_WAIT).total_seconds())
+    if first.answer is None:
+        return None
+    if first.answer.final:
+        return _of_owner(claim, replace(first.answer, replayed=True), now=now)
+    key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
+    has_ended = key and key.fingerprint == claim.fingerprint and key.state != State.OPEN
+    return _of_owner(claim, key, now=now) if key and has_ended else None
+
 
 def answer_equal_request(
-    claim: Claim, key: ClaimedKey, *, patient: bool = True, now: datetime
+    claim: Claim,
+    key: ClaimedKey,
+    *,
+    patient: bool = True,
+    waited: timedelta = timedelta(0),
+    now: datetime,
 ) -> Answer | None:
     """Answer an equal request from how its key stands; None when the caller is to try again.
 
-    A caller that is not `patient` gets the present state at once.
+    A caller that is not `patient` gets the present state at once. `waited` shortens the wait.
     """
     repeated = repeated_answer(key, actor=claim.actor, now=now)
     if repeated is not None:
@@ -37,7 +59,8 @@ def answer_equal_request(
         return None
     operation = Operation.objects.select_related("record").get(id=key.operation_id)
     try:
-        return _of_operation(claim, key, operation, patient=patient, now=now)
+        patience = settings.SARVEX_DUPLICATE_WAIT - waited if patient else None
+        return _of_operation(claim, key, operation, patience=patience, now=now)
     except (OperationalError, InterfaceError, Operation.DoesNotExist) as error:
         # Something was begun under this key, whatever the database can say of it at this moment:
         # one that has just taken over may lack it.
@@ -46,23 +69,21 @@ def answer_equal_request(
 
 
 def _of_operation(
-    claim: Claim, key: ClaimedKey, operation: Operation, *, patient: bool, now: datetime
+    claim: Claim,
+    key: ClaimedKey,
+    operation: Operation,
+    *,
+    patience: timedelta | None,
+    now: datetime,
 ) -> Answer | None:
     is_for_a_person = operation.error_code == KEY_TAKEN_ELSEWHERE and not operation.is_final
-    if operation.status == Operation.Status.ACCEPTED or is_for_a_person or not patient:
+    if operation.status == Operation.Status.ACCEPTED or is_for_a_person or patience is None:
         arrivals.remember(claim, "in_progress", now=now)
         return answer_of(operation)
     if key.state == State.UNRESOLVED or reconcile.sender_is_gone(operation, now=database_now()):
         return _look_up(claim, key, now=now)
-    owned = wait_for_owner(claim, at_most=settings.SARVEX_DUPLICATE_WAIT)
-    if isinstance(owned, Answer) or (owned is not None and owned.answer is not None):
-        arrivals.remember(claim, "waited", now=now)
-        return owned if isinstance(owned, Answer) else owned.answer
-    if owned is not None:
-        # The owner ended without a final answer; its waiters hear the same and do not pile in.
-        operation = Operation.objects.select_related("record").get(id=owned.operation_id)
-        arrivals.remember(claim, _open_outcome(operation), now=now)
-        return answer_of(operation)
+    if owned := wait_for_owner(claim, at_most=patience):
+        return _of_owner(claim, owned, now=now)
     answer = reconcile.look_up(key.operation_id, actor=claim.actor, now=database_now())
     if answer.final:
         arrivals.remember(claim, "waited", now=now)
@@ -71,6 +92,19 @@ def _of_operation(
     raise keys.RequestInProgress(
         "The original request is still in progress. Retry with the same Idempotency-Key."
     )
+
+
+def _of_owner(claim: Claim, ended: Answer | ClaimedKey, *, now: datetime) -> Answer:
+    """Return the response for a duplicate that has waited until the key's owner ended."""
+    answer = ended if isinstance(ended, Answer) else ended.answer
+    if answer is not None:
+        arrivals.remember(claim, "waited", now=now)
+        return answer
+    assert isinstance(ended, ClaimedKey)
+    # The owner ended without a final answer; its waiters hear the same and do not pile in.
+    operation = Operation.objects.select_related("record").get(id=ended.operation_id)
+    arrivals.remember(claim, _open_outcome(operation), now=now)
+    return answer_of(operation)
 
 
 def _look_up(claim: Claim, key: ClaimedKey, *, now: datetime) -> Answer | None:

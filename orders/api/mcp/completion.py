@@ -87,7 +87,7 @@ def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
         mandate_id = mandate_id or mandate_for(call, checkout)
 
     def complete(attempt: Claim) -> Answer:
-        with slow_request(claim.merchant):
+        with slow_request(claim.merchant, attempt):
             return core.complete_checkout(
                 claim=attempt,
                 payment=payment,

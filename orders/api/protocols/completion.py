@@ -120,7 +120,7 @@ def _used_key(claim: Claim) -> ClaimedKey | None:
 
 def _pay(call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]) -> Answer:
     payment = payment_of(fields)
-    with slow_request(claim.merchant):
+    with slow_request(claim.merchant, claim):
         return complete_checkout(
             claim=claim,
             payment=payment and replace(payment, return_url=call.buyer_url(checkout.id)),

@@ -9,6 +9,7 @@ from django.db import OperationalError, connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
+from idempotency import in_flight
 from idempotency.guarded import NeedsLocks
 from idempotency.models import IdempotencyRecord
 from orders.models import (
@@ -41,6 +42,7 @@ def race(monkeypatch):
 
         def write_guarded(rows, *args, **kwargs):
             monkeypatch.setattr(phase, "write_guarded", real)
+            monkeypatch.setattr(in_flight, "_flights", {})  # the change is another process's
             at_once(partial(change, rows))
             try:
                 real(rows, *args, **kwargs)

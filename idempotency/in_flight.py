@@ -1,0 +1,38 @@
+"""The requests that this process is working on, so that their duplicates can wait without I/O."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from threading import Event
+
+from idempotency.answers import Answer, Claim
+
+
+class Flight:
+    """One request's result. `answer` stays None if the request raises an error."""
+
+    def __init__(self) -> None:
+        self.ended = Event()
+        self.answer: Answer | None = None
+
+
+_flights: dict[tuple[str, str, str], Flight] = {}
+
+
+def flight_of(claim: Claim) -> Flight | None:
+    """Return the flight of an equal request, if this process is working on one."""
+    return _flights.get((claim.merchant, claim.key, claim.fingerprint))
+
+
+@contextmanager
+def new_flight(claim: Claim) -> Iterator[Flight]:
+    """Return a flight that duplicates find until the block ends, unless an earlier one exists."""
+    name, flight = (claim.merchant, claim.key, claim.fingerprint), Flight()
+    is_first = _flights.setdefault(name, flight) is flight
+    try:
+        yield flight
+    finally:
+        if is_first:
+            _flights.pop(name, None)
+        flight.ended.set()

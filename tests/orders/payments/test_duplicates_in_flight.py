@@ -1,0 +1,91 @@
+"""Duplicates of a request that the same process is still working on."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from datetime import timedelta
+
+import pytest
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
+
+from orders.api import capacity
+from orders.payments import accept, equal_requests
+from tests.patience import PATIENCE, eventually
+from tests.threads import Threads
+
+
+@pytest.fixture
+def followers(settings, monkeypatch):
+    """Give the process eight slots and endless patience; return the duplicates that wait."""
+    settings.SARVEX_DUPLICATE_WAIT = timedelta(seconds=PATIENCE)
+    monkeypatch.setattr(equal_requests, "MAX_FOLLOW", settings.SARVEX_DUPLICATE_WAIT)
+    monkeypatch.setattr(capacity, "_places", capacity.Places(8))
+    waiting = []
+
+    def follow(claim, first, *, now):
+        waiting.append(claim)
+        return equal_requests.follow(claim, first, now=now)
+
+    monkeypatch.setattr(accept, "follow", follow)
+    return waiting
+
+
+@contextmanager
+def held_at_provider(shop, stripe, threads, request):
+    gate = f"gate-{shop.id}"
+    shop.provider().gate(gate, when="before", kind="charge", times=1)
+    first = threads.submit(request)
+    assert stripe.waiting_at(gate, at_least=1) == 1
+    try:
+        yield first
+    finally:
+        stripe.open_gate(gate)
+
+
+def test_get_the_first_response_without_a_query(acme, stripe, followers):
+    checkout = acme.checkout()
+
+    def buy():
+        with CaptureQueriesContext(connection) as queries:
+            response = acme.complete(checkout, "buy")
+        return response, [query for query in queries if "idempotencyrecord" in query["sql"]]
+
+    with Threads(2) as threads, held_at_provider(acme, stripe, threads, buy) as first:
+        duplicate = threads.submit(buy)
+        eventually(lambda: followers)
+
+    response, queries = duplicate.result()
+    assert (response.content, response.replayed) == (first.result()[0].content, True)
+    assert queries == []
+
+
+def test_leave_room_for_the_merchants_other_purchases(acme, stripe, followers):
+    checkout = acme.checkout()
+
+    def buy():
+        return acme.complete(checkout, "buy")
+
+    with Threads(5) as threads, held_at_provider(acme, stripe, threads, buy):
+        duplicates = [threads.submit(buy) for _ in range(4)]
+        eventually(lambda: len(followers) == 4)
+
+        assert buy().json()["code"] == "idempotency_request_in_progress"
+        assert acme.complete(acme.checkout(), "other").status == 200
+
+    assert [duplicate.result().status for duplicate in duplicates] == [200] * 4
+    assert acme.provider().summary().charges == 2
+
+
+def test_share_an_unknown_outcome_without_asking_the_provider(acme, stripe, followers):
+    checkout = acme.checkout()
+
+    def buy():
+        return acme.complete(checkout, "buy", "pm_sandbox_drop_after")
+
+    with Threads(2) as threads, held_at_provider(acme, stripe, threads, buy) as first:
+        duplicate = threads.submit(buy)
+        eventually(lambda: followers)
+
+    assert (first.result().status, duplicate.result().status) == (202, 202)
+    assert [request["method"] for request in stripe.requests(account=acme.account)] == ["POST"]
