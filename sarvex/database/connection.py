@@ -22,7 +22,7 @@ from psycopg.abc import PQGen
 from psycopg.errors import Diagnostic, _WaitTimeout, error_from_result
 from psycopg.pq import ExecStatus, TransactionStatus
 
-from sarvex.database.deadlines import limit_wait, note_timeout
+from sarvex.database.deadlines import limit_wait, note_response, note_timeout
 
 Result = TypeVar("Result")
 
@@ -95,6 +95,7 @@ class Connection(psycopg.Connection[Any]):
             self.close()
             note_timeout()
             raise ResponseTimeout(f"no response after {timeout:.1f} seconds") from None
+        note_response()
         if self._sync_warnings:
             self.close()
             raise UnconfirmedCommit("the commit was not confirmed by a synchronous standby")

@@ -25,17 +25,19 @@ class Deadline:
     the operator has raised postpones the deadline by the same amount.
     """
 
-    __slots__ = ("_token", "ends_at", "extendable", "late_wait")
+    __slots__ = ("_token", "ends_at", "extendable", "is_stalled", "late_wait")
 
     def __init__(self, seconds: float, *, extendable: bool = False) -> None:
         self.ends_at = time.monotonic() + seconds * WAITING_SHARE
         self.late_wait = seconds * LATE_WAIT_SHARE
         self.extendable = extendable
+        self.is_stalled = False  # a wait timed out, and nothing has responded in time since
 
     def __enter__(self) -> None:
         if outer := _current.get():
             self.ends_at = min(self.ends_at, outer.ends_at)
             self.late_wait = min(self.late_wait, outer.late_wait)
+            self.is_stalled = outer.is_stalled
         self._token = _current.set(self)
 
     def __exit__(self, *_: object) -> None:
@@ -48,13 +50,20 @@ def limit_wait(seconds: float, *, extension: float = 0.0) -> float:
     if deadline is None:
         return seconds
     left = deadline.ends_at - time.monotonic() + (extension if deadline.extendable else 0.0)
-    return min(seconds, max(left, deadline.late_wait))
+    return min(seconds, max(left, 0.0 if deadline.is_stalled else deadline.late_wait))
 
 
 def note_timeout() -> None:
     """Allow no more waits beyond the current deadline."""
     if deadline := _current.get():
-        deadline.late_wait = 0.0
+        deadline.is_stalled = True
+
+
+def note_response() -> None:
+    """Allow a late wait again if the database has recovered before the deadline."""
+    deadline = _current.get()
+    if deadline and deadline.is_stalled and time.monotonic() < deadline.ends_at:
+        deadline.is_stalled = False
 
 
 class RequestDeadline:

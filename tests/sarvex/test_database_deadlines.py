@@ -61,6 +61,18 @@ class TestDeadline:
 
             assert limit_wait(17) == 5
 
+    @pytest.mark.parametrize(("recovered_at", "late_wait"), [(18, 5), (25, 0)])
+    def test_an_early_timeout_is_forgotten_once_the_database_responds(
+        self, clock, recovered_at, late_wait
+    ):
+        with Deadline(30):
+            note_timeout()
+            clock.now = recovered_at
+            deadlines.note_response()
+            clock.now = 100
+
+            assert limit_wait(17) == late_wait
+
     def test_an_inner_one_cannot_outlast_the_outer_one(self, clock):
         with Deadline(5), Deadline(30):
             assert limit_wait(17) == 4
