@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import re
+from contextlib import suppress
 from datetime import timedelta
 from pathlib import Path
 
@@ -81,4 +83,9 @@ def hosts(name: str, default: str) -> list[str]:
 
 def home_folder(source: environ.Env = env) -> Path:
     """Return SARVEX_HOME, or `.sarvex` in the working folder."""
-    return Path(source.str("SARVEX_HOME", default="") or working_folder() / ".sarvex").absolute()
+    home = Path(source.str("SARVEX_HOME", default="") or working_folder() / ".sarvex")
+    # Releases took `~` for a folder's name, and may have stored data in it.
+    if not os.path.isdir(home):  # noqa: PTH112 Path.is_dir raises in a forbidden folder
+        with suppress(RuntimeError):  # no such user
+            home = home.expanduser()
+    return home.absolute()

@@ -12,7 +12,10 @@ from sarvex.config.env_file import Assignment, parse
 from sarvex.installation import working_folder
 
 _WHOLE_REFERENCE = re.compile(r"\$([A-Za-z_]\w*)|\$\{([A-Za-z_]\w*)\}", re.ASCII)
-_INNER_REFERENCE = re.compile(r"\$\{([A-Za-z_]\w*)\}", re.ASCII)
+_INNER_REFERENCE = re.compile(
+    r"\$\{(?P<braced>[A-Za-z_]\w*)\}|(?<![$\\])\$(?P<bare>[A-Z][A-Z0-9_]+)\b", re.ASCII
+)
+_SECRET_NAME = re.compile("KEY|PASSWORD|SECRET|TOKEN")
 
 
 class Variables(Mapping[str, str]):
@@ -68,6 +71,14 @@ class Variables(Mapping[str, str]):
                 )
             return self._resolve(target, (name, *referrers))
 
+        def expand(reference: re.Match[str]) -> str:
+            target = reference["braced"] or reference["bare"]
+            # `$HOME/sarvex` is a reference even where HOME is unset; `$X7KQ/a` can be a password.
+            is_prefix = reference.start() == 0 and not _SECRET_NAME.search(name)
+            if reference["braced"] or target in os.environ or is_prefix:
+                return follow(target)
+            return reference[0]
+
         assignment = self.assignment_of(name)
         value = assignment.value if assignment else os.environ[name]
         if assignment and assignment.is_literal:
@@ -77,7 +88,7 @@ class Variables(Mapping[str, str]):
             # `$x7Kq` is a password; `$MY_KEY` would be a guessable one.
             if reference[2] or target in os.environ or target.isupper():
                 return follow(target)
-        return _INNER_REFERENCE.sub(lambda inner: follow(inner[1]), value) if assignment else value
+        return _INNER_REFERENCE.sub(expand, value) if assignment else value
 
 
 def _read_file() -> bytes:

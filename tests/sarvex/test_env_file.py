@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import os
+import subprocess
+import sys
+
 import pytest
 from django.core.exceptions import ImproperlyConfigured
+
+from sarvex.dev.servers import CHECKOUT
 
 SECRET = "hunter2"
 
@@ -22,6 +28,9 @@ SECRET = "hunter2"
         (r'SECRET_KEY="a\"b\\c\n"', r'a"b\c\n'),
         (r"SECRET_KEY=a\$b$c", r"a\$b$c"),
         ("SECRET_KEY=$x7Kq", "$x7Kq"),
+        ("SECRET_KEY=$X7KQ/a+b$CD", "$X7KQ/a+b$CD"),
+        ("_=y\nA=y\nab=y\nAB=y\nSECRET_KEY=$_-$A-$ab-$ABc-$$AB", "$_-$A-$ab-$ABc-$$AB"),
+        ("OTHER=y\nSECRET_KEY=$OTHER/x-$OTHER", "y/x-y"),
         ("SECRET_KEY=$$2b$10!", "$$2b$10!"),
         ("OTHER=y\nSECRET_KEY='$OTHER'", "$OTHER"),
         ("OTHER=y\nSECRET_KEY=$OTHER", "y"),
@@ -62,6 +71,41 @@ def test_reads_other_settings_as_meant(load_settings):
     assert settings.SARVEX_URL == "https://a.example"
 
 
+@pytest.mark.parametrize("folder", ["$HOME/data", '"$HOME/data"', "${HOME}/data", "~/data"])
+def test_reads_a_folder_as_a_shell_does(load_settings, tmp_path, monkeypatch, folder):
+    monkeypatch.chdir(tmp_path)
+
+    settings = load_settings(f"SECRET_KEY=x\nSARVEX_HOME={folder}", HOME=str(tmp_path))
+
+    assert tmp_path / "data" == settings.SARVEX_HOME
+
+
+def test_keeps_the_tilde_folder_that_a_release_made(load_settings, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "~/data").mkdir(parents=True)
+
+    settings = load_settings("SECRET_KEY=x\nSARVEX_HOME=~/data", HOME=str(tmp_path))
+
+    assert tmp_path / "~/data" == settings.SARVEX_HOME
+
+
+def test_reads_other_characters_in_an_ascii_locale(tmp_path):
+    (tmp_path / ".env").write_text("SECRET_KEY=clé\n", "utf-8")
+    ascii_locale = {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}
+    script = "import sarvex.settings as s; print(ascii(s.SECRET_KEY))"
+
+    result = subprocess.run(
+        [sys.executable, "-c", script],
+        cwd=CHECKOUT,
+        env={"PATH": os.environ["PATH"], "SARVEX_STARTED_IN": str(tmp_path), **ascii_locale},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+
+    assert (result.stdout.strip(), result.stderr) == (ascii("clé"), "")
+
+
 @pytest.mark.parametrize(
     "line",
     [
@@ -76,6 +120,7 @@ def test_reads_other_settings_as_meant(load_settings):
         f"SECRET_KEY=${SECRET.upper()}",
         f"SECRET_KEY=x${{{SECRET}}}",
         "SECRET_KEY=$SECRET_KEY",
+        f"SARVEX_HOME=$UNSET/{SECRET}",
         f"SECRET_KEY={SECRET}é",
         f"PORT=8000SECRET_KEY={SECRET}",
         f"LOG_LEVEL={SECRET}",
