@@ -6,11 +6,14 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import nullcontext
+from unittest.mock import patch
 
 import psycopg
 import pytest
-from django.core.management import load_command_class
+from django.core.management import CommandError, call_command, load_command_class
 from django.db import connection as django_connection
+from django.db import transaction
 from django.db.migrations.loader import MigrationLoader
 from django.db.models.signals import class_prepared
 
@@ -53,6 +56,35 @@ class TestMigrate:
 
         assert historical.get_model("orders", "Order").__module__ == "__fake__"
         assert len(class_prepared.receivers) <= before
+
+    @pytest.mark.parametrize(
+        ("setup", "options", "is_refused"),
+        [
+            ("SET search_path = shop", [], True),
+            ("SET search_path = shop, public", [], True),
+            ("SET search_path = missing", [], True),
+            ("SET search_path = shop", ["--allow-other-schema"], False),
+            ("SET search_path = missing, public, shop", [], False),
+            ("SET search_path = shop; CREATE TABLE idempotency_idempotencyrecord ()", [], False),
+            ("ALTER SCHEMA public RENAME TO other_shop; SET search_path = shop", [], False),
+        ],
+    )
+    @pytest.mark.usefixtures("alone")
+    def test_does_not_leave_an_installation_in_public_behind(self, setup, options, is_refused):
+        refusal = pytest.raises(CommandError, match="tables are in the schema public")
+        with (
+            transaction.atomic(),
+            django_connection.cursor() as cursor,
+            patch("django.core.management.commands.migrate.Command.handle") as migrate,
+        ):
+            cursor.execute("CREATE SCHEMA shop")
+            for statement in setup.split(";"):
+                cursor.execute(statement)
+            with refusal if is_refused else nullcontext():
+                call_command("migrate", "--plan", *options)
+            transaction.set_rollback(True)
+
+        assert migrate.called != is_refused
 
     def test_lets_everybody_else_go_first(self, behind: str) -> None:
         with (

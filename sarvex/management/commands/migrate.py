@@ -8,7 +8,7 @@ from datetime import timedelta
 from typing import Any
 
 from django.conf import settings
-from django.core.management.base import CommandError
+from django.core.management.base import CommandError, CommandParser
 from django.core.management.commands import migrate
 from django.db import OperationalError, connections
 from django.db.migrations.executor import MigrationExecutor
@@ -25,6 +25,12 @@ from orders.payments import untimed
 # PostgreSQL needs that second to stop an autovacuum that is in the way.
 LOCK_TIMEOUT = "SET lock_timeout = '1200ms'"
 PATIENCE, PAUSE = 120.0, 2.0  # seconds: in all, and between two tries
+SCHEMAS = """
+SELECT current_schema(), array(
+    SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
+    WHERE relname = 'idempotency_idempotencyrecord' AND relkind = 'r'
+)
+"""
 UNTIMED_NOTICE = """
 These operations have an unknown outcome and no provider timestamp. The worker settles those that
 it finds at the provider, and releases the automatic ones once their absence is proven. For any
@@ -38,6 +44,14 @@ class Command(migrate.Command):
     A migration is taken again as a whole, or with `atomic = False` from the statement that failed.
     """
 
+    def add_arguments(self, parser: CommandParser) -> None:
+        super().add_arguments(parser)
+        parser.add_argument(
+            "--allow-other-schema",
+            action="store_true",
+            help="Install into the search path's schema although public has Sarvex's tables.",
+        )
+
     def handle(self, *args: Any, **options: Any) -> None:
         """Migrate, with time-outs that are for migrations instead of requests."""
         if settings.SARVEX_DATABASE_POOLER:
@@ -47,6 +61,8 @@ class Command(migrate.Command):
             )
         self.give_up_at = time.monotonic() + PATIENCE
         connection = connections[options["database"]]
+        if not options["allow_other_schema"]:
+            _check_schema(options["database"])
         with connection.cursor() as cursor:
             cursor.execute(LOCK_TIMEOUT)
             cursor.execute("SET statement_timeout = 0")
@@ -101,6 +117,25 @@ class Command(migrate.Command):
             self.stdout.write("\n  a table is in use: trying again")
             self.stdout.flush()
             time.sleep(PAUSE)
+
+
+def _check_schema(database: str) -> None:
+    """Refuse to create objects outside `public` when the installation is there.
+
+    Releases ignored a `search_path` in DATABASE_URL, so its schema can be empty or missing.
+    """
+    with connections[database].cursor() as cursor:
+        cursor.execute(SCHEMAS)
+        current, installed = cursor.fetchone()
+    if "public" in installed and current not in installed:
+        selected = f"the schema {current}" if current else "no existing schema"
+        raise CommandError(
+            f"Sarvex's tables are in the schema public, but search_path selects {selected}."
+            " Nothing was changed. To upgrade this installation, remove search_path from"
+            " DATABASE_URL (versions up to 0.3.0 ignored it) or from the role's settings. To"
+            " create a second, empty installation, leave public out of search_path and pass"
+            " --allow-other-schema."
+        )
 
 
 @receiver(class_prepared)
