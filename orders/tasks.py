@@ -20,12 +20,15 @@ from orders.reconciliation.store_schedule import reconcile_due_stores
 from orders.reports.attempt_rollups import roll_up_due
 from orders.reports.rollups import roll_up
 from orders.search.index_orders import index_orders
+from orders.search.unindexed import is_index_behind
 
 log = structlog.get_logger(__name__)
 
 ACTOR = "system:reconcile"
 # A worker has other things to do as well; beat comes by every few seconds.
 A_WHILE = timedelta(seconds=10)
+# On the urgent queue, where payments wait behind the task.
+A_MOMENT = timedelta(seconds=1)
 
 
 @shared_task(name="orders.reconcile_operations", ignore_result=True)
@@ -87,6 +90,13 @@ def write_down_anomalies() -> None:
 def index_what_has_no_words() -> None:
     """Write the search terms of new orders and unpaid checkouts."""
     if count := index_orders(at_most=A_WHILE):
+        log.info("orders_indexed", count=count)
+
+
+@shared_task(name="orders.catch_up_index", ignore_result=True)
+def catch_up_index() -> None:
+    """Index from the urgent queue if searches are incomplete, as when the long one is busy."""
+    if is_index_behind(None) and (count := index_orders(at_most=A_MOMENT)):
         log.info("orders_indexed", count=count)
 
 

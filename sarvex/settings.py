@@ -142,6 +142,7 @@ CELERY_BROKER_CONNECTION_TIMEOUT = 2.0
 # worker for each. A worker that is started without `--queues` does both.
 CELERY_TASK_QUEUES = {name: {"exchange": name, "routing_key": name} for name in ("celery", "long")}
 CELERY_TASK_ROUTES = {
+    "orders.catch_up_index": {"queue": "celery"},
     "orders.*": {"queue": "long"},
     "audit.hand_over_digests": {"queue": "long"},
     "audit.verify_trail": {"queue": "long"},
@@ -164,6 +165,7 @@ CELERY_BEAT_SCHEDULE = {
         "schedule": crontab(minute="*/5"),
     },
     "index purchases": {"task": "orders.index_orders", "schedule": 3.0},
+    "catch up the index": {"task": "orders.catch_up_index", "schedule": 10.0},
     "seal the trail": {"task": "audit.seal_trail", "schedule": 60.0},
     "verify the trail": {"task": "audit.verify_trail", "schedule": 60.0},
     "hand the trail's digests over": {"task": "audit.hand_over_digests", "schedule": 60.0},

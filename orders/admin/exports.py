@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from itertools import chain
 from typing import Any
 
 from django.core.exceptions import PermissionDenied
@@ -14,7 +15,7 @@ from django.views.decorators.http import require_POST
 from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
 from orders.models import Merchant, Operation
-from orders.people.exports import send_file
+from orders.people.exports import INCOMPLETE_SEARCH, send_file
 from orders.reports.exports import PLAIN
 from orders.reports.provider_operations import provider_operations
 
@@ -34,19 +35,22 @@ def export_of(admin: Looking, rows: Rows, *, name: str) -> Callable[[HttpRequest
             request
         ):
             raise PermissionDenied("orders.export_lists")
-        form, found = admin.narrowed(request)
+        form = admin.filters(request.GET)
         if not form.is_valid():
             return HttpResponseRedirect(reverse(f"admin:{admin.list_name}"))
+        is_incomplete = form.is_search_incomplete()  # first: the indexer may catch up meanwhile
+        _, found = admin.narrowed(request)
         extra = {"external": _made_at_provider(form.given)} if found.model is Operation else {}
         return send_file(
             request,
-            rows(found, **extra),
+            chain(rows(found, **extra), [[INCOMPLETE_SEARCH]] if is_incomplete else []),
             actor=viewer_of(request).actor,
             name=name,
             label=f"{name}-{timezone.now():%Y%m%d-%H%M%S}",
             merchant_id=_known(form.given.get("merchant", "")),
             filters=form.given,
             spelling=PLAIN,
+            is_search_incomplete=is_incomplete,
         )
 
     return export

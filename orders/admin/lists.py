@@ -44,6 +44,10 @@ class Filters(forms.Form):
         exact = self.cleaned_data
         return rows.filter(**{name: value for name, value in exact.items() if value})
 
+    def is_search_incomplete(self) -> bool:
+        """Whether these filters have a search text whose matches may be missing."""
+        return False
+
     @property
     def given(self) -> dict[str, str]:
         """What was filled in, as it is written in an address."""

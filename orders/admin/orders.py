@@ -19,6 +19,7 @@ from orders.admin.showing import day_before, midnight
 from orders.models import Order
 from orders.people.forms.order_offers import ORDER_STEPS
 from orders.search.order_lists import filtered_orders
+from orders.search.unindexed import is_index_behind
 
 RENAMED_FILTERS = {"payment_status": "payment", "created_after": "since", "text": "q"}
 
@@ -46,6 +47,10 @@ class OrderFilters(Filters):
             created_before=midnight(values["created_before"]),
             text=values["text"],
         )
+
+    def is_search_incomplete(self) -> bool:
+        text, merchant = self.cleaned_data["text"], self.cleaned_data["merchant"]
+        return bool(text) and is_index_behind([merchant] if merchant else None)
 
     def purchase_query(self) -> dict[str, str]:
         """Return the same filters under the names that the list of purchases uses."""

@@ -50,6 +50,11 @@ EARLIEST, LATEST = date(2000, 1, 1), date(2999, 12, 31)
 COMMA = "comma"
 # For how long a file waits for the provider's newest movements; then it says what is missing.
 ASK_FOR = timedelta(seconds=10)
+# The last row of a file of search results, while the index is behind.
+INCOMPLETE_SEARCH = (
+    "Not complete: some purchases are still being indexed, so matches may be missing. Export"
+    " again later."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -238,6 +243,7 @@ def send_file(
     merchant_id: str,
     filters: Mapping[str, str],
     spelling: Spelling,
+    is_search_incomplete: bool = False,
 ) -> StreamingHttpResponse:
     """Note who takes away which rows, and send them; `label` is the file's name before `.csv`."""
     claim = Claim(
@@ -260,6 +266,7 @@ def send_file(
             "Content-Disposition": f'attachment; filename="{label}.csv"',
             "Cache-Control": NO_COPY,
             "X-Content-Type-Options": "nosniff",
+            **({"Search-Incomplete": "true"} if is_search_incomplete else {}),
         },
     )
 

@@ -36,6 +36,7 @@ class TestQueues:
         assert queues == {
             "idempotency.deliver_due": "celery",
             "audit.seal_trail": "celery",
+            "orders.catch_up_index": "celery",
             "audit.hand_over_digests": "long",
             "audit.verify_trail": "long",
             "orders.reconcile_operations": "long",

@@ -15,13 +15,14 @@ from django.utils import timezone
 
 from orders.base.inline import planned_for_a_page
 from orders.models import Order
-from orders.people.exports import send_file
+from orders.people.exports import INCOMPLETE_SEARCH, send_file
 from orders.people.purchases.purchase_filters import PurchaseFilterForm
 from orders.people.viewer import Viewer
 from orders.purchases.purchase_lists import listed_purchase, orders_that_meet, purchase_queries
 from orders.reports.csv_columns import ORDER_COLUMNS, SHORT_ORDER_COLUMNS
 from orders.reports.exports import AT_ONCE, Spelling, portions, purchase_cells
 from orders.search.order_lists import NEWEST_FIRST, shown_with_payment, shown_with_status
+from orders.search.unindexed import is_index_behind
 
 FIRST_RELEASE_FILTERS = {"q", "status", "payment", "since", "until", "least", "most"}
 
@@ -45,20 +46,26 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     if is_short:
         filters = replace(filters, orders=_stored_statuses(form) & form.status_condition())
     has_only_orders = is_short and form.given.keys() <= FIRST_RELEASE_FILTERS
+    # Asked first: the indexer may catch up while the rows are read.
+    is_incomplete = bool(filters.text) and is_index_behind(filters.merchants)
     with planned_for_a_page():
         queries = [orders_that_meet(filters)] if has_only_orders else purchase_queries(filters)
     merchant_id = form.shop.id if form.shop else ""
     spelling = Spelling(zone=form.time_zone)
     today = timezone.now().astimezone(spelling.zone)
+    lines = _lines(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, spelling)
+    if is_incomplete and not is_short:  # programs read the short file, and expect only orders
+        lines = chain(lines, [[INCOMPLETE_SEARCH]])
     return send_file(
         request,
-        _lines(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, spelling),
+        lines,
         actor=viewer.actor,
         name="orders",
         label="-".join(filter(None, ["orders", merchant_id, f"{today:%Y-%m-%d}"])),
         merchant_id=merchant_id,
         filters=form.given,
         spelling=spelling,
+        is_search_incomplete=is_incomplete,
     )
 
 

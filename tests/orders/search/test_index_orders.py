@@ -10,6 +10,7 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.urls import reverse
 
+from orders import tasks
 from orders.models import CheckoutSession, NameWord, Order
 from orders.search import index_orders as indexer
 from orders.search import unindexed
@@ -17,7 +18,7 @@ from orders.search.index_orders import index_orders, write_terms
 from orders.search.search import search
 from orders.search.unindexed import CHECKOUTS, ORDERS
 from tests.databases import database_url_of
-from tests.people import member_of
+from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 
 PATIENCE = timedelta(minutes=5)
@@ -38,10 +39,18 @@ def found(text: str, shop: Shop) -> set[str]:
 
 
 def warnings(shop: Shop) -> list[bool]:
-    """Return whether the search page, the order list and the API say that results may lack."""
+    """Return whether each page, export and API list says that results may be missing."""
     client = member_of(shop, "manager").client
     pages = [reverse(f"pages:{name}", query={"q": "xenia"}) for name in ("search", "purchases")]
+    exports = [
+        client.post("/orders/export?q=xenia"),
+        staff_of("finance").client.post(f"/admin/export/orders/?merchant={shop.id}&text=xenia"),
+    ]
+    short_export, unsearched = client.get("/orders/export?q=xenia"), client.post("/orders/export")
+    assert not any(b"Not complete" in file.getvalue() for file in (short_export, unsearched))
     return [
+        *(b"Not complete" in file.getvalue().splitlines()[-1] for file in exports),
+        *("Search-Incomplete" in file.headers for file in (*exports, short_export)),
         *("Results may be incomplete" in client.get(page, follow=True).text for page in pages),
         "Search-Incomplete" in shop.get("{m}/orders?q=xenia").headers,
     ]
@@ -99,15 +108,26 @@ class TestAPurchase:
         assert (len(result.purchases), result.is_complete) == (1, False)
         assert search("xenia", merchants=[rival.id]).is_complete
         assert len(found("xq@example.com", acme)) == 2
-        assert warnings(acme) == [True] * 3
+        assert warnings(acme) == [True] * 8
 
         assert index_orders(at_most=PATIENCE) == 2
         result = search("xenia", merchants=[acme.id])
         assert (len(result.purchases), result.is_complete) == (2, True)
-        assert warnings(acme) == [False] * 3
+        assert warnings(acme) == [False] * 8
 
 
 class TestTheIndexer:
+    def test_uses_the_urgent_queue_only_when_searches_are_incomplete(
+        self, acme: Shop, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setattr(unindexed, "MAX_MATCHED", 1)
+        monkeypatch.setattr(tasks, "A_MOMENT", PATIENCE)
+
+        for backlog in (1, 0):
+            acme.bought(buyer=XENIA)
+            tasks.catch_up_index()
+            assert ORDERS.newest_first().count() == backlog
+
     def test_needs_three_queries_for_a_batch(self, acme: Shop) -> None:
         acme.bought(buyer=XENIA)
         acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
