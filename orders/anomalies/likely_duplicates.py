@@ -31,6 +31,7 @@ from django.db.models.lookups import Exact, IsNull
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.double_charge_rules import STILL_COMPARED
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
+from orders.base.erased import ERASED, is_known_address
 from orders.base.inline import Inline, sql_of
 from orders.models import (
     CheckoutSession,
@@ -41,6 +42,7 @@ from orders.models import (
     Order,
     OrphanCharge,
 )
+from orders.models.buyers import street_key
 
 MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)
 # Whose dispute is open may have the money back, and was charged all the same.
@@ -285,7 +287,31 @@ def refunded_for_same_order(order: Order) -> list[Order]:
 
 def can_be_compared(order: Order) -> bool:
     """Whether anything identifies the order's buyer."""
-    return bool(order.shipping_address) or any(map(order.buyer.get, ("email", "name", "phone")))
+    has_contact = any(map(order.buyer.get, ("email", "name", "phone")))
+    return has_contact or is_known_address(order.shipping_address)
+
+
+def erased_like(order: Order) -> Order | None:
+    """Return an erased buyer's order of the same goods and price, a day before or after it.
+
+    Only one with a shipping address can be told from an order that never named its buyer.
+    """
+    return (
+        Order.objects.filter(
+            Exact(_identity().name, street_key(_json({"line1": ERASED}))),  # the indexed key
+            Exact(F("amount_total") + 0, order.amount_total),
+            ~Q(checkout=order.checkout_id),
+            merchant=order.merchant_id,
+            currency=order.currency,
+            created_at__gt=order.created_at - DAY,
+            created_at__lt=order.created_at + DAY,
+            line_items__contains=order.line_items,
+            line_items__contained_by=order.line_items,
+            shipping_address__line1=ERASED,
+        )
+        .order_by("created_at")
+        .first()
+    )
 
 
 def buyer_name(order: Order) -> str:

@@ -9,9 +9,10 @@ from datetime import datetime
 from django.db.models import Q
 
 from idempotency.models import OutboxEvent
+from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.base.erased import is_known_address
 from orders.core.events import ORDER_CREATED
 from orders.erasure.purchases import Purchases, locked
-from orders.erasure.redaction import ERASED
 from orders.models import (
     CheckoutSession,
     ExternalMovement,
@@ -87,11 +88,18 @@ def unfinished_orders(purchases: Purchases) -> Iterator[Obstacle]:
     for movement in ExternalMovement.objects.filter(order__in=order_ids):
         if movement.is_undecided:
             yield Obstacle(f"Order {movement.order_id} has an open dispute.", can_force=True)
+    # After the erasure nothing links the pair, so its warning and its finding would disappear.
+    for order_id, twins in unresolved_duplicates(orders).items():
+        others = ", ".join(twin.id for twin in twins)
+        yield Obstacle(
+            f"Order {order_id} may be a duplicate of {others}. Refund one, or mark it as not a"
+            " duplicate.",
+            can_force=True,
+        )
 
 
 def _has_details(order: Order) -> bool:
-    address = order.shipping_address
-    return bool(order.buyer or (address and address.get("line1") != ERASED))
+    return bool(order.buyer) or is_known_address(order.shipping_address)
 
 
 def _unannounced(merchant_id: str, order_ids: list[str]) -> set[str]:

@@ -14,8 +14,7 @@ from urllib.parse import unquote_plus, urlsplit
 import orjson
 
 from orders.base.emails import spellings
-
-ERASED = "[erased]"
+from orders.base.erased import ERASED
 
 # Field names are those of the native API, UCP and ACP.
 ADDRESSES = ("shipping_address", "destination", "destinations")
@@ -115,8 +114,7 @@ class Redactor:
         if name in MESSAGES:
             return self.text(value)
         if name == "reason" and isinstance(value, str):
-            is_providers = document.get("object") == "external_movement"
-            return self.text(value) if is_providers else self.note(value)
+            return self.text(value) if _has_reason_code(document) else self.note(value)
         if self.only_email:
             return self.text(value) if name == "metadata" else self.document(value)
         if name in ADDRESSES:
@@ -133,6 +131,12 @@ class Redactor:
         if not is_same_email(contact.get("email"), self.only_email):
             return contact
         return {} if name == "buyer" else {key: contact[key] for key in contact if key != "email"}
+
+
+def _has_reason_code(document: dict[str, Any]) -> bool:
+    """Whether `reason` is a provider's, or an ACP rejected discount's, and not a person's note."""
+    is_rejected_discount = document.keys() == {"code", "reason", "message"}
+    return is_rejected_discount or document.get("object") == "external_movement"
 
 
 def _address(address: Any) -> Any:

@@ -80,6 +80,8 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
     lines = trail_lines(checkout, orders, keys | {row.idempotency_key for row in operations})
     to_approve = {line.idempotency_key for line in lines if line.mutation_type == REQUEST_REFUND}
     refused = {line.request_id for line in lines if _was_above_limit(line)}
+    is_erased = any(line.mutation_type == "erase_buyer" for line in lines)
+    was_compared = is_erased or any(row.shipping_address or can_be_compared(row) for row in orders)
     entries = [
         _opened(checkout),
         *_requests(
@@ -91,7 +93,7 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
         *_provider_events(checkout, orders, operations),
         *_events_out(orders, operations),
         *_receipts(checkout),
-        *(_intended_repeats(checkout) if any(map(can_be_compared, orders)) else ()),
+        *(_intended_repeats(checkout) if was_compared else ()),
     ]
     return sorted(entries, key=lambda entry: (entry.at, ORDER_AT_ONE_TIME[entry.kind]))
 

@@ -26,6 +26,7 @@ from orders.anomalies.likely_duplicates import (
     buyer_name,
     can_be_compared,
     doubt_about,
+    erased_like,
     intended_repeats_of,
     looking_like,
     paying_for,
@@ -205,7 +206,8 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
     if not (same_number or can_be_compared(order)):
         return BuyerVerdict(
             verdict=CANNOT_TELL,
-            sentence="This order has no customer details to compare with other orders.",
+            sentence="Sarvex cannot tell whether the customer also placed another order: this"
+            " order's customer details are missing or were erased.",
         )
     # An earlier order of the same checkout was released before it could be paid again.
     alike = looking_like(order).exclude(checkout=order.checkout_id)
@@ -225,6 +227,12 @@ def buyer_verdict(order: Order) -> BuyerVerdict:
             f" {pending_message(waiting[0].waiting_for)}."
         )
         return BuyerVerdict(verdict=UNDER_WAY, sentence=sentence, similar=similar)
+    if not similar and (erased := erased_like(order)):
+        sentence = (
+            f"Sarvex cannot tell whether {buyer} also placed {order_names([erased])}: it has the"
+            f" same items for {money} within 24 hours, but its customer details were erased."
+        )
+        return BuyerVerdict(verdict=CANNOT_TELL, sentence=sentence)
     if not similar:
         sentence = f"No other order by {buyer} has the same items for {money} within 24 hours."
         return BuyerVerdict(verdict=ALONE, sentence=sentence)

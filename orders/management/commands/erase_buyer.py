@@ -30,7 +30,7 @@ class Command(BaseCommand):
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("merchant", metavar="MERCHANT")
-        buyer = parser.add_argument_group("buyer", "Give at least one of these.")
+        buyer = parser.add_argument_group("buyer", "Give --email or --customer, or else IDs.")
         buyer.add_argument("--email", help="all purchases with this email address")
         buyer.add_argument(
             "--customer", metavar="ID", help="all purchases with this customer ID at a provider"
@@ -51,7 +51,8 @@ class Command(BaseCommand):
         parser.add_argument(
             "--force",
             action="store_true",
-            help="also erase orders that are unshipped, disputed or not yet in the store",
+            help="also erase orders that are unshipped, disputed, likely duplicates or not yet in"
+            " the store",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
@@ -101,7 +102,7 @@ class Command(BaseCommand):
         if erasure.shared_ids:
             write(
                 "Another buyer's checkouts, which keep their shipping address and notes unless you"
-                f" name them with --checkout: {' '.join(erasure.shared_ids)}"
+                f" name them in a separate run with --checkout: {' '.join(erasure.shared_ids)}"
             )
         if not erasure.counts:
             write("Nothing to erase: no personal data of this buyer was found.")
@@ -119,6 +120,11 @@ def _selection(options: dict[str, Any]) -> Selection:
         raise CommandError("--email needs a whole email address, such as ada@example.com")
     if not (email or customer or options["order"] or options["checkout"]):
         raise CommandError("name the buyer with --email, --customer, --order or --checkout")
+    if (email or customer) and (options["order"] or options["checkout"]):
+        raise CommandError(
+            "--order and --checkout cannot be combined with --email or --customer, which select"
+            " all of a buyer's purchases. Nothing was changed"
+        )
     return Selection(
         merchant_id=options["merchant"],
         email=email,

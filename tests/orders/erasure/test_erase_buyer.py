@@ -5,11 +5,13 @@ from datetime import timedelta
 
 import pytest
 from django.core.management import CommandError
-from django.db import connection
+from django.db import connection, transaction
 from django.db.models.functions import Now
+from django.utils import timezone
 
 from idempotency import redis_backoff
 from idempotency.models import OutboxEvent
+from orders.anomalies.confirm_repeat import remember_repeat
 from orders.mails.automatic import write_due_mail
 from orders.models import (
     CheckoutSession,
@@ -20,6 +22,7 @@ from orders.models import (
     Store,
     StoreOrder,
 )
+from orders.purchases.verdicts import buyer_verdict
 from orders.stores.sender import sync_due
 from orders.webhooks.publish import publish_events
 from tests.audit.rules import refused_by, sql
@@ -27,7 +30,7 @@ from tests.orders.admin.conftest import asked_by
 from tests.orders.api.test_webhooks import created
 from tests.orders.erasure.scans import erase, everything, holding, places
 from tests.orders.stores.test_sync import buy, connect
-from tests.people import staff_of
+from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
 from tests.stores import stop_calling
 
@@ -85,7 +88,7 @@ class TestSelection:
         checkout_id = acme.checkout(buyer=buyer)
         acme.checkout(buyer=buyer, provider_customers={"stripe": "cus_ada"})
 
-        erase(acme.id, "--order", order_id, "--checkout", checkout_id, "--yes")
+        erase(acme.id, "--order", order_id, "--checkout", checkout_id, "--yes", "--force")
         erase(acme.id, "--customer", "cus_ada", "--yes")
 
         named = CheckoutSession.objects.filter(merchant=acme.id).exclude(buyer={})
@@ -109,6 +112,8 @@ class TestSelection:
             ([], "name the buyer"),
             (["--email", "", "--customer", "cus_1"], "whole email address"),
             (["--email", "@example.com"], "whole email address"),
+            (["--email", "a@example.com", "--order", "ord_1"], "cannot be combined"),
+            (["--customer", "cus_1", "--checkout", "cs_1"], "cannot be combined"),
             (["--order", "unknown"], "has no order or checkout unknown"),
         ],
     )
@@ -162,7 +167,7 @@ class TestRunning:
         for handler in shop.handlers:
             shop.catch_up(handler)
 
-        erase(shop.id, "--email", email, "--yes")
+        erase(shop.id, "--email", email, "--yes", "--force")
 
         for handler, order_id in orders.items():
             shop.ask(order_id, "refund", {"amount": 100})
@@ -216,6 +221,31 @@ class TestRefusing:
         assert f"{digital} has an open dispute" in error
         erase(acme.id, "--email", email, "--yes", "--force")
         assert acme.ask(authorised, "capture").json()["order"]["buyer"] == {}
+
+    def test_needs_force_for_a_likely_duplicate_and_then_cannot_tell(self, acme, email):
+        pair = [acme.bought(buyer={"email": email}, shipping_address=ADDRESS) for _ in range(2)]
+        for order_id in pair:
+            assert acme.ask(order_id, "ship").status == 200
+
+        error = refusal(acme, "--order", pair[0], "--yes")
+
+        assert "pass --force" in error
+        assert f"Order {pair[0]} may be a duplicate of {pair[1]}" in error
+        for order_id in pair:
+            erase(acme.id, "--order", order_id, "--yes", "--force")
+            for verdict in map(buyer_verdict, Order.objects.filter(id__in=pair)):
+                assert verdict.verdict == "cannot_tell"
+                assert verdict.sentence.startswith("Sarvex cannot tell")
+
+    def test_erases_an_intended_repeat_and_keeps_the_decision(self, acme, email):
+        pair = [acme.bought(buyer={"email": email}) for _ in range(2)]
+        checkouts = sorted(acme.order(order_id)["checkout_session_id"] for order_id in pair)
+        with transaction.atomic():
+            remember_repeat(acme.id, checkouts, reason="A gift", actor="a", now=timezone.now())
+
+        erase(acme.id, "--email", email, "--yes")
+
+        assert "Marked as not a duplicate" in member_of(acme, "manager").see(f"/orders/{pair[0]}")
 
     def test_waits_for_the_store_and_a_later_sync_restores_nothing(self, acme, woo, email):
         connect(acme, woo)

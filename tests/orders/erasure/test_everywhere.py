@@ -199,7 +199,7 @@ def test_erases_the_buyer_from_every_table_and_nothing_else(
         words, before, money_before = [*WORDS, customer], everything(), money()
         charges, mails_sent = len(stripe.requests(account=acme.account)), len(mails.received)
 
-        output = erase(acme.id, "--email", EMAIL, "--yes")
+        output = erase(acme.id, "--email", EMAIL, "--yes", "--force")  # likely duplicates
 
         after = everything()
         assert places(before, words) >= {

@@ -36,6 +36,16 @@ def test_cuts_a_return_url_that_names_the_buyer(url, expected):
     assert ADA.url(url) == expected
 
 
+def test_keeps_the_reason_code_of_a_rejected_discount():
+    rejected = {"code": "VIP", "reason": "discount_code_expired", "message": "Sorry, Ada Byron"}
+    document = {"discounts": {"rejected": [rejected]}, "reason": "greenhouse_flooded"}
+
+    assert ADA.document(document) == {
+        "discounts": {"rejected": [rejected | {"message": "Sorry, [erased]"}]},
+        "reason": "[erased]",
+    }
+
+
 def test_keeps_reason_codes_and_the_bytes_of_an_impersonal_response():
     body = (
         b'{"reason": "duplicate", "destination": "acct_1", "buyer": {}, "shipping_address": null}'

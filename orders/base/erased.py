@@ -1,0 +1,12 @@
+"""What the erasure of a buyer leaves in place of personal data."""
+
+from __future__ import annotations
+
+from typing import Any
+
+ERASED = "[erased]"
+
+
+def is_known_address(address: dict[str, Any] | None) -> bool:
+    """Whether there is a shipping address, and not just the region that an erasure keeps."""
+    return bool(address and address.get("line1") != ERASED)
