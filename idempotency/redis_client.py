@@ -20,4 +20,5 @@ def redis_client() -> redis.Redis:
         socket_connect_timeout=patience,
         retry=Retry(NoBackoff(), 0),
         protocol=2,
+        max_connections=2**31,  # the default of 100 is below a web process's threads
     )

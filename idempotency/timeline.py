@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import time
+from threading import Lock
 
 import structlog
 from django.db import DatabaseError, connection
+
+from idempotency.refresh_lock import refreshing
 
 log = structlog.get_logger(__name__)
 
@@ -16,6 +19,7 @@ SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) WHERE NOT pg_is_in_re
 """
 
 _cached: tuple[str, float] = ("", 0.0)  # the timeline, and until when it need not be asked for
+_lock = Lock()
 
 
 def timeline() -> str:
@@ -24,19 +28,22 @@ def timeline() -> str:
     What was committed on another one may be lost. The database is asked every few seconds.
     """
     global _cached
-    name, known_until = _cached
-    asked_at = time.monotonic()
-    if asked_at >= known_until:
-        try:
-            with connection.cursor() as cursor:
-                cursor.execute(_TIMELINE)
-                row = cursor.fetchone()
-        except DatabaseError as error:
-            log.warning("timeline_unknown", error=type(error).__name__)
-            row = None
-        name = row[0] if row else ""
-        _cached = (name, asked_at + KNOWN_FOR)
-    return name
+    if time.monotonic() >= _cached[1]:
+        with refreshing(_lock):
+            if (asked_at := time.monotonic()) >= _cached[1]:
+                _cached = (_read(), asked_at + KNOWN_FOR)
+    return _cached[0]
+
+
+def _read() -> str:
+    try:
+        with connection.cursor() as cursor:
+            cursor.execute(_TIMELINE)
+            row = cursor.fetchone()
+    except DatabaseError as error:
+        log.warning("timeline_unknown", error=type(error).__name__)
+        return ""
+    return row[0] if row else ""
 
 
 def known_before() -> str:

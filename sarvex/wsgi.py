@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import os
+import sys
 from collections.abc import Iterable
 from typing import Any
 from wsgiref.types import StartResponse
@@ -43,3 +44,7 @@ def application(environ: dict[str, Any], start_response: StartResponse) -> Itera
 # garbage collection takes about a tenth of a page's time.
 gc.freeze()
 gc.set_threshold(20_000)
+
+# Every thread that waits for the interpreter lock wakes once per interval. With the default of
+# 5 ms, a burst of a few hundred requests spends a third of its CPU on that.
+sys.setswitchinterval(0.025)

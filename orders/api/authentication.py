@@ -6,6 +6,7 @@ import time
 from collections import OrderedDict
 from collections.abc import Sequence
 from datetime import timedelta
+from threading import Lock
 from typing import NamedTuple
 
 from django.http import HttpRequest
@@ -15,6 +16,7 @@ from rest_framework.authentication import BaseAuthentication
 from rest_framework.request import Request
 
 from idempotency.later import LaterWriter
+from idempotency.refresh_lock import refreshing
 from orders.api import rate_limits
 from orders.api.signatures.errors import UnknownKey
 from orders.api.signatures.verify import verify_request
@@ -36,6 +38,7 @@ class _Client(NamedTuple):
     principal: Principal
     public_keys: dict[str, PublicKey]
     fresh_until: float  # on the monotonic clock
+    lock: Lock
 
 
 _remembered: OrderedDict[str, _Client] = OrderedDict()
@@ -83,7 +86,12 @@ def forget() -> None:
 def _authenticate(request: HttpRequest, api_key: str, signed_headers: Sequence[str]) -> Principal:
     digest = hash_api_key(api_key or _bearer_token(request))
     client = _remembered.get(digest)
-    if client is not None and time.monotonic() < client.fresh_until:
+    if client is not None and time.monotonic() >= client.fresh_until:
+        with refreshing(client.lock):
+            client = _remembered.get(digest)
+            if client is None or time.monotonic() >= client.fresh_until:
+                client = _look_up(digest)
+    if client is not None:
         try:
             return _verified(request, client, signed_headers)
         except UnknownKey:
@@ -130,7 +138,7 @@ def _look_up(digest: str) -> _Client:
     )
     rows = public_keys_of(key).filter(revoked_at=None) if key.requires_signature else ()
     public_keys = {row.key_id: from_jwk(row.jwk) for row in rows}
-    client = _remembered[digest] = _Client(principal, public_keys, fresh_until)
+    client = _remembered[digest] = _Client(principal, public_keys, fresh_until, Lock())
     while len(_remembered) > MOST_REMEMBERED:
         _remembered.popitem(last=False)
     return client

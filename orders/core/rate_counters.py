@@ -22,6 +22,7 @@ from prometheus_client import Counter
 
 from idempotency import redis_backoff
 from idempotency.redis_client import redis_client
+from idempotency.refresh_lock import refreshing
 
 log = structlog.get_logger(__name__)
 
@@ -50,12 +51,21 @@ class Limit(NamedTuple):
 class _Subject:
     """What this process knows about one counter. Times are Unix times, as in `limits`."""
 
-    __slots__ = ("allowance", "blocked_until", "limit", "trusted_until")
+    __slots__ = ("allowance", "blocked_until", "limit", "lock", "trusted_until")
 
     def __init__(self, limit: Limit) -> None:
         self.limit = limit
+        self.lock = Lock()
         self.allowance = 0
         self.blocked_until = self.trusted_until = 0.0
+
+    def take(self) -> bool:
+        has_allowance = self.allowance > 0
+        self.allowance -= has_allowance
+        return has_allowance
+
+    def is_stale(self) -> bool:
+        return not self.wait() and not 0 < self.trusted_until - time.time() <= FRESH_FOR
 
     def wait(self) -> float:
         left = self.blocked_until - time.time()
@@ -74,8 +84,15 @@ class RateCounter:
         """Count an event if the limit allows it. Return 0, or else the seconds until it does."""
         with self._lock:
             known = self._known(subject, limit)
-            if known.allowance:
-                known.allowance -= 1
+            if known.take():
+                return 0.0
+        with refreshing(known.lock):
+            return self._take_batch(subject, known)
+
+    def _take_batch(self, subject: str, known: _Subject) -> float:
+        limit = known.limit
+        with self._lock:
+            if known.take():
                 return 0.0
         if wait := known.wait():
             return wait
@@ -97,8 +114,10 @@ class RateCounter:
         """Return the seconds until the limit allows another event, without counting one."""
         with self._lock:
             known = self._known(subject, limit)
-        if not known.wait() and not 0 < known.trusted_until - time.time() <= FRESH_FOR:
-            self._read(subject, known)
+        if known.is_stale():
+            with refreshing(known.lock):
+                if known.is_stale():
+                    self._read(subject, known)
         return known.wait()
 
     def forget(self) -> None:

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 
 import structlog
 from django.conf import settings
-from django.db import InterfaceError, OperationalError
+from django.db import InterfaceError, OperationalError, connection
 
 from idempotency import arrivals
 from idempotency.answers import Answer, Claim
@@ -29,6 +29,7 @@ MAX_FOLLOW = timedelta(seconds=1)
 
 def follow(claim: Claim, first: Flight, *, now: datetime) -> Answer | None:
     """Return the response of an equal request in this process; None if it has none soon."""
+    connection.close()  # a waiter must hold nothing that its original needs
     first.ended.wait(min(MAX_FOLLOW, settings.SARVEX_DUPLICATE_WAIT).total_seconds())
     if first.answer is None:
         return None

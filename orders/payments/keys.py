@@ -14,6 +14,7 @@ from audit.record import record
 from idempotency import arrivals, replay_cache
 from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, answered, claim_key, key_to_answer
+from idempotency.in_flight import flight_of
 from idempotency.models import IdempotencyRecord
 from idempotency.rows import Rows, write
 from orders.core import audit_lines, locks
@@ -39,6 +40,8 @@ class RequestInProgress(Refusal):
 
 def cached_answer(claim: Claim, *, now: datetime) -> Answer | None:
     """Return the replay that the cache has for an equal request, noting that it arrived."""
+    if flight_of(claim) is not None:
+        return None  # the request that is running has missed the cache, and will share its response
     answer = replay_cache.find(
         merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint, now=now
     )

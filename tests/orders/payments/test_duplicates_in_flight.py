@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from datetime import timedelta
 
 import pytest
-from django.db import connection
+from django.db import connection, connections
 from django.test.utils import CaptureQueriesContext
 
 from orders.api import capacity
@@ -24,7 +24,8 @@ def followers(settings, monkeypatch):
     waiting = []
 
     def follow(claim, first, *, now):
-        waiting.append(claim)
+        connection.ensure_connection()  # as after looking up the API key
+        waiting.append(connections["default"])
         return equal_requests.follow(claim, first, now=now)
 
     monkeypatch.setattr(accept, "follow", follow)
@@ -43,7 +44,7 @@ def held_at_provider(shop, stripe, threads, request):
         stripe.open_gate(gate)
 
 
-def test_get_the_first_response_without_a_query(acme, stripe, followers):
+def test_get_the_first_response_without_a_query_or_connection(acme, stripe, followers):
     checkout = acme.checkout()
 
     def buy():
@@ -53,7 +54,7 @@ def test_get_the_first_response_without_a_query(acme, stripe, followers):
 
     with Threads(2) as threads, held_at_provider(acme, stripe, threads, buy) as first:
         duplicate = threads.submit(buy)
-        eventually(lambda: followers)
+        eventually(lambda: followers and followers[0].connection is None)
 
     response, queries = duplicate.result()
     assert (response.content, response.replayed) == (first.result()[0].content, True)
