@@ -12,23 +12,28 @@ from idempotency.answers import Answer, Claim
 class Flight:
     """One request's result. `answer` stays None if the request raises an error."""
 
-    def __init__(self) -> None:
+    def __init__(self, key: str) -> None:
+        self.key = key
         self.ended = Event()
         self.answer: Answer | None = None
 
 
-_flights: dict[tuple[str, str, str], Flight] = {}
+_flights: dict[tuple[str, str], Flight] = {}
 
 
 def flight_of(claim: Claim) -> Flight | None:
-    """Return the flight of an equal request, if this process is working on one."""
-    return _flights.get((claim.merchant, claim.key, claim.fingerprint))
+    """Return the flight of an equal request, if this process is working on one.
+
+    A claim without a key matches an equal request under any key, as its retry would.
+    """
+    flight = _flights.get((claim.merchant, claim.fingerprint))
+    return flight if flight is not None and claim.key in ("", flight.key) else None
 
 
 @contextmanager
 def new_flight(claim: Claim) -> Iterator[Flight]:
     """Return a flight that duplicates find until the block ends, unless an earlier one exists."""
-    name, flight = (claim.merchant, claim.key, claim.fingerprint), Flight()
+    name, flight = (claim.merchant, claim.fingerprint), Flight(claim.key)
     is_first = _flights.setdefault(name, flight) is flight
     try:
         yield flight

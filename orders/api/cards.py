@@ -94,7 +94,7 @@ class Cards(CardEndpoint):
         body, action = self.body, "create_card"
         fields = validated(CardInput, body)
         claim = self.claim(action, body)
-        with slow_request(merchant_id):
+        with slow_request(merchant_id, claim):
             response = create_card(
                 claim=claim,
                 mandate_id=fields["mandate"],
@@ -174,7 +174,7 @@ class UnfreezeCard(CardEndpoint):
         confirmation = confirmation_from(
             request._request, action=action, subject=card_id, body=body
         )
-        with slow_request(merchant_id):
+        with slow_request(merchant_id, claim):
             response = unfreeze_card(
                 claim=claim, card_id=card_id, confirmation=confirmation, now=timezone.now()
             )

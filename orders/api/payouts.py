@@ -83,7 +83,7 @@ class Beneficiaries(_KeyedEndpoint):
         details = beneficiary_details(body)
         return_url = "" if details.destination else _return_url(request, body)
         claim = self.claim(key, route, body)
-        with slow_request(merchant_id):
+        with slow_request(merchant_id, claim):
             response = create_beneficiary.create_beneficiary(
                 claim=claim,
                 details=details,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import datetime, timedelta
+from http import HTTPStatus
 
 import structlog
 from django.conf import settings
@@ -35,9 +36,13 @@ def follow(claim: Claim, first: Flight, *, now: datetime) -> Answer | None:
         return None
     if first.answer.final:
         return _of_owner(claim, replace(first.answer, replayed=True), now=now)
-    key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
-    has_ended = key and key.fingerprint == claim.fingerprint and key.state != State.OPEN
-    return _of_owner(claim, key, now=now) if key and has_ended else None
+    try:
+        key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
+        has_ended = key and key.fingerprint == claim.fingerprint and key.state != State.OPEN
+        return _of_owner(claim, key, now=now) if key and has_ended else None
+    except (OperationalError, InterfaceError, Operation.DoesNotExist):
+        # "In progress" stays true without the database. "Not sent" may not: another could retry.
+        return first.answer if first.answer.status == HTTPStatus.ACCEPTED else None
 
 
 def answer_equal_request(

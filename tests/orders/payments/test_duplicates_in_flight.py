@@ -6,12 +6,13 @@ from contextlib import contextmanager
 from datetime import timedelta
 
 import pytest
-from django.db import connection, connections
+from django.db import OperationalError, connection, connections
 from django.test.utils import CaptureQueriesContext
 
 from orders.api import capacity
-from orders.payments import accept, equal_requests
+from orders.payments import accept, equal_requests, submit
 from tests.patience import PATIENCE, eventually
+from tests.shop import open_shop
 from tests.threads import Threads
 
 
@@ -61,11 +62,13 @@ def test_get_the_first_response_without_a_query_or_connection(acme, stripe, foll
     assert queries == []
 
 
-def test_leave_room_for_the_merchants_other_purchases(acme, stripe, followers):
+@pytest.mark.parametrize("key", ["buy", None])
+def test_leave_room_for_the_merchants_other_purchases(stripe, followers, key):
+    acme = open_shop("keyless", idempotency="optional")
     checkout = acme.checkout()
 
     def buy():
-        return acme.complete(checkout, "buy")
+        return acme.complete(checkout, key)
 
     with Threads(5) as threads, held_at_provider(acme, stripe, threads, buy):
         duplicates = [threads.submit(buy) for _ in range(4)]
@@ -90,3 +93,21 @@ def test_share_an_unknown_outcome_without_asking_the_provider(acme, stripe, foll
 
     assert (first.result().status, duplicate.result().status) == (202, 202)
     assert [request["method"] for request in stripe.requests(account=acme.account)] == ["POST"]
+
+
+def test_share_a_202_while_the_database_is_down(acme, stripe, followers, monkeypatch):
+    checkout = acme.checkout()
+
+    def buy():
+        return acme.complete(checkout, "buy")
+
+    def fail(*_, **__):
+        raise OperationalError
+
+    monkeypatch.setattr(submit, "settle", fail)
+    monkeypatch.setattr(equal_requests, "read_key", fail)
+    with Threads(2) as threads, held_at_provider(acme, stripe, threads, buy) as first:
+        duplicate = threads.submit(buy)
+        eventually(lambda: followers)
+
+    assert (duplicate.result().status, duplicate.result().content) == (202, first.result().content)
