@@ -28,6 +28,7 @@ from django.db.models.fields.json import KT, KeyTransform
 from django.db.models.functions import Coalesce, Lag, NullIf
 from django.db.models.lookups import Exact, IsNull
 
+from audit.models import MutationAttempt
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.double_charge_rules import STILL_COMPARED
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
@@ -42,7 +43,7 @@ from orders.models import (
     Order,
     OrphanCharge,
 )
-from orders.models.buyers import street_key
+from orders.models.buyers import BuyerEmail
 
 MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)
 # Whose dispute is open may have the money back, and was charged all the same.
@@ -294,11 +295,13 @@ def can_be_compared(order: Order) -> bool:
 def erased_like(order: Order) -> Order | None:
     """Return an erased buyer's order of the same goods and price, a day before or after it.
 
-    Only one with a shipping address can be told from an order that never named its buyer.
+    Without a shipping address, only the audit log tells it from one that never named its buyer.
     """
+    erasures = MutationAttempt.objects.filter(order_id=OuterRef("id"), mutation_type="erase_buyer")
     return (
         Order.objects.filter(
-            Exact(_identity().name, street_key(_json({"line1": ERASED}))),  # the indexed key
+            IsNull(BuyerEmail("buyer"), True),  # the indexed key
+            Q(shipping_address__line1=ERASED) | Exists(erasures.exclude(order_id=Inline(""))),
             Exact(F("amount_total") + 0, order.amount_total),
             ~Q(checkout=order.checkout_id),
             merchant=order.merchant_id,
@@ -307,7 +310,6 @@ def erased_like(order: Order) -> Order | None:
             created_at__lt=order.created_at + DAY,
             line_items__contains=order.line_items,
             line_items__contained_by=order.line_items,
-            shipping_address__line1=ERASED,
         )
         .order_by("created_at")
         .first()

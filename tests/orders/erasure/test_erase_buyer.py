@@ -222,8 +222,9 @@ class TestRefusing:
         erase(acme.id, "--email", email, "--yes", "--force")
         assert acme.ask(authorised, "capture").json()["order"]["buyer"] == {}
 
-    def test_needs_force_for_a_likely_duplicate_and_then_cannot_tell(self, acme, email):
-        pair = [acme.bought(buyer={"email": email}, shipping_address=ADDRESS) for _ in range(2)]
+    @pytest.mark.parametrize("shipping", [{"shipping_address": ADDRESS}, {}])
+    def test_needs_force_for_a_likely_duplicate_and_then_cannot_tell(self, acme, email, shipping):
+        pair = [acme.bought(buyer={"email": email}, **shipping) for _ in range(2)]
         for order_id in pair:
             assert acme.ask(order_id, "ship").status == 200
 
