@@ -65,6 +65,14 @@ def charged_once(records: Records) -> Iterator[str]:
     yield from (f"purchase {amount}: {n} charges" for amount, n in charges.items() if n > 1)
 
 
+def sent_once(records: Records) -> Iterator[str]:
+    """The provider absorbs a resend under the same key, so count requests, not charges."""
+    sent = Counter(int(request["params"]["amount"]) for request in records.charge_requests)
+    for purchase in records.purchases:
+        if sent[purchase.amount] != 1:
+            yield f"purchase {purchase.amount}: {sent[purchase.amount]} requests to the provider"
+
+
 def charges_match_orders(records: Records) -> Iterator[str]:
     charged = Counter((charge["payment_intent"], charge["amount"]) for charge in records.charges)
     ordered = Counter(
@@ -115,6 +123,7 @@ CHECKS = {
     "every purchase succeeded, without a 500": purchases_ended,
     "no acknowledged order was lost or changed": orders_survived,
     "no purchase was charged twice": charged_once,
+    "every charge was sent once": sent_once,
     "every charge has one order": charges_match_orders,
     "events have no gap and kept their numbers": events_are_complete,
     "every event arrived as a webhook": webhooks_match_events,

@@ -56,6 +56,8 @@ class Faults:
         fault = self._fail_over(checks.FREEZE, leader, struck_at)
         with self._during_purchases():
             signal_all(frozen, signal.SIGCONT)
+            thawed_at = time.monotonic()
+        fault.outage = max(fault.outage, self._time_to_purchase(NODES, since=thawed_at))
         return fault
 
     def cut_off_node(self) -> Fault:

@@ -22,6 +22,7 @@ class Purchase:
     retries: int = 0
     checkout_id: str = ""
     token: str = ""
+    is_async: bool = False
     response: bytes | None = None  # the body of the 200
     replay: bytes | None = None  # the body for the same key after all faults
     error: str = ""
@@ -49,6 +50,7 @@ class Records:
     purchases: list[Purchase]
     faults: list[Fault]
     charges: list[Document]  # from the simulator's journal
+    charge_requests: list[Document]  # as the simulator received them, replayed ones included
     orders: list[Document]  # from the API, after all faults
     polled_events: list[Document]  # from the API, following the cursor throughout
     final_events: list[Document]  # from the API, read again after all faults

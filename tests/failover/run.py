@@ -107,6 +107,7 @@ class Run:
             purchases=traffic.purchases,
             faults=faults,
             charges=read_charges(self._nodes.journal),
+            charge_requests=SandboxControl(self._nodes.sandbox_url).requests(kind="charge"),
             orders=orders,
             polled_events=list(traffic.polled_events),
             final_events=events,

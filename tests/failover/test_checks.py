@@ -46,6 +46,7 @@ def clean_records():
             Fault(name, 1, 45.0, True, Leader("db1", 1), Leader("db2", 2)) for name in checks.FAULTS
         ],
         charges=[{"amount": n, "payment_intent": f"pi_{n}"} for n in amounts],
+        charge_requests=[{"params": {"amount": str(n)}} for n in amounts],
         orders=orders,
         polled_events=events(),
         final_events=events(),
@@ -83,6 +84,10 @@ DAMAGE = {
         "another replay": lambda r: change(r.purchases[0], replay=b"{}"),
     },
     checks.charged_once: {"a second charge": lambda r: r.charges.append(SECOND_CHARGE)},
+    checks.sent_once: {
+        "a resend": lambda r: r.charge_requests.append(r.charge_requests[0]),
+        "no record of a request": lambda r: r.charge_requests.clear(),
+    },
     checks.charges_match_orders: {
         "a charge without an order": lambda r: r.orders.pop(),
         "an order without a charge": lambda r: r.charges.pop(),

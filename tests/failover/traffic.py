@@ -20,6 +20,7 @@ from tests.failover.rig import HOST, TIMEOUT
 CLIENT_TIMEOUT = 10.0  # seconds; then the client retries on the other node
 RETRY_PAUSE = 0.5
 CARD = "pm_card_visa"
+ASYNC_EVERY = 10  # a worker sends these purchases
 
 
 class Traffic:
@@ -45,7 +46,9 @@ class Traffic:
         """Have the buyers make more purchases, starting on alternate nodes."""
 
         def buy(ports: list[int]) -> None:
-            self._buy(self._new_purchase(CARD), ports)
+            purchase = self._new_purchase(CARD)
+            purchase.is_async = purchase.amount % ASYNC_EVERY == 0
+            self._buy(purchase, ports)
             self._stopped.wait(pause)
 
         self.queued += purchases
@@ -123,6 +126,8 @@ class Traffic:
         path = f"/checkout/{purchase.checkout_id}/complete"
         body = {"payment": {"handler": "stripe", "token": purchase.token}}
         headers = self._headers("agent", f"purchase-{purchase.amount}")
+        if purchase.is_async:
+            headers["Prefer"] = "respond-async"
         return self._until_final(ports, path, body, headers, purchase)
 
     def _merchant_call(self, path: str, body: object = None, *, key: str = "") -> Response:
