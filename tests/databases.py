@@ -82,12 +82,12 @@ def own_database(name: str) -> Iterator[str]:
     """Let this process work in a new migrated database until the block ends; yield its URL."""
     copy_database(name)
     before = django_connection.settings_dict["NAME"]
-    _forget_names()
+    _forget_database()
     _connect_to(name)
     try:
         yield database_url_of(name)
     finally:
-        _forget_names()
+        _forget_database()
         _connect_to(str(before))
         drop_database(name)
 
@@ -140,18 +140,19 @@ def take_over() -> None:
                 " LANGUAGE sql AS {}"
             ).format(f"SELECT '{history}'")
         )
-        path = sql.SQL("ALTER DATABASE {} SET search_path = timelines, pg_catalog, public")
+        path = sql.SQL("ALTER DATABASE {} SET search_path = public, timelines, pg_catalog")
         connection.execute(path.format(sql.Identifier(name)))
     _connect_to(name)
     timeline.forget()
 
 
-def _forget_names() -> None:
-    """This process remembers which names it has indexed, but the next database lacks them."""
+def _forget_database() -> None:
+    """This process remembers indexed names and a timeline, which the next database lacks."""
     from orders.search import similar_names  # this module loads before Django
 
     similar_names._note_name.cache_clear()
     similar_names._note_word.cache_clear()
+    timeline._cached = ("", 0.0)
 
 
 def _connect_to(name: str) -> None:
