@@ -1,6 +1,6 @@
 """SECRET_KEY, its fallbacks and the encryption keys, including what releases misread them as.
 
-Releases up to 0.3.0 kept trailing spaces and comments in a key, and ran on the development key if
+Releases up to 0.2.0 kept trailing spaces and comments in a key, and ran on the development key if
 they skipped its line. Such a key may protect stored data, so it counts as a fallback for as long as
 the line stays as it is. Nothing is written down: replacing a leaked key retires its variants too.
 """

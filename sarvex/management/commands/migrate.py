@@ -132,7 +132,7 @@ def _check_schema(database: str) -> None:
         raise CommandError(
             f"Sarvex's tables are in the schema public, but search_path selects {selected}."
             " Nothing was changed. To upgrade this installation, remove search_path from"
-            " DATABASE_URL (versions up to 0.3.0 ignored it) or from the role's settings. To"
+            " DATABASE_URL (versions up to 0.2.0 ignored it) or from the role's settings. To"
             " create a second, empty installation, leave public out of search_path and pass"
             " --allow-other-schema."
         )
