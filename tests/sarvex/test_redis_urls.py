@@ -14,6 +14,7 @@ from types import SimpleNamespace
 import pytest
 import redis
 from celery import Celery
+from django.db import connection
 from kombu.exceptions import OperationalError
 
 from idempotency.redis_client import redis_client
@@ -124,12 +125,14 @@ def test_cache_and_broker_reject_an_untrusted_certificate(clients, url, reason):
 
 @pytest.mark.usefixtures("alone")
 @pytest.mark.parametrize("url", [UNIX, VERIFIED])
-def test_a_worker_runs_what_beat_schedules(redis_server, database, tmp_path, url):
+def test_a_worker_runs_what_beat_schedules(redis_server, settings, tmp_path, url):
     redis_server.client.flushall()
     sarvex = (sys.executable, "-m", "sarvex")
     environment = {
         "REDIS_URL": redis_server.url(url),
-        "DATABASE_URL": database_url_of(database),
+        # An empty database: the worker must find no other test's operations to send.
+        "DATABASE_URL": database_url_of(connection.settings_dict["NAME"]),
+        **dict.fromkeys(settings.API_BASE_SETTINGS.values(), "http://127.0.0.1:9"),
         "SARVEX_HOME": str(tmp_path),
     }
 
