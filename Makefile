@@ -7,7 +7,9 @@ BIN := $(VENV)/bin
 WORKERS = $(if $(filter test-system,$@),4,3)
 PYTEST = $(BIN)/python -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
 INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etcd" "etcd etcd-server" haproxy pgbouncer; \
-	do sh sarvex/dev/package.sh $$needed || exit; done
+	do sh sarvex/dev/package.sh $$needed || exit; done; \
+	$(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
+	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
 .DEFAULT_GOAL := help
 .PHONY: help run test test-system check lint test-wheel conformance bench proof crash-matrix storms failover screenshots lock
 MAKEFLAGS += --no-print-directory

@@ -19,4 +19,5 @@ lock tracing ../pyproject.toml --extra tracing
 lock run ../pyproject.toml --extra embedded
 lock test ../pyproject.toml --all-extras test.in
 lock bench bench.in
+lock patroni patroni.in --no-deps
 lock build build.in

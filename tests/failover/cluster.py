@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import secrets
+import shutil
 import socket
 import struct
+import sys
 from base64 import b64encode
 from dataclasses import dataclass
 from pathlib import Path
@@ -19,6 +21,8 @@ from tests.failover.rig import HOST, Failed, Rig, program
 
 MEMBERS = ("db1", "db2", "db3")
 ROLE = DATABASE = "sarvex"
+# The system's `patroni` program runs this release instead of its own.
+LOCKED_PATRONI = Path(sys.prefix, "patroni")
 SSL_REQUEST = struct.pack("!ii", 8, 80877103)
 # As docs/deployment.md prescribes behind PgBouncer.
 ROLE_SETTINGS = {
@@ -46,6 +50,10 @@ class Cluster:
 
     def start(self) -> None:
         rig, bin_dir = self._rig, _postgres_programs()
+        if not LOCKED_PATRONI.is_dir():
+            raise Refused("the locked Patroni is not installed: run make failover")
+        # The servers' account may be unable to read the checkout.
+        shutil.copytree(LOCKED_PATRONI, rig.server_folder("patroni"), dirs_exist_ok=True)
         self._start_etcd()
         shared = {
             "host": HOST,
@@ -68,7 +76,9 @@ class Cluster:
             self.start_member(name)
 
     def start_member(self, name: str) -> None:
-        self._rig.start_server(name, program("patroni"), self._configurations[name])
+        path = f"PYTHONPATH={self._rig.places.root / 'patroni'}"
+        command = (program("env"), path, program("patroni"), self._configurations[name])
+        self._rig.start_server(name, *command)
 
     def pids(self, name: str) -> tuple[int, int]:
         """Return the ids of a member's Patroni and of its postmaster, which Patroni detaches."""
