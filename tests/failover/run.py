@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from threading import Event, Thread
 
+from orders.sandbox.arrivals import KEPT
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import servers
 from sarvex.dev.console import say
@@ -107,7 +108,9 @@ class Run:
             purchases=traffic.purchases,
             faults=faults,
             charges=read_charges(self._nodes.journal),
-            charge_requests=SandboxControl(self._nodes.sandbox_url).requests(kind="charge"),
+            charge_requests=SandboxControl(self._nodes.sandbox_url).requests(
+                kind="charge", limit=KEPT
+            ),
             orders=orders,
             polled_events=list(traffic.polled_events),
             final_events=events,
