@@ -22,9 +22,9 @@ _flights: dict[tuple[str, str], Flight] = {}
 
 
 def flight_of(claim: Claim) -> Flight | None:
-    """Return the flight of an equal request, if this process is working on one.
+    """Return the flight of the request that this claim duplicates, if this process is running it.
 
-    A claim without a key matches an equal request under any key, as its retry would.
+    A claim without a key matches the same request under any key, as its retry would.
     """
     flight = _flights.get((claim.merchant, claim.fingerprint))
     return flight if flight is not None and claim.key in ("", flight.key) else None

@@ -103,7 +103,7 @@ def production_has_its_secrets(
 def misread_keys_are_retired(
     app_configs: Sequence[AppConfig] | None, **_: Any
 ) -> list[CheckMessage]:
-    """Warn before somebody tidies a line whose earlier reading still protects data."""
+    """Warn before an operator tidies a line whose earlier reading still protects data."""
     return [
         Caution(
             f"{variable}: earlier versions used a different key, which is still accepted",

@@ -19,7 +19,7 @@ from django.db import connection
 from django.test.client import ClientHandler
 from pytest_django.plugin import DjangoDbBlocker
 
-from idempotency import redis_backoff, replay_cache
+from idempotency import replay_cache
 from orders.api import authentication
 from orders.api.protocols import caches
 from orders.clock import Stopwatch
@@ -149,7 +149,6 @@ def nothing_remembered() -> Iterator[None]:
     authentication.forget()
     caches.forget()
     replay_cache.wake_up()
-    redis_backoff.wake_up()
     # Ids go on from the latest time that was seen, which for a test that travels is the future.
     uuid6._last_v7_timestamp = None
     yield

@@ -53,7 +53,7 @@ def pgbouncer(database_url: str, folder: Path) -> Iterator[str]:
 
 
 def wait_for(url: str) -> None:
-    """Return when somebody answers for the database."""
+    """Wait until the database accepts connections."""
     deadline = time.monotonic() + PATIENCE
     while True:
         try:

@@ -18,7 +18,7 @@ from django.conf import settings
 from idempotency.answers import Claim
 from idempotency.in_flight import flight_of
 from orders.errors import ServiceUnavailable
-from orders.payments.keys import RequestInProgress
+from orders.payments.keys import STILL_IN_PROGRESS, RequestInProgress
 
 
 class Places:
@@ -71,9 +71,7 @@ def slow_request(merchant_id: str, claim: Claim | None = None) -> Iterator[None]
     owner = f"{merchant_id}:duplicates" if is_duplicate else merchant_id
     with _places.place_for(owner) as has_place:
         if is_duplicate and not has_place:
-            raise RequestInProgress(
-                "The original request is still in progress. Retry with the same Idempotency-Key."
-            )
+            raise RequestInProgress(STILL_IN_PROGRESS)
         if not has_place:
             raise ServiceUnavailable("Too many requests are waiting for payment providers.")
         yield

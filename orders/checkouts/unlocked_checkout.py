@@ -69,7 +69,7 @@ class UnlockedCheckout:
 
 
 def read_unlocked_checkout(claim: Claim, *, handler: str) -> UnlockedCheckout | ClaimedKey:
-    """Return the claim's checkout if its key is unused, or the key of an earlier equal request.
+    """Return the claim's checkout if its key is unused, or a retry's existing key.
 
     Raises:
         NeedsLocks: the checkout is not open, is free, store-priced or declined, or may be paid.

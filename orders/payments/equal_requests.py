@@ -29,7 +29,7 @@ MAX_FOLLOW = timedelta(seconds=1)
 
 
 def follow(claim: Claim, first: Flight, *, now: datetime) -> Answer | None:
-    """Return the response of an equal request in this process; None if it has none soon."""
+    """Return the response of the original request in this process; None if it has none soon."""
     connection.close()  # a waiter must hold nothing that its original needs
     first.ended.wait(min(MAX_FOLLOW, settings.SARVEX_DUPLICATE_WAIT).total_seconds())
     if first.answer is None:
@@ -95,9 +95,7 @@ def _of_operation(
         arrivals.remember(claim, "waited", now=now)
         return answer
     arrivals.remember(claim, "in_progress", now=now)
-    raise keys.RequestInProgress(
-        "The original request is still in progress. Retry with the same Idempotency-Key."
-    )
+    raise keys.RequestInProgress(keys.STILL_IN_PROGRESS)
 
 
 def _of_owner(claim: Claim, ended: Answer | ClaimedKey, *, now: datetime) -> Answer:

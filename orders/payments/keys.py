@@ -25,6 +25,10 @@ from orders.errors import Refusal
 from orders.payments.plans import AskFirst
 from orders.payments.repeats import repeated_answer
 
+STILL_IN_PROGRESS = (
+    "The original request is still in progress. Retry with the same Idempotency-Key."
+)
+
 
 class KeyReused(Refusal):
     """The key already stands for a request of another content, actor or resource."""

@@ -117,8 +117,8 @@ class UnlockedRead(Generic[Seen]):
     guard: Guard
 
 
-# A `MoneyRequest`'s optional `read_unlocked(claim, operation_id)`. It returns the key of an earlier
-# equal request, and raises `NeedsLocks` for anything that its guard could not cover.
+# A `MoneyRequest`'s optional `read_unlocked(claim, operation_id)`. For a retry it returns the
+# existing key. It raises `NeedsLocks` for anything that its guard could not cover.
 ReadUnlocked = Callable[[Claim, str], UnlockedRead[Seen] | ClaimedKey]
 
 
