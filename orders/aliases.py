@@ -160,6 +160,15 @@ ALIASES: dict[str, str] = {
     "orders.queries.inline": "orders.base.inline",
     "orders.queries.keys": "orders.purchases.keys",
     "orders.queries.likely_duplicates": "orders.anomalies.likely_duplicates",
+    "orders.queries.likely_duplicates:doubt_about": (
+        "orders.anomalies.possible_duplicates:doubt_about"
+    ),
+    "orders.queries.likely_duplicates:lost_like": (
+        "orders.anomalies.possible_duplicates:lost_like"
+    ),
+    "orders.queries.likely_duplicates:unsettled_like": (
+        "orders.anomalies.possible_duplicates:unsettled_like"
+    ),
     "orders.queries.lookups": "orders.search.lookups",
     "orders.queries.mails": "orders.mails.history",
     "orders.queries.money": "orders.core.money",
@@ -304,6 +313,9 @@ ALIASES: dict[str, str] = {
     "orders.queries.amounts:money_text": "orders.currencies:format_amount",
     "orders.queries.judgement": "orders.anomalies.double_charge_rules",
     "orders.queries.lookalikes": "orders.anomalies.likely_duplicates",
+    "orders.queries.lookalikes:unsettled_like": (
+        "orders.anomalies.possible_duplicates:unsettled_like"
+    ),
     "orders.queries.whereabouts": "orders.purchases.request_status",
     "orders.queries.whereabouts:Whereabouts": "orders.purchases.request_status:RequestStatus",
     "orders.sandbox.signatures:signature": "orders.sandbox.stripe.signatures:signature",

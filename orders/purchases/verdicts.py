@@ -25,14 +25,12 @@ from orders.anomalies.double_charge_rules import (
 from orders.anomalies.likely_duplicates import (
     buyer_name,
     can_be_compared,
-    doubt_about,
-    erased_like,
     intended_repeats_of,
     looking_like,
     paying_for,
     refunded_for_same_order,
-    unsettled_like,
 )
+from orders.anomalies.possible_duplicates import doubt_about, erased_like, unsettled_like
 from orders.anomalies.spending_verdicts import spending_verdict
 from orders.core.operation_messages import (
     pending_message,

@@ -1,0 +1,145 @@
+"""Payments that may repeat an order but cannot be compared with it: unsettled, lost or erased."""
+
+from __future__ import annotations
+
+from functools import reduce
+from operator import or_
+from typing import Any
+
+from django.db.models import Exists, F, JSONField, OuterRef, Q, Value
+from django.db.models.fields.json import KeyTransform
+from django.db.models.functions import Coalesce, NullIf
+from django.db.models.lookups import Exact, IsNull
+
+from audit.models import MutationAttempt
+from orders.anomalies.double_charge_rules import STILL_COMPARED
+from orders.anomalies.likely_duplicates import DAY, buyer_name, can_be_compared
+from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
+from orders.base.erased import ERASED
+from orders.base.inline import Inline
+from orders.models import CheckoutSession, Operation, Order, OrphanCharge
+from orders.models.buyers import BuyerEmail
+
+
+def unsettled_like(order: Order) -> list[Operation]:
+    """Return the charges for what looks like the same purchase that may have moved money.
+
+    The outcome of some is not known. Others were reported by the provider after they had ended,
+    and have no order. The tries of the order's own checkout are left out: its verdict has them.
+    """
+    if not can_be_compared(order):
+        return []
+    charges = Operation.objects.filter(
+        merchant_id=order.merchant_id,
+        type=Operation.Type.CHARGE,
+        amount=order.amount_total,
+        currency=order.currency,
+        created_at__gt=order.created_at - DAY,
+        created_at__lt=order.created_at + DAY,
+    ).exclude(idempotency_key=order.idempotency_key)
+    charges = charges.exclude(checkout_id=order.checkout_id)
+    # One statement for each of the indexes that hold so few.
+    unsettled = (
+        charges.filter(status=Inline(Operation.Status.SUBMITTING)),
+        charges.filter(status=Inline(Operation.Status.INDETERMINATE)),
+        charges.exclude(contradicted_by=Inline("")) & Operation.stray_charges(),
+    )
+    by_id = {charge.id: charge for rows in unsettled for charge in rows}
+    if not by_id:
+        return []
+    requested = NullIf(KeyTransform("buyer", "handler_request"), _json({}))
+    identity = Identity.of(
+        buyer=Coalesce(requested, "checkout__buyer"),
+        address="checkout__shipping_address",
+        payment_method="payment_method",
+    )
+    alike = Operation.objects.filter(
+        _has_buyer_of(order, identity),
+        id__in=by_id,
+        checkout__line_items__contains=order.line_items,
+        checkout__line_items__contained_by=order.line_items,
+    )
+    return list(alike.order_by("id"))
+
+
+def _has_buyer_of(order: Order, identity: Identity) -> Q:
+    known = Identity.of(
+        buyer=_json(order.buyer),
+        address=_json(order.shipping_address or {}),
+        payment_method=PaymentMethod(Value(order.id)),
+    )
+    return reduce(or_, same_buyer(identity, known))
+
+
+def _json(value: dict[str, Any]) -> Value:
+    return Value(value, JSONField())
+
+
+def lost_like(order: Order) -> list[OrphanCharge]:
+    """Return the charges that may be for the same purchase, and whose own the database has lost.
+
+    Whom a payment named is lost with it, and so may be the basket.
+    """
+    charges = OrphanCharge.held().filter(
+        merchant_id=order.merchant_id,
+        amount=order.amount_total,
+        currency=order.currency,
+        made_at__gt=order.created_at - DAY,
+        made_at__lt=order.created_at + DAY,
+    )
+    orphans = list(charges.exclude(checkout_session_id=order.checkout_id).order_by("made_at", "id"))
+    baskets = CheckoutSession.objects.in_bulk([charge.checkout_session_id for charge in orphans])
+    return [
+        charge for charge in orphans if _may_be_like(order, baskets.get(charge.checkout_session_id))
+    ]
+
+
+def _may_be_like(order: Order, basket: CheckoutSession | None) -> bool:
+    if basket is None:
+        return True
+    # Only another email rules the buyer out: the request to pay could have named anybody.
+    emails = {str(each.buyer.get("email") or "").lower() for each in (order, basket)} - {""}
+    return len(emails) < 2 and basket.line_items == order.line_items
+
+
+def erased_like(order: Order) -> Order | None:
+    """Return an erased buyer's order of the same goods and price, a day before or after it.
+
+    Without a shipping address, only the audit log tells it from one that never named its buyer.
+    """
+    erasures = MutationAttempt.objects.filter(order_id=OuterRef("id"), mutation_type="erase_buyer")
+    return (
+        Order.objects.filter(
+            IsNull(BuyerEmail("buyer"), True),  # the indexed key
+            Q(shipping_address__line1=ERASED) | Exists(erasures.exclude(order_id=Inline(""))),
+            Exact(F("amount_total") + 0, order.amount_total),
+            ~Q(checkout=order.checkout_id),
+            merchant=order.merchant_id,
+            currency=order.currency,
+            created_at__gt=order.created_at - DAY,
+            created_at__lt=order.created_at + DAY,
+            line_items__contains=order.line_items,
+            line_items__contained_by=order.line_items,
+        )
+        .order_by("created_at")
+        .first()
+    )
+
+
+def doubt_about(
+    order: Order, money: str, *, is_alone: bool, unsettled: list[Operation] | None = None
+) -> str:
+    """Return why nobody knows what else the buyer has paid for, or nothing."""
+    unsettled = unsettled_like(order) if unsettled is None else unsettled
+    if operations := [charge for charge in unsettled if not charge.is_waiting]:
+        return (
+            f"Not known yet: {buyer_name(order)} made another payment of {money} for the same items"
+            f" within 24 hours, and its outcome is unknown (operation {operations[0].id})."
+        )
+    if charges := lost_like(order):
+        return (
+            f"Not known yet: the provider also charged {money} within 24 hours"
+            f" ({charges[0].reference}), and the database has lost that purchase. It may be the"
+            " same customer's."
+        )
+    return STILL_COMPARED if is_alone and order.merchant.restored_since is not None else ""
