@@ -30,14 +30,16 @@ FRESH, WARM, COLD = "fresh keys", "replays, warm", "replays, cold"
 MOST_PER_SECOND = 2_000  # completes that a second may take from the stock
 REPEATS = 9  # of each request that is mixed in, where memory is measured
 
+# Each has its own buyer. With one buyer, the workers would report every order as a duplicate.
 CHECKOUTS = """
 INSERT INTO orders_checkoutsession
     (id, merchant_id, status, currency, capture, line_items, amount_subtotal, shipping_amount,
      tax_amount, discount_amount, amount_total, buyer, metadata, search, expires_at)
-SELECT id, %s, 'open', 'usd', 'automatic', %s, 3000, 500, 0, 0, %s, %s, '{}',
+SELECT id, %s, 'open', 'usd', 'automatic', %s, 3000, 500, 0, 0, %s,
+       jsonb_build_object('email', buyer || '@example.com', 'name', 'Buyer ' || buyer), '{}',
        (%s || ' ' || quote_literal('<' || reverse(right(id, 16))))::tsvector,
        now() + interval '1 day'
-FROM unnest(%s::text[]) AS id
+FROM unnest(%s::text[]) AS id, left(md5(id), 12) AS buyer
 """
 NAIVE_TABLE = """
 CREATE TABLE IF NOT EXISTS bench_naiveorder (
@@ -88,7 +90,7 @@ class Goods:
             return
         ids = [f"cs_{uuid6.uuid7().hex}" for _ in range(missing)]
         words = vector(merchant=self.merchant, texts=TEXTS, ids=[], marks=["$3500"])
-        values = (self.merchant, json.dumps(LINE_ITEMS), AMOUNT, json.dumps(BUYER), words, ids)
+        values = (self.merchant, json.dumps(LINE_ITEMS), AMOUNT, words, ids)
         self.database.execute(CHECKOUTS, values)
         self._open.extend(ids)
 
