@@ -7,11 +7,11 @@ BIN := $(VENV)/bin
 WORKERS = $(if $(filter test-system,$@),4,3)
 PYTEST = $(BIN)/python -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
 INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etcd" "etcd etcd-server" haproxy pgbouncer; \
-	do sh sarvex/dev/package.sh $$needed || exit; done; \
-	$(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
+	do sh sarvex/dev/package.sh $$needed || exit; done
+INSTALL_PATRONI = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
 	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
 .DEFAULT_GOAL := help
-.PHONY: help run test test-system check lint test-wheel conformance bench proof crash-matrix storms failover screenshots lock
+.PHONY: help run test test-system check lint system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -27,11 +27,9 @@ test: ## Run the fast tests, which need only Python (ARGS="-k name", JOBS=3)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(PYTEST) --suite=fast $(ARGS)
 
-test-system: ## Run the remaining tests: browser, pooler, alerts, packaging, upgrades, crashes (ARGS, JOBS)
+test-system: system-packages ## Run the remaining tests: browser, pooler, alerts, packaging, upgrades, crashes (ARGS, JOBS)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
-	@sh sarvex/dev/chromium.sh
-	@for program in curl git pgbouncer prometheus redis-server; do sh sarvex/dev/package.sh $$program || exit; done
-	@$(INSTALL_CLUSTER)
+	@$(INSTALL_PATRONI)
 	@$(PYTEST) --suite=system $(ARGS)
 
 check: lint test test-system ## Run lint, test and test-system
@@ -39,6 +37,11 @@ check: lint test test-system ## Run lint, test and test-system
 lint: ## Check style, types, import layers, migrations and deployment settings
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m sarvex.dev.lint
+
+system-packages: ## Install the programs that test-system needs
+	@sh sarvex/dev/chromium.sh
+	@for program in curl git prometheus redis-server; do sh sarvex/dev/package.sh $$program || exit; done
+	@$(INSTALL_CLUSTER)
 
 test-wheel: ## Run only the packaging tests of test-system
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
@@ -74,6 +77,7 @@ storms: ## Kill processes and databases at random under load (TIMES=10, REQUESTS
 failover: ## Fail the primary, a node and Redis during 2,000 purchases (ARGS=--short)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(INSTALL_CLUSTER)
+	@$(INSTALL_PATRONI)
 	@$(BIN)/python -m tests.failover $(ARGS)
 
 screenshots: ## Retake the screenshots that the docs embed
