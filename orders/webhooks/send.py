@@ -17,7 +17,7 @@ from opentelemetry.trace import SpanKind
 
 from idempotency.traces import span, traceparent_of
 from orders.models import WebhookAttempt, WebhookDelivery
-from orders.webhooks.claims import claim_due, give_back
+from orders.webhooks.claims import SHARE, claim_due, give_back
 from orders.webhooks.outcomes import record_delivered, record_outcome
 from orders.webhooks.platform_formats import NotSendable
 from orders.webhooks.platform_messages import prepare
@@ -33,6 +33,8 @@ THREADS, AT_ONCE = 256, 64
 SLOW = 2.0  # seconds
 FAILING_THREADS = 16  # for endpoints that fail
 BUSY, IDLE = 0.05, 0.5  # seconds between two looks at what is due
+# A round costs about as much for one event as for ten, so let events collect after a small one.
+BATCH_DELAY = 0.1  # seconds
 # Seconds for what is in hand when the process is to end. What takes longer is sent again.
 LAST_PATIENCE = 2.0
 
@@ -85,7 +87,10 @@ class Sender:
             if once and not (published or self._in_hand):
                 break
             is_busy = published or any(not one.is_slow for one in self._in_hand.values())
+            is_small = 0 < len(self._in_hand) < SHARE and published < SHARE
             self._wait(stop, BUSY if is_busy else IDLE)
+            if is_small and not (self._in_hand or once):
+                stop.wait(BATCH_DELAY)
         threads.shutdown(wait=False)
         self._give_back()
         return sent

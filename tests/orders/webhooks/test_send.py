@@ -6,6 +6,7 @@ import time
 from collections import Counter
 from datetime import timedelta
 from random import Random
+from threading import Event
 
 import pytest
 import structlog
@@ -16,8 +17,9 @@ from audit.models import MutationAttempt
 from idempotency.models import OutboxEvent
 from orders.models import Merchant, MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks import pauses
-from orders.webhooks.claims import claim_due
+from orders.webhooks.claims import SHARE, claim_due
 from orders.webhooks.publish import publish_events
+from orders.webhooks.send import BATCH_DELAY, Sender
 from orders.webhooks.webhook_endpoints import enable_endpoint, rotate_secret
 from tests.audit.rules import sql
 from tests.orders.models.rows import a_merchant, a_name
@@ -296,6 +298,24 @@ class TestSlowEndpoints:
             tell(an_endpoint(url=live.url).merchant)
             wait_for(live, 1)
             slow.let_go.set()
+
+
+@pytest.mark.parametrize("events", [1, 3 * SHARE + 1])
+def test_the_sender_waits_for_more_events_only_once_its_backlog_is_sent(events):
+    waits = []
+
+    class StopAtFirstWait(Event):
+        def wait(self, timeout=None):
+            waits.append((timeout, len(shop.received)))
+            self.set()
+
+    with receiver() as shop:
+        tell(an_endpoint(url=shop.url).merchant, events)
+        Sender().run(StopAtFirstWait())
+
+    [(seconds, received)] = waits
+    assert received == events
+    assert events > 1 or seconds == BATCH_DELAY
 
 
 class TestASenderThatIsToEnd:
