@@ -9,8 +9,8 @@ from typing import Any
 import orjson
 from django.db import connection
 
-from idempotency.answers import Answer, Claim
 from idempotency.models import IdempotencyRecord
+from idempotency.responses import Answer, Claim
 from idempotency.rows import later, remembered
 from idempotency.statements import ClaimedId
 

@@ -21,9 +21,9 @@ from opentelemetry.trace import SpanKind
 
 from audit.masking import error_line
 from idempotency.backoff import next_pause
+from idempotency.fair_share import Turns
 from idempotency.models import OutboxEvent
 from idempotency.traces import span
-from idempotency.turns import Turns
 
 log = structlog.get_logger(__name__)
 

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from threading import Event
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 
 
 class Flight:

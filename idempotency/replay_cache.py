@@ -21,8 +21,8 @@ import structlog
 from django.conf import settings
 
 from idempotency import redis_backoff, redis_commands
-from idempotency.answers import Answer
 from idempotency.redis_client import redis_client
+from idempotency.responses import Answer
 from idempotency.timeline import known_before, timeline
 
 log = structlog.get_logger(__name__)

@@ -12,8 +12,8 @@ from django.db import models, transaction
 from django.db.models.base import ModelState
 
 from idempotency.models import OutboxEvent
-from idempotency.nudges import nudge_later
 from idempotency.statements import GuardShape, Later, Part, fetch_row, identity, layout, statement
+from idempotency.wake_ups import nudge_later
 
 Row = TypeVar("Row", bound=models.Model)
 # What one phase has made and changed.

@@ -9,8 +9,8 @@ from django.db import connection
 from django.utils import timezone
 
 from idempotency import replay_cache
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, State, read_key
+from idempotency.responses import Answer, Claim
 
 FIRST_PAUSE = 0.010  # seconds: a fast provider's answer is seen almost at once
 LONGEST_PAUSE = 0.200  # fifty waiters then ask PostgreSQL 250 times a second at the most

@@ -5,6 +5,13 @@ code moves or is renamed. Sarvex's own code uses only current paths.
 """
 
 ALIASES: dict[str, str] = {
+    # Paths of 0.3.0
+    "idempotency.answers": "idempotency.responses",
+    "idempotency.arrivals": "idempotency.request_log",
+    "idempotency.later": "idempotency.write_buffer",
+    "idempotency.nudges": "idempotency.wake_ups",
+    "idempotency.reap": "idempotency.prune",
+    "idempotency.turns": "idempotency.fair_share",
     # Paths of 0.2.0
     "orders.access": "orders.core.access",
     "orders.actions.after_restore": "orders.reconciliation.after_restore",
@@ -254,7 +261,7 @@ ALIASES: dict[str, str] = {
     "audit.chain:broken_seals": "audit.verify:broken_seals",
     "audit.chain:unsealed_lines": "audit.verify:unsealed_lines",
     "audit.models:Seal": "audit.models:Link",
-    "idempotency.arrivals:settle_down": "idempotency.arrivals:flush_and_wait",
+    "idempotency.arrivals:settle_down": "idempotency.request_log:flush_and_wait",
     "idempotency.claims:Standing": "idempotency.claims:ClaimedKey",
     "idempotency.outbox:PublishedOutsideTransaction": "idempotency.rows:WrittenOutsideTransaction",
     "idempotency.outbox:new_event_id": "idempotency.models:new_event_id",

@@ -10,7 +10,7 @@ from django.db.models import Exists, OuterRef, Q
 
 from audit.chain import seal_trail
 from audit.prune import prune_trail
-from idempotency.reap import Reaped, reap
+from idempotency.prune import Reaped, reap
 from orders.core.checkouts import COMPLETING
 from orders.models import (
     Finding,

@@ -6,8 +6,8 @@ from datetime import timedelta
 from django.conf import settings
 from django.db.models import F
 
-from idempotency.answers import Claim
 from idempotency.models import OutboxEvent
+from idempotency.responses import Claim
 from orders.cards.sync import sync_due
 from orders.clock import database_now
 from orders.models import Card, CardAuthorization

@@ -2,7 +2,7 @@
 
 from django.utils import timezone
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.mandates.confirmations import approve_confirmation, reject_confirmation
 from orders.merchants.set_merchant import set_merchant
 from tests.shop import new_key

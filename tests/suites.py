@@ -29,7 +29,7 @@ SYSTEM = (
     "tests/crashes/test_order_pages.py",
     "tests/crashes/test_store_sync.py",
     "tests/dev/",
-    "tests/idempotency/test_later.py::TestProcess",
+    "tests/idempotency/test_write_buffer.py::TestProcess",
     "tests/idempotency/test_stopping.py",
     "tests/orders/api/mcp/test_transport.py::TestOfficialClient",
     "tests/orders/api/test_signed_requests.py::TestOverHttp::test_the_manual",

@@ -11,7 +11,7 @@ import orjson
 from django.apps import apps
 from django.db import connection
 
-from idempotency import arrivals
+from idempotency import request_log
 from tests.shop import Reply, Shop
 
 OURS = ("audit", "idempotency", "orders")
@@ -48,7 +48,7 @@ def written_by(shop: Shop, ask: Callable[[], Reply]) -> str:
 
 def _rows(shop: Shop) -> Rows:
     """Return every row that belongs to a merchant, by table and primary key."""
-    arrivals.flush_and_wait()
+    request_log.flush_and_wait()
     found: Rows = {}
     for model in apps.get_models():
         columns = [field.column for field in model._meta.concrete_fields]

@@ -6,8 +6,8 @@ from typing import Any
 
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
 from idempotency.models import OutboxEvent
+from idempotency.responses import Answer, Claim
 from orders.admin.showing import moment
 from orders.admin.steps import RowStep
 from orders.core import wording

@@ -10,7 +10,7 @@ from django.http import HttpRequest
 from django.urls import URLPattern
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.admin.anomalies import kind_in_words
 from orders.admin.lists import Column, Filters, Looking, merchant_field, one_of
 from orders.admin.showing import by_id, lines, moment, state

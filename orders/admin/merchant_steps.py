@@ -8,7 +8,7 @@ from django import forms
 from django.core.exceptions import ValidationError
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.admin.steps import RowStep
 from orders.currencies import decimal_text, format_amount, is_currency
 from orders.merchants.end_access import end_access

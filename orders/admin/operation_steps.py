@@ -8,7 +8,7 @@ from django import forms
 from django.utils import timezone
 from django.utils.functional import cached_property
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.admin.showing import age, amount_of, end_of, link_to_subject
 from orders.admin.steps import RowStep
 from orders.clock import database_now

@@ -8,7 +8,7 @@ from django.http import HttpRequest
 from django.urls import URLPattern
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.admin.lists import Column, Filters, Looking, merchant_field
 from orders.admin.showing import by_id, code, moment, money
 from orders.admin.steps import RowStep, offers, step_paths

@@ -7,7 +7,7 @@ from typing import Any
 from django import forms
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.admin.operation_steps import OperationStep
 from orders.clock import database_now
 from orders.core.mandate_rules import why_unusable

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.admin.showing import buyer_of, moment, money, order_number, status_of
 from orders.admin.steps import RowStep
 from orders.currencies import format_amount

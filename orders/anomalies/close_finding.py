@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.confirm_repeat import remember_repeat
 from orders.core import audit_lines

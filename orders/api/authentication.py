@@ -15,8 +15,8 @@ from drf_spectacular.extensions import OpenApiAuthenticationExtension
 from rest_framework.authentication import BaseAuthentication
 from rest_framework.request import Request
 
-from idempotency.later import LaterWriter
 from idempotency.refresh_lock import refreshing
+from idempotency.write_buffer import LaterWriter
 from orders.api import rate_limits
 from orders.api.signatures.errors import UnknownKey
 from orders.api.signatures.verify import verify_request

@@ -15,8 +15,8 @@ from threading import Lock
 
 from django.conf import settings
 
-from idempotency.answers import Claim
 from idempotency.in_flight import flight_of
+from idempotency.responses import Claim
 from orders.errors import ServiceUnavailable
 from orders.payments.keys import STILL_IN_PROGRESS, RequestInProgress
 

@@ -14,7 +14,7 @@ from drf_spectacular.utils import extend_schema, extend_schema_view
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.api import card_schemas as schemas
 from orders.api.capacity import slow_request
 from orders.api.card_authorizations import DecideAuthorization

@@ -13,7 +13,7 @@ from drf_spectacular.utils import extend_schema, extend_schema_view
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.api import catalogue_schemas as schemas
 from orders.api.catalogue_documents import DeletedCatalogueEntryDocument
 from orders.api.catalogue_schemas import DISCOUNT_CODES, PRODUCTS, SHIPPING_OPTIONS, TAX_RATES

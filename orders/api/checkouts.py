@@ -12,7 +12,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency import arrivals
+from idempotency import request_log
 from orders.api import schemas
 from orders.api.capacity import slow_request
 from orders.api.cart_inputs import (
@@ -82,7 +82,7 @@ class ReadCheckout(DirectEndpoint):
     def get(self, request: Request, checkout_id: str) -> Response:
         """Returns the checkout session, including its order id or operation if it has one."""
         if not self.principal.is_agent:
-            arrivals.flush_and_wait()
+            request_log.flush_and_wait()
         return Response(checkout_as_seen_by(self.principal, checkout_id, now=timezone.now()))
 
     @extend_schema(**schemas.UPDATE_CHECKOUT)

@@ -6,7 +6,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency import arrivals
+from idempotency import request_log
 from orders.api import schemas
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
 from orders.errors import NotFound
@@ -26,7 +26,7 @@ class ReadIdempotencyKey(Endpoint):
         """
         if len(key) > 255 or "\0" in key:
             raise NotFound("No request with this idempotency key has been processed.")
-        arrivals.flush_and_wait()
+        request_log.flush_and_wait()
         # A key may end in slashes of its own; at other addresses they mean nothing.
         path = request._request.path
         as_sent = key + "/" * (len(path) - len(path.rstrip("/")))

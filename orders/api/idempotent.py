@@ -9,8 +9,8 @@ from typing import Any
 
 from django.http import HttpRequest, HttpResponse
 
-from idempotency.answers import Answer, Claim
 from idempotency.fingerprints import Uncanonical, fingerprint
+from idempotency.responses import Answer, Claim
 from orders.api.problems import request_id_of
 from orders.base.json_documents import time_text
 from orders.core.access import Principal

@@ -8,7 +8,7 @@ from typing import Any
 
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.api.endpoints import Endpoint
 from orders.api.idempotent import claim_from, key_of
 from orders.payments import keys

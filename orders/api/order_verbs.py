@@ -12,7 +12,7 @@ from django.utils import timezone
 from drf_spectacular.utils import extend_schema, extend_schema_view
 from rest_framework.request import Request
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.api import order_schemas as schemas
 from orders.api.bodies import announces_no_body
 from orders.api.capacity import slow_request

@@ -15,7 +15,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.api import payout_schemas as schemas
 from orders.api.capacity import slow_request
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, DirectEndpoint, Endpoint

@@ -10,7 +10,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.api import webhook_schemas as schemas
 from orders.api.endpoints import MERCHANT, Endpoint
 from orders.api.idempotent import ACCEPTED, reply

@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 import structlog
 from django.db import DatabaseError, transaction
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from idempotency.rows import Rows, later, remembered, write
 from orders.cards.authorizations import FIRST_READ, lock_authorization, new_authorization
 from orders.cards.internal_keys import internal_claim

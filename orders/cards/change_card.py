@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.cards.responses import (
     ACCEPTED,

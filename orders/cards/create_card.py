@@ -8,7 +8,7 @@ from datetime import datetime
 import orjson
 from django.conf import settings
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.cards.responses import (
     ACCEPTED,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from idempotency.rows import remembered, write
 from orders.core import audit_lines
 from orders.handlers.issuing import CardState

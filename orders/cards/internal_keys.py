@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from hashlib import sha256
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.models import Card
 
 ACTOR = "system:cards"

@@ -8,7 +8,7 @@ from datetime import datetime
 import structlog
 from django.db import transaction
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from idempotency.rows import Rows, remembered, write
 from orders.cards import amounts
 from orders.cards.authorizations import lock_authorization, next_read_at

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import datetime
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.core import audit_lines
 from orders.core.answers import RETRY_AFTER, done
 from orders.core.card_documents import current_document, with_operation

@@ -11,7 +11,7 @@ from datetime import datetime
 import uuid6
 from django.db import transaction
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.cards.change_card import write_plan
 from orders.cards.internal_keys import ACTOR, internal_claim

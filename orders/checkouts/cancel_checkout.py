@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from idempotency import arrivals
-from idempotency.answers import Answer, Claim
+from idempotency import request_log
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from orders.core import audit_lines, locks
 from orders.core.answers import CheckoutResponder, done
 from orders.core.checkout_rules import refuse_unless_open
@@ -39,7 +39,7 @@ def cancel_checkout(
             raise NotFound("No such checkout.")
         if checkout.status == CheckoutSession.Status.CANCELED:
             # Else whoever cancels a dead checkout again could use up the keys of others.
-            arrivals.remember(claim, "changed_nothing", now=now)
+            request_log.remember(claim, "changed_nothing", now=now)
             return Change(answer=done(checkout_document(checkout, now=now)), is_nothing=True)
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
         refuse_after_restore(checkout.merchant)

@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from idempotency.answers import Claim
 from idempotency.claims import ClaimedKey, unused_key
 from idempotency.guarded import NeedsLocks
+from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter

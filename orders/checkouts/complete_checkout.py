@@ -8,7 +8,7 @@ from typing import Any
 
 from django.conf import settings
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import complete_free_checkout
 from orders.checkouts.recover_charge import recover_charge

@@ -8,8 +8,8 @@ from typing import Any
 from django.db import IntegrityError
 
 from audit.record import new_mutation_id
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.base.constraints import violated_rule
 from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 
 from django.db import transaction
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from idempotency.rows import Rows, write
 from orders.checkouts import pricing
 from orders.checkouts.quoter import DatedQuote, Quoter, StoreNotReached

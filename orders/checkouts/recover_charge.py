@@ -11,10 +11,10 @@ from datetime import datetime
 from functools import partial
 from typing import NoReturn
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import State
 from idempotency.fingerprints import fingerprint
 from idempotency.guarded import NeedsLocks
+from idempotency.responses import Answer, Claim
 from orders.checkouts.charge import Charge, ChargeSnapshot
 from orders.checkouts.offers import read_offer
 from orders.core.charge_details import Payment

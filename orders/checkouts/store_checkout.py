@@ -8,8 +8,8 @@ from typing import Any
 
 from django.conf import settings
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.checkouts import pricing
 from orders.checkouts.create_checkout import open_checkout, refuse_unchargeable

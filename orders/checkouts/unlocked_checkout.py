@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from datetime import datetime
 from itertools import islice
 
-from idempotency.answers import Claim
 from idempotency.claims import ClaimedKey, State, read_key
 from idempotency.guarded import Guard, NeedsLocks
+from idempotency.responses import Claim
 from idempotency.statements import fetch_row
 from orders.core.compiled import column_list, next_object
 from orders.models import CheckoutSession, Merchant, Order, OrphanCharge, ProviderCredential

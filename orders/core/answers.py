@@ -7,8 +7,8 @@ from typing import Any
 
 import orjson
 
-from idempotency.answers import Answer
 from idempotency.models import IdempotencyRecord
+from idempotency.responses import Answer
 from orders.base.decline_codes import visible_code
 from orders.base.verbs import VERBS
 from orders.core.documents import operation_and_order_document, operation_document

@@ -9,7 +9,7 @@ from typing import Any
 from audit.masking import mask_emails
 from audit.models import MutationAttempt
 from audit.record import line_at_once, new_mutation_id
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.base.verbs import VERBS
 from orders.core.documents import spending_ids
 from orders.core.mandate_rules import MandateError

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from idempotency.answers import Claim
 from idempotency.fingerprints import fingerprint
+from idempotency.responses import Claim
 from idempotency.rows import Rows, remembered
 from orders.base.actor_names import PEOPLE
 from orders.core import audit_lines

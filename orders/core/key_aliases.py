@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from idempotency.answers import Claim
 from idempotency.models import IdempotencyRecord
+from idempotency.responses import Claim
 from orders.base.id_formats import CHECKOUT_ID
 from orders.core.sent_keys import uses_of
 from orders.models import OrphanCharge

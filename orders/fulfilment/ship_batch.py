@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import datetime, timedelta
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.clock import Stopwatch
 from orders.errors import Refusal
 from orders.fulfilment.ship_order import ship_order

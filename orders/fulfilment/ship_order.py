@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from orders.core.answers import done
 from orders.core.documents import order_document
 from orders.core.order_rules import (

@@ -8,8 +8,8 @@ from datetime import datetime
 from hashlib import sha256
 from typing import Any
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines, events
 from orders.core.answers import done

@@ -7,8 +7,8 @@ from datetime import datetime
 from django.conf import settings
 from django.core.exceptions import ValidationError
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from orders.base.emails import validate_email
 from orders.core import audit_lines
 from orders.core.answers import done

@@ -14,8 +14,8 @@ from django.db import connection
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.cards.follow_mandate import follow_mandate
 from orders.clock import database_now

@@ -8,7 +8,7 @@ from hashlib import sha256
 
 import orjson
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.checkouts.complete_checkout import Payment, complete_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
 from orders.errors import Invalid

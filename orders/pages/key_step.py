@@ -7,7 +7,7 @@ from typing import Any
 from django.urls import reverse
 from django.utils import timezone
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.errors import Invalid
 from orders.merchants.mandate_requirement import NotAnAgent, set_mandate_requirement
 from orders.merchants.merchants import NoSuchKey, revoke_api_key

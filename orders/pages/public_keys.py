@@ -13,7 +13,7 @@ from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.base.public_keys import InvalidKey
 from orders.errors import NotFound
 from orders.merchants.public_keys import (

@@ -10,7 +10,7 @@ from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.errors import Invalid, NotFound
 from orders.merchants.accounts import actor_for
 from orders.merchants.invitations import invite

@@ -10,11 +10,11 @@ from typing import TypeVar
 
 from django.db import IntegrityError, InterfaceError, OperationalError, connection, transaction
 
-from idempotency import arrivals
-from idempotency.answers import Answer, Claim
+from idempotency import request_log
 from idempotency.claims import ClaimedKey, State, claim_key, first_record, key_to_answer, take_again
 from idempotency.guarded import NeedsLocks, without_queries, write_guarded
 from idempotency.in_flight import flight_of, new_flight
+from idempotency.responses import Answer, Claim
 from idempotency.rows import remembered, version_of, write
 from orders.base.constraints import violated_rule
 from orders.clock import Stopwatch
@@ -71,7 +71,7 @@ def move_money(
                 operation = accepted.operation
                 if operation.retry_count:
                     again = "taken_up" if operation.reference else "sent_again"
-                    arrivals.remember(claim, again, now=now)
+                    request_log.remember(claim, again, now=now)
                 if operation.status == Operation.Status.ACCEPTED:
                     return under_way(operation)
                 answer = submit(accepted, actor=claim.actor)

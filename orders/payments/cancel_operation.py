@@ -9,8 +9,8 @@ from django.conf import settings
 from django.db import transaction
 
 from audit.record import record
-from idempotency.answers import Answer, Claim
 from idempotency.claims import answered
+from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.core import audit_lines, events, locks
 from orders.core.answers import done

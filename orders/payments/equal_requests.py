@@ -10,10 +10,10 @@ import structlog
 from django.conf import settings
 from django.db import InterfaceError, OperationalError, connection
 
-from idempotency import arrivals
-from idempotency.answers import Answer, Claim
+from idempotency import request_log
 from idempotency.claims import ClaimedKey, State, read_key
 from idempotency.in_flight import Flight
+from idempotency.responses import Answer, Claim
 from idempotency.waiting import wait_for_owner
 from orders.clock import database_now
 from orders.core.answers import answer_of, under_way
@@ -59,7 +59,7 @@ def answer_equal_request(
     """
     repeated = repeated_answer(key, actor=claim.actor, now=now)
     if repeated is not None:
-        arrivals.remember(claim, "replayed", now=now)
+        request_log.remember(claim, "replayed", now=now)
         return repeated
     if key.state == State.RELEASED:
         return None
@@ -84,7 +84,7 @@ def _of_operation(
 ) -> Answer | None:
     is_for_a_person = operation.error_code == KEY_TAKEN_ELSEWHERE and not operation.is_final
     if operation.status == Operation.Status.ACCEPTED or is_for_a_person or patience is None:
-        arrivals.remember(claim, "in_progress", now=now)
+        request_log.remember(claim, "in_progress", now=now)
         return answer_of(operation)
     if key.state == State.UNRESOLVED or reconcile.sender_is_gone(operation, now=database_now()):
         return _look_up(claim, key, now=now)
@@ -92,9 +92,9 @@ def _of_operation(
         return _of_owner(claim, owned, now=now)
     answer = reconcile.look_up(key.operation_id, actor=claim.actor, now=database_now())
     if answer.final:
-        arrivals.remember(claim, "waited", now=now)
+        request_log.remember(claim, "waited", now=now)
         return answer
-    arrivals.remember(claim, "in_progress", now=now)
+    request_log.remember(claim, "in_progress", now=now)
     raise keys.RequestInProgress(keys.STILL_IN_PROGRESS)
 
 
@@ -102,12 +102,12 @@ def _of_owner(claim: Claim, ended: Answer | ClaimedKey, *, now: datetime) -> Ans
     """Return the response for a duplicate that has waited until the key's owner ended."""
     answer = ended if isinstance(ended, Answer) else ended.answer
     if answer is not None:
-        arrivals.remember(claim, "waited", now=now)
+        request_log.remember(claim, "waited", now=now)
         return answer
     assert isinstance(ended, ClaimedKey)
     # The owner ended without a final answer; its waiters hear the same and do not pile in.
     operation = Operation.objects.select_related("record").get(id=ended.operation_id)
-    arrivals.remember(claim, _open_outcome(operation), now=now)
+    request_log.remember(claim, _open_outcome(operation), now=now)
     return answer_of(operation)
 
 
@@ -119,7 +119,7 @@ def _look_up(claim: Claim, key: ClaimedKey, *, now: datetime) -> Answer | None:
         # Nothing was sent: the key is free, or another equal request has it by now.
         return None
     outcome = "replayed" if answer.final else _open_outcome(operation)
-    arrivals.remember(claim, outcome, now=now)
+    request_log.remember(claim, outcome, now=now)
     return answer
 
 

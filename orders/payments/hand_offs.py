@@ -14,7 +14,7 @@ from django.db import connection
 from django.db.models.functions import Coalesce, Now
 from django.utils.crypto import constant_time_compare, salted_hmac
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.handlers.base import BUYER, Outcome, Result
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest

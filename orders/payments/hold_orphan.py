@@ -8,7 +8,7 @@ from django.db import transaction
 
 from audit.models import MutationAttempt
 from audit.record import line_at_once, record
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import locks
 from orders.handlers.base import ProviderPayment

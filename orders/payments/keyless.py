@@ -10,9 +10,9 @@ from collections.abc import Callable
 from dataclasses import replace
 from datetime import datetime, timedelta
 
-from idempotency import arrivals
-from idempotency.answers import Answer, Claim
+from idempotency import request_log
 from idempotency.models import IdempotencyRecord
+from idempotency.responses import Answer, Claim
 from orders.clock import database_now
 from orders.core.answers import answer_of
 from orders.models import Operation, OrphanCharge
@@ -53,7 +53,7 @@ def complete_without_key(
             operation = _looked_up(under_way, actor=claim.actor)
             if operation.is_final:
                 continue  # then this request is another try, or comes too late
-            arrivals.remember(replace(claim, key=under_way.key), "in_progress", now=now)
+            request_log.remember(replace(claim, key=under_way.key), "in_progress", now=now)
             return answer_of(operation)
         key = retried.key if retried else _next_key(tries, claim)
         try:

@@ -11,11 +11,11 @@ from django.db import connection, transaction
 
 from audit.models import MutationAttempt
 from audit.record import record
-from idempotency import arrivals, replay_cache
-from idempotency.answers import Answer, Claim
+from idempotency import replay_cache, request_log
 from idempotency.claims import ClaimedKey, answered, claim_key, key_to_answer
 from idempotency.in_flight import flight_of
 from idempotency.models import IdempotencyRecord
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, write
 from orders.core import audit_lines, locks
 from orders.core.audit_lines import Origin
@@ -50,7 +50,7 @@ def cached_answer(claim: Claim, *, now: datetime) -> Answer | None:
         merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint, now=now
     )
     if answer is not None:
-        arrivals.remember(claim, "replayed", now=now)
+        request_log.remember(claim, "replayed", now=now)
     return answer
 
 
@@ -178,7 +178,7 @@ def finish(claim: Claim, answer: Answer, *, now: datetime) -> Answer:
     if not claim.key:
         return answer
     if answer.replayed:
-        arrivals.remember(claim, "replayed", now=now)
+        request_log.remember(claim, "replayed", now=now)
     return cache_answer(claim, answer, now=now)
 
 
@@ -195,7 +195,7 @@ def note_refusal(
     `also_write` saves what must outlive the refusal, in the same transaction as the line.
     """
     outcome = "mismatch" if isinstance(refusal, KeyReused) else f"refused:{refusal.code}"
-    arrivals.remember(claim, outcome, now=now)
+    request_log.remember(claim, outcome, now=now)
     if line is not None:
         with transaction.atomic(durable=True):
             if also_write is not None:

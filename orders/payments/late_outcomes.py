@@ -7,7 +7,7 @@ from typing import Any
 
 import structlog
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from idempotency.rows import Rows, remembered, write
 from orders.core import audit_lines, events
 from orders.core.answers import answer_of

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from django.db.models import F
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.models import ExternalMovement, Operation, Order
 from orders.models.orders import request_digits
 from orders.payments.plans import Turn

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines, events, locks
 from orders.core.answers import why_nothing_was_sent

@@ -9,8 +9,8 @@ from __future__ import annotations
 from datetime import datetime
 from functools import partial
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from orders.base.id_formats import ORDER_ID
 from orders.core.answers import done
 from orders.core.checkout_rules import CheckoutInProgress, paid_and_lost

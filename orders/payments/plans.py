@@ -6,10 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, Protocol, TypeVar
 
-from idempotency.answers import Claim
 from idempotency.claims import ClaimedKey
 from idempotency.guarded import Guard
 from idempotency.models import IdempotencyRecord
+from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.clock import Stopwatch
 from orders.core.mandate_rules import Spend

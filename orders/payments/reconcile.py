@@ -16,7 +16,7 @@ from django.conf import settings
 from django.db import connection, transaction
 from django.db.models import Q, QuerySet
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from idempotency.rows import write
 from orders.clock import Stopwatch, database_now
 from orders.core import locks

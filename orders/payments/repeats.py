@@ -8,8 +8,8 @@ from typing import Any
 
 import orjson
 
-from idempotency.answers import Answer
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer
 from orders.core.checkouts import checkout_as_it_stands
 from orders.core.documents import operation_and_order_document, operation_document, order_document
 from orders.core.mandate_documents import mandate_document

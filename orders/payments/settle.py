@@ -17,9 +17,9 @@ from django.conf import settings
 from django.db import IntegrityError, InterfaceError, OperationalError, connection, transaction
 from prometheus_client import Counter
 
-from idempotency.answers import Answer
 from idempotency.claims import answered, released
 from idempotency.guarded import Guard, NeedsLocks, without_queries, write_guarded
+from idempotency.responses import Answer
 from idempotency.rows import Rows, as_saved, later, write
 from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE

@@ -10,7 +10,7 @@ from django.conf import settings
 from django.db import InterfaceError, OperationalError, connection, transaction
 from django.utils import timezone
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from idempotency.rows import later, write
 from orders.clock import Stopwatch, database_now
 from orders.core import locks

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import datetime
 
-from idempotency.answers import Answer
 from idempotency.claims import unresolved
+from idempotency.responses import Answer
 from idempotency.rows import Rows, write
 from orders.core import audit_lines, events
 from orders.core.answers import under_way

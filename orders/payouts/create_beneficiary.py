@@ -9,8 +9,8 @@ from functools import partial
 from django.conf import settings
 from django.db import connection
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines
 from orders.core.answers import done

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, remembered
 from orders.core import audit_lines
 from orders.core.mandate_rules import (

@@ -6,8 +6,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 
-from idempotency.answers import Claim
 from idempotency.claims import State
+from idempotency.responses import Claim
 from orders.clock import database_now
 from orders.errors import Refusal
 from orders.handlers.base import ProviderUnreadable, Result

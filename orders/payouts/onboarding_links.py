@@ -16,8 +16,8 @@ from django.core.exceptions import DisallowedHost
 from django.db import connection
 from django.http import HttpRequest
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from orders.base.json_documents import time_text
 from orders.core import audit_lines
 from orders.core.answers import done

@@ -12,8 +12,8 @@ from datetime import datetime
 from django.conf import settings
 from django.db import connection
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from orders.clock import Stopwatch, database_now
 from orders.core import audit_lines, locks
 from orders.core.answers import done

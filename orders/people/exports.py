@@ -19,8 +19,8 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from audit.queries import attempts_between
-from idempotency.answers import Claim
 from idempotency.fingerprints import fingerprint
+from idempotency.responses import Claim
 from orders.models import Merchant, Operation, Order
 from orders.people.merchant_choice import MerchantField, suggested_merchants
 from orders.people.viewer import NO_COPY, Viewer

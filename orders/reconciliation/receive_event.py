@@ -12,7 +12,7 @@ from datetime import datetime, timedelta
 
 import structlog
 
-from idempotency.turns import Turns
+from idempotency.fair_share import Turns
 from orders.handlers.base import ProviderEventData
 from orders.models import Merchant, ProviderEvent
 from orders.payments.provider_changes import (

@@ -11,8 +11,8 @@ from django.conf import settings
 from django.db import IntegrityError, transaction
 
 from audit.record import record
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.base.constraints import violated_rule
 from orders.core import audit_lines, events, locks

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from django.db.models import Q
 
-from idempotency.answers import Claim
 from idempotency.fingerprints import fingerprint
+from idempotency.responses import Claim
 from orders.clock import database_now
 from orders.core.mandate_usage import read_usages
 from orders.currencies import format_amount

@@ -6,8 +6,8 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 
-from idempotency.answers import Answer, Claim
 from idempotency.fingerprints import fingerprint
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines, locks
 from orders.core.order_rules import OrderRefusal

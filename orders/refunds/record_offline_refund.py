@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
 from orders.clock import database_now
 from orders.core import audit_lines, events
 from orders.core.answers import done

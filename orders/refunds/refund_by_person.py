@@ -7,7 +7,7 @@ from functools import partial
 
 from django.db.models import Q, QuerySet
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core.order_rules import OrderRefusal
 from orders.currencies import format_amount

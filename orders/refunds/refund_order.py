@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from functools import partial
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core.order_rules import (
     InvalidTransition,

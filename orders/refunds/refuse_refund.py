@@ -7,7 +7,7 @@ from datetime import datetime
 
 from django.db import transaction
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import audit_lines, locks
 from orders.errors import NotFound

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from django.db import transaction
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import audit_lines
 from orders.core.order_rules import OrderRefusal, amount_to_refund, refuse_other_refunded

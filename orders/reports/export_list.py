@@ -8,7 +8,7 @@ from django.db import transaction
 
 from audit.masking import MASKED
 from audit.record import record
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.core import audit_lines
 
 

@@ -10,7 +10,7 @@ from django.template.loader import render_to_string
 
 from audit.chain import seal_lines_of
 from audit.sealed_files import seal
-from idempotency.arrivals import flush_and_wait
+from idempotency.request_log import flush_and_wait
 from orders.core.line_items import line_subtotal
 from orders.core.wording import address_lines
 from orders.currencies import format_amount

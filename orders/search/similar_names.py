@@ -10,7 +10,7 @@ from functools import lru_cache
 
 import structlog
 
-from idempotency.later import LaterWriter
+from idempotency.write_buffer import LaterWriter
 from orders.models import NameWord
 from orders.search_words import is_one_letter_off, names_in, neighbours
 

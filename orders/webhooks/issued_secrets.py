@@ -8,7 +8,7 @@ from hashlib import sha256
 
 import orjson
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from orders.core.answers import done
 from orders.models import WebhookEndpoint
 from orders.webhooks.webhook_documents import NewWebhookEndpointDocument

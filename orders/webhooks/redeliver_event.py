@@ -9,11 +9,11 @@ from django.db import transaction
 from django.db.models import QuerySet
 
 from audit.record import record
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from idempotency.delivery import redeliver
 from idempotency.models import OutboxEvent
-from idempotency.nudges import nudge_later
+from idempotency.responses import Answer, Claim
+from idempotency.wake_ups import nudge_later
 from orders.core import audit_lines
 from orders.core.answers import done
 from orders.errors import NotFound

@@ -18,7 +18,7 @@ from django.db.backends.postgresql.base import DatabaseWrapper
 from django.utils import timezone
 from psycopg import sql
 
-from idempotency import arrivals
+from idempotency import request_log
 from orders.clock import database_now
 from orders.models import Operation, Order, OrphanCharge
 from orders.payments import reconcile
@@ -111,7 +111,7 @@ class History:
 
 def copy(source: str, target: str) -> None:
     """Put a copy of one database in the place of another, or of none."""
-    arrivals.flush_and_wait()
+    request_log.flush_and_wait()
     connection.close()
     cast("DatabaseWrapper", connection).close_pool()
     drop_database(target)

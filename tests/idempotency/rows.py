@@ -13,9 +13,9 @@ from django.db.models import F
 from django.utils import timezone
 
 from idempotency import claims
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, claim_key
 from idempotency.models import IdempotencyRecord, OutboxEvent, new_event_id
+from idempotency.responses import Answer, Claim
 from idempotency.rows import remembered, write
 
 DAY = timedelta(days=1)

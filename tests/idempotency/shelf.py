@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 import redis
 
 from idempotency import replay_cache, timeline
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from tests.idempotency.rows import DAY, an_answer
 
 NOON = datetime(2026, 1, 2, 12, tzinfo=UTC)

@@ -9,9 +9,9 @@ import pytest
 from django.db import connection, transaction
 from django.test.utils import CaptureQueriesContext
 
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey, claim_key, read_key
 from idempotency.models import IdempotencyRecord
+from idempotency.responses import Answer, Claim
 from tests.audit.rules import undone
 from tests.idempotency.rows import (
     DAY,

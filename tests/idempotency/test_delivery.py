@@ -10,8 +10,8 @@ from django.utils import timezone
 
 from idempotency import delivery
 from idempotency.delivery import claim_one, deliver_due
+from idempotency.fair_share import Turns
 from idempotency.models import OutboxEvent
-from idempotency.turns import Turns
 from tests.audit.rules import rows_read, sql
 from tests.idempotency.rows import a_written_event, an_event
 from tests.threads import at_once

@@ -9,8 +9,8 @@ import pytest
 import time_machine
 from django.db import transaction
 
-from idempotency.answers import Claim
 from idempotency.claims import read_key, take_again
+from idempotency.responses import Claim
 from tests.audit.rules import undone
 from tests.idempotency.rows import (
     DAY,

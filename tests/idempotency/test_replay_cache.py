@@ -12,7 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from idempotency import replay_cache
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from tests.databases import take_over
 from tests.idempotency.rows import DAY, a_claim, an_answer
 from tests.idempotency.shelf import LASTING, NOON, entries, entry_of, find, keep, put, wipe

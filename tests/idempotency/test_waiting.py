@@ -13,10 +13,10 @@ from django.db import connection
 from django.utils import timezone
 
 from idempotency import replay_cache, waiting
-from idempotency.answers import Answer, Claim
 from idempotency.claims import ClaimedKey
 from idempotency.models import IdempotencyRecord
 from idempotency.redis_client import redis_client
+from idempotency.responses import Answer, Claim
 from idempotency.waiting import GROWTH, LONGEST_PAUSE, wait_for_owner
 from tests.audit.rules import sql
 from tests.idempotency.rows import (

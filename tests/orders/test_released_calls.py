@@ -8,8 +8,8 @@ from cryptography.fernet import Fernet
 from django.conf import settings
 from django.db import transaction
 from django.utils import timezone
-
 from idempotency.answers import Claim
+
 from idempotency.delivery import deliver_due
 from idempotency.models import OutboxEvent
 from orders.models import Merchant, secrets

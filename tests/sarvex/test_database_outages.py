@@ -13,7 +13,7 @@ import pytest
 from django.db import OperationalError, connection, transaction
 from django.test import override_settings
 
-from idempotency import arrivals
+from idempotency import request_log
 from idempotency.guarded import NeedsLocks, write_guarded
 from idempotency.models import OutboxEvent
 from orders.api import authentication
@@ -54,10 +54,10 @@ def server(request, own_server, tmp_path):
         connected_to(url, pooler=pooler),
     ):
         # Background writers would use up the stale connections that a test needs.
-        with authentication._uses._writing, arrivals._writer._writing:
+        with authentication._uses._writing, request_log._writer._writing:
             yield own_server
             own_server.thaw()
-        arrivals._writer.write_out()
+        request_log._writer.write_out()
 
 
 direct_only = pytest.mark.parametrize("server", ["direct"], indirect=True)

@@ -12,7 +12,7 @@ from django.db import OperationalError, connection, transaction
 from django.test import Client
 from psycopg_pool import ConnectionPool
 
-from idempotency import arrivals
+from idempotency import request_log
 from idempotency.models import OutboxEvent
 from orders.api import authentication
 from orders.handlers.stripe.handler import StripeHandler
@@ -62,7 +62,7 @@ def read_only_database(name: str) -> Iterator[None]:
 @pytest.fixture(autouse=True)
 def nobody_notices_before() -> Iterator[None]:
     """Let the test's own request be the first that meets the read-only connections."""
-    with authentication._uses._writing, arrivals._writer._writing:
+    with authentication._uses._writing, request_log._writer._writing:
         yield
 
 

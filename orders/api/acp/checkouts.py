@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
-from idempotency.answers import Answer
 from idempotency.claims import ClaimedKey, read_key
+from idempotency.responses import Answer
 from orders.api.acp import inputs
 from orders.api.acp.errors import AcpError, InvalidField
 from orders.api.acp.sellers import seller_of

@@ -13,7 +13,7 @@ import orjson
 from django.http import HttpRequest, HttpResponse
 from rest_framework.exceptions import ValidationError
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from orders.api.acp import checkouts, headers, schemas
 from orders.api.acp.discovery import discovery_document
 from orders.api.acp.errors import AcpError, InvalidField, error_response

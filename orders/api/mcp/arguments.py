@@ -9,7 +9,7 @@ from typing import Any
 
 from django.http import HttpRequest
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.api.idempotent import claim_from
 from orders.api.inputs import Integer, Matching, Members, Text
 from orders.api.path_ids import CheckoutId, OrderId

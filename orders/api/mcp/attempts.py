@@ -14,8 +14,8 @@ from datetime import datetime
 from django.conf import settings
 from django.db import connection
 
-from idempotency.answers import Answer, Claim
 from idempotency.models import IdempotencyRecord
+from idempotency.responses import Answer, Claim
 from orders.api.mcp.advice import AdvisedError
 from orders.core.checkout_rules import CheckoutInProgress
 from orders.payments import keys

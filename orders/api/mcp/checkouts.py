@@ -7,7 +7,7 @@ from typing import Any
 
 import orjson
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from orders.api.capacity import slow_request
 from orders.api.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput, merchant_only_fields
 from orders.api.endpoints import Forbidden

@@ -8,7 +8,7 @@ from typing import Any
 import orjson
 from django.db import InterfaceError, OperationalError, connection
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.api.capacity import slow_request
 from orders.api.checkouts import payment_of
 from orders.api.inputs import CompleteInput, validated

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from idempotency import arrivals
+from idempotency import request_log
 from orders.api.inputs import NothingInput, validated
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import (
@@ -101,7 +101,7 @@ def get_request_status(caller: Caller, arguments: Arguments) -> dict[str, Any]:
 
 def _checkout_of(principal: Principal, key: str) -> str:
     """Return the checkout that a key was sent for; one that it paid for takes precedence."""
-    arrivals.flush_and_wait()
+    request_log.flush_and_wait()
     try:
         subject = key_as_seen_by(principal, key)["subject"] or ""
     except NotFound as error:

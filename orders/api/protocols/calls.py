@@ -13,7 +13,7 @@ import orjson
 from django.http import HttpRequest
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.api.idempotent import RESERVED
 from orders.api.problems import request_id_of
 from orders.api.protocols.sessions import Session

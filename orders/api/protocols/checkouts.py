@@ -13,7 +13,7 @@ from typing import Any
 
 import orjson
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from orders.api.capacity import slow_request
 from orders.api.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
 from orders.api.inputs import validated

@@ -15,7 +15,7 @@ from typing import Any, Concatenate, ParamSpec
 
 from rest_framework.exceptions import ValidationError
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from orders.api.problems import flat_errors
 from orders.api.protocols import checkouts, completion
 from orders.api.protocols.calls import Call

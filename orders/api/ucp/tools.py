@@ -11,7 +11,7 @@ from typing import Any
 import orjson
 from django.http import HttpRequest
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from orders.api.authentication import principal_of
 from orders.api.idempotent import VISIBLE_ASCII, key_of
 from orders.api.mcp import jsonrpc

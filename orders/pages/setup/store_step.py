@@ -11,7 +11,7 @@ from django.utils import timezone
 from django.utils.text import capfirst
 from django.views.decorators.debug import sensitive_post_parameters, sensitive_variables
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.models import Merchant
 from orders.pages.store.tabs import SECTION
 from orders.people.forms.credentials_step import RETYPE

@@ -9,9 +9,9 @@ from typing import Any
 from django.core.validators import RegexValidator
 from django.http import HttpRequest
 
-from idempotency.answers import Claim
 from idempotency.claims import ClaimedKey, State, read_key
 from idempotency.fingerprints import fingerprint
+from idempotency.responses import Claim
 from orders.people.viewer import Viewer
 
 INTENT = r"[0-9a-f]{32}"

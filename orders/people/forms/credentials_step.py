@@ -11,7 +11,7 @@ from django.http import Http404
 from django.utils import timezone
 from django.views.decorators.debug import sensitive_variables
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.errors import Invalid
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.credentials import CredentialField

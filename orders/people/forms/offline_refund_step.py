@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.core.operation_messages import is_released_unconfirmed
 from orders.core.refunds_owed import amounts_owed
 from orders.currencies import decimal_text, format_amount

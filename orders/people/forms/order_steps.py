@@ -8,7 +8,7 @@ from django import forms
 from django.utils import timezone
 from django.utils.functional import cached_property
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_warnings import duplicate_warning, fraud_warning

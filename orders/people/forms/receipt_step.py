@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.mails.history import receipts_of, title
 from orders.mails.send_receipt import send_receipt, why_no_receipt
 from orders.people.forms.email_field import EmailField

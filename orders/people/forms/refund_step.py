@@ -8,7 +8,7 @@ from typing import Any
 from django import forms
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_warnings import top_up
 from orders.core.refunds_owed import amounts_owed

@@ -7,7 +7,7 @@ from typing import Any
 from django import forms
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.fulfilment.update_shipping import (
     PARCEL_FIELDS,
     shipping_obstacles,

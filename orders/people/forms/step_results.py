@@ -7,7 +7,7 @@ from typing import NamedTuple
 import orjson
 from django.contrib.messages import constants as levels
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from orders.handlers.base import NOT_SETTLED, REFUND_PENDING
 from orders.purchases.history_words import after_settlement
 

@@ -9,7 +9,7 @@ from django import forms
 from django.urls import reverse
 from django.utils import timezone
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.errors import NotFound
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.people.forms.step_forms import StepForm

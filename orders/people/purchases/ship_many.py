@@ -16,7 +16,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.errors import NotFound
 from orders.fulfilment.ship_batch import ship_batch
 from orders.models import Order, ShipmentBatch, ShipmentLine

@@ -10,7 +10,7 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 from django.views.decorators.http import require_safe
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.mandates.confirmations import approve_confirmation, reject_confirmation
 from orders.models import ConfirmationIntent
 from orders.people.spending.lists import find, list_page, render, render_list

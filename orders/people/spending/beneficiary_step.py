@@ -8,7 +8,7 @@ from django import forms
 from django.core.exceptions import ValidationError
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.base.actor_names import has_unseen, is_one_line
 from orders.handlers.registry import label_of
 from orders.payouts.create_beneficiary import (

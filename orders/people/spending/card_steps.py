@@ -7,7 +7,7 @@ from typing import Any
 from django import forms
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.cards.change_card import close_card, freeze_card, unfreeze_card
 from orders.cards.create_card import create_card
 from orders.core.mandate_rules import why_unusable

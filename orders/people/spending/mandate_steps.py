@@ -6,7 +6,7 @@ from typing import Any, ClassVar
 
 from django.utils import timezone
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.clock import database_now
 from orders.core.mandate_usage import read_usage
 from orders.errors import Invalid

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 import orjson
 from django.db.models import Model
 
-from idempotency.answers import Answer, Claim
+from idempotency.responses import Answer, Claim
 from orders.errors import NotFound
 from orders.models import Merchant
 from orders.people.forms.order_offers import Offer

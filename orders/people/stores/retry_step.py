@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils import timezone
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.errors import NotFound
 from orders.models import StoreOrder
 from orders.people.forms.step_forms import StepForm

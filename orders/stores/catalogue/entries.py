@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from django.db import IntegrityError, transaction
 
 from audit.record import record
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.base.constraints import violated_rule
 from orders.base.json_documents import time_text
 from orders.core import audit_lines

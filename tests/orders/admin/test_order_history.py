@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from idempotency import arrivals
+from idempotency import request_log
 from orders.models import RefundRequest
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import asked_by, order_of, step
@@ -20,7 +20,7 @@ ENTRY = re.compile(
 
 def history(person: Person, request: RefundRequest) -> list[str]:
     """Return what a purchase's page tells of what came after it was confirmed, and by whom."""
-    arrivals.flush_and_wait()
+    request_log.flush_and_wait()
     entries = ENTRY.findall(person.see(f"/admin/purchases/{request.order_id}/"))
     lines = [f"{who.removesuffix(' (Sarvex staff)')}: {title}" for title, who in entries[::-1]]
     return lines[lines.index("Sarvex: Order confirmed") + 1 :]

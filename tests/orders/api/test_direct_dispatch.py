@@ -10,7 +10,7 @@ from django.test import Client
 from django.utils import timezone
 from rest_framework.views import APIView
 
-from idempotency import arrivals, redis_commands
+from idempotency import redis_commands, request_log
 from idempotency.models import Arrival
 from orders.api import endpoints
 from orders.api.endpoints import DirectEndpoint
@@ -92,7 +92,7 @@ def test_responses_and_logged_requests_are_the_same(acme, rival, route):
         statuses[name] = direct[0]
 
     assert statuses == {name: status for name, (status, _) in cases.items()}
-    arrivals.flush_and_wait()
+    request_log.flush_and_wait()
     for name, status in statuses.items():
         logged = list(Arrival.objects.filter(request_id=f"{acme.id}-{name}").values(*LOGGED))
         assert logged == logged[:1] * 2, name

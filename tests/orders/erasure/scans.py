@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from django.core.management import call_command
 from django.db import connection
 
-from idempotency import arrivals, replay_cache
+from idempotency import replay_cache, request_log
 from idempotency.redis_client import redis_client
 
 COLUMNS = """
@@ -25,7 +25,7 @@ def erase(merchant_id: str, *options: str) -> str:
 
 def everything() -> set[tuple[str, str]]:
     """Return each stored value as text, with the name of its column."""
-    arrivals.flush_and_wait()
+    request_log.flush_and_wait()
     found = set()
     with connection.cursor() as cursor:
         cursor.execute(COLUMNS)

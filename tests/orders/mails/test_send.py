@@ -13,9 +13,9 @@ from django.conf import settings
 from django.db import connection
 from django.utils import timezone
 
-from idempotency.answers import Claim
 from idempotency.delivery import deliver_due
 from idempotency.models import OutboxEvent
+from idempotency.responses import Claim
 from orders.mails.send_receipt import NothingPaid, send_receipt
 from orders.models import Mail
 from orders.purchases.timeline import MAIL, purchase_timeline

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from idempotency.answers import Answer
+from idempotency.responses import Answer
 from orders.handlers.registry import handler_for
 from orders.models import Merchant
 from orders.payments import accept, submit

@@ -5,8 +5,8 @@ from datetime import timedelta
 from django.db import connection, transaction
 from django.utils import timezone
 
-from idempotency.answers import Claim
 from idempotency.models import OutboxEvent
+from idempotency.responses import Claim
 from orders.core.events import ORDER_INTENT
 from orders.models import Merchant
 from orders.payouts.reconcile import reconcile_payouts

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 import pytest
 
-from idempotency import arrivals
+from idempotency import request_log
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 
@@ -52,7 +52,7 @@ class Reader:
 
     def see(self, purchase_id: str, page: str = "", *, status: int = 200) -> str:
         """Open a purchase's page, or another one about it."""
-        arrivals.flush_and_wait()
+        request_log.flush_and_wait()
         return self.person.see(f"{self.base}{purchase_id}{page}{self.end}", status=status)
 
 

@@ -10,7 +10,7 @@ from urllib.parse import urlencode
 import pytest
 from django.utils import timezone
 
-from idempotency import arrivals
+from idempotency import request_log
 from orders.people.purchases.search_page import AT_ONCE
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import limit
@@ -38,7 +38,7 @@ class Side:
 
     def see(self, page: str = "", **query: str) -> str:
         """Open a page that both faces have."""
-        arrivals.flush_and_wait()
+        request_log.flush_and_wait()
         address = f"{self.base}{page}{self.end if page else ''}"
         return self.person.see(f"{address}?{urlencode(query)}" if query else address)
 

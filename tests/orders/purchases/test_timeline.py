@@ -8,7 +8,7 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
-from idempotency import arrivals
+from idempotency import request_log
 from idempotency.models import OutboxEvent
 from orders.anomalies.attention import needs_attention
 from orders.core.money import money_position
@@ -27,7 +27,7 @@ def order_of(shop: Shop, checkout: str) -> Order:
 
 def story(order: Order) -> list[HistoryEntry]:
     """Return an order's timeline once every arrival is written."""
-    arrivals.flush_and_wait()
+    request_log.flush_and_wait()
     return purchase_timeline(order.checkout)
 
 
@@ -150,7 +150,7 @@ class TestATimeline:
             order = order_of(acme, checkout)
             for _ in range(times):
                 acme.ask(order.id, "refund", {"amount": 100})
-            arrivals.flush_and_wait()
+            request_log.flush_and_wait()
             order = order_of(acme, checkout)
             with CaptureQueriesContext(connection) as captured:
                 purchase_timeline(order.checkout)

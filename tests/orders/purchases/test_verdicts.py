@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from idempotency import arrivals
+from idempotency import request_log as arrivals
 from orders.core import request_log
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases import verdicts

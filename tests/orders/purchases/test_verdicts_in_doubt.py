@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import stripe as sdk
 
-from idempotency import arrivals
+from idempotency import request_log
 from orders.clock import database_now
 from orders.models import CheckoutSession, Merchant, Operation, Order
 from orders.purchases import request_status
@@ -209,7 +209,7 @@ class TestAKeyThatWasRefused:
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, new_key(), UNKNOWN)
         assert acme.complete(checkout, key).status == 409
-        arrivals.flush_and_wait()
+        request_log.flush_and_wait()
 
         verdict = what_happened(key, merchant_id=acme.id)
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 from orders.clock import database_now
 from orders.errors import Invalid
 from orders.models import Merchant, Operation

@@ -5,7 +5,7 @@ from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
-from idempotency import arrivals
+from idempotency import request_log
 from idempotency.models import IdempotencyRecord
 from orders.anomalies.anomalies import anomalies
 from orders.base.inline import planned_for_a_page
@@ -131,7 +131,7 @@ class TestPages:
         checkout = ada.open(key=opening)
         ada.complete(checkout, DECLINED, key=declined)
         ada.complete(checkout, key=paying)
-        arrivals.flush_and_wait()
+        request_log.flush_and_wait()
         staff, record = staff_of("support"), IdempotencyRecord.objects.get(sent_key=paying)
         keys = "/admin/idempotency/idempotencyrecord/"
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from django.db.models.functions import Now
 
-from idempotency import arrivals
+from idempotency import request_log
 from orders.api.protocols import caches, completion
 from orders.api.ucp.operations import KEY_WINDOW
 from orders.checkouts.offers import PriceChanged
@@ -159,7 +159,7 @@ def test_the_key_of_an_mcp_retry_does_not_pay_another_checkout(shop):
     mcp = Mcp(shop)
     checkout_id = mcp.create()
     assert {mcp.complete(checkout_id, key)["status"] for key in ("first", "retry")} == {"completed"}
-    arrivals.flush_and_wait()
+    request_log.flush_and_wait()
 
     again = mcp.complete(mcp.create(), "retry")
 

@@ -9,7 +9,7 @@ from html import unescape
 import pytest
 from django.utils import timezone
 
-from idempotency import arrivals
+from idempotency import request_log
 from idempotency.models import Arrival
 from orders.models import BalanceReading, Merchant, Operation, Order
 from orders.purchases import purchase_dates
@@ -57,7 +57,7 @@ class TestDashboard:
         acme.complete(acme.checkout(**named("flo")), new_key(), "pm_sandbox_rate_limited")
         stripe.pay_out(acme.account)
         read_balance(Merchant.objects.get(id=acme.id), at_most=timedelta(minutes=1))
-        arrivals.flush_and_wait()
+        request_log.flush_and_wait()
         manager = member_of(acme, "manager")
 
         page = manager.see("/orders/dashboard")
@@ -146,7 +146,7 @@ class TestAttemptRollups:
         for _ in range(3):
             acme.complete(checkout, key, DECLINE)
         acme.complete(acme.checkout(), new_key(), "pm_sandbox_error_before")
-        arrivals.flush_and_wait()
+        request_log.flush_and_wait()
         soon = timezone.now() + timedelta(days=2)
         much_later = soon + settings.SARVEX_AUDIT_RETENTION
         assert self.counts(acme, soon) == (Attempts(0, 1, 2), None)

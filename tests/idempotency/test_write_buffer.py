@@ -15,9 +15,9 @@ import psycopg
 import pytest
 from django.db import DataError, InterfaceError, OperationalError, connection, transaction
 
-from idempotency import arrivals, later
-from idempotency.later import BATCH, LaterWriter
+from idempotency import request_log, write_buffer
 from idempotency.models import Arrival
+from idempotency.write_buffer import BATCH, LaterWriter
 from sarvex.dev.servers import CHECKOUT
 from tests.audit.rules import sql
 from tests.databases import database_url_of
@@ -107,7 +107,7 @@ class TestLaterWriter:
     def test_retries_without_waiting_for_another_note(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(later, "RETRY_AFTER", 0.01)
+        monkeypatch.setattr(write_buffer, "RETRY_AFTER", 0.01)
         paper = Paper(fail_at_first(OperationalError("away")))
         LaterWriter("paper", paper.write).add(LAST)
 
@@ -142,7 +142,7 @@ class TestLaterWriter:
     def test_lets_the_oldest_go_when_there_are_too_many(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        monkeypatch.setattr(later, "MOST_KEPT", 3)
+        monkeypatch.setattr(write_buffer, "MOST_KEPT", 3)
         begun, enough = Event(), Event()
 
         def before(_: int) -> None:
@@ -218,8 +218,8 @@ class TestDatabaseAwayAndBack:
 class TestArrivals:
     def test_say_who_asked_for_what_and_how_it_was_answered(self) -> None:
         claim = a_claim(traceparent="00-1")
-        arrivals.remember(claim, "replayed", now=arrived_at())
-        arrivals.flush_and_wait()
+        request_log.remember(claim, "replayed", now=arrived_at())
+        request_log.flush_and_wait()
         arrived = Arrival.objects.get(key=claim.key)
 
         for fact in ("merchant", "subject", "actor", "request_id", "traceparent", "fingerprint"):
@@ -229,9 +229,9 @@ class TestArrivals:
     def test_are_written_outside_the_callers_transaction(self) -> None:
         claim = a_claim()
         with transaction.atomic():
-            arrivals.remember(claim, "mismatch", now=arrived_at())
+            request_log.remember(claim, "mismatch", now=arrived_at())
             transaction.set_rollback(True)
-        arrivals.flush_and_wait()
+        request_log.flush_and_wait()
 
         assert outcomes(claim.key) == ["mismatch"]
 
@@ -247,7 +247,7 @@ import django
 django.setup()
 from django.utils import timezone
 from idempotency import arrivals
-from idempotency.answers import Claim
+from idempotency.responses import Claim
 for number in range(700):
     arrivals.remember(
         Claim(merchant="acme", key=sys.argv[1], actor="agent:bot", fingerprint="f", route="r",
@@ -260,7 +260,7 @@ FORK = """
 import os, sys, time
 import django
 django.setup()
-from idempotency.later import LaterWriter
+from idempotency.write_buffer import LaterWriter
 paper = os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 writer = LaterWriter("paper", lambda notes: os.write(paper, "".join(notes).encode()))
 writer.add("before\\n")

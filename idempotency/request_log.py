@@ -13,8 +13,8 @@ from datetime import datetime
 import orjson
 from django.db import connection
 
-from idempotency.answers import Claim
-from idempotency.later import MOMENT, LaterWriter
+from idempotency.responses import Claim
+from idempotency.write_buffer import MOMENT, LaterWriter
 
 Row = dict[str, str | datetime]
 

@@ -12,7 +12,7 @@ import structlog
 from django.conf import settings
 from django.utils.module_loading import import_string
 
-from idempotency.later import LaterWriter
+from idempotency.write_buffer import LaterWriter
 
 log = structlog.get_logger(__name__)
 
