@@ -9,7 +9,7 @@ from idempotency.responses import Answer, Claim
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.confirm_repeat import remember_repeat
 from orders.core import audit_lines
-from orders.core.answers import done
+from orders.core.responses import done
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import Finding
 from orders.payments import keys

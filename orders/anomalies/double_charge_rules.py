@@ -16,7 +16,7 @@ from orders.core.operation_messages import (
     pending_message,
     public_error,
 )
-from orders.core.purchase_words import BANKS_TAKE
+from orders.core.purchase_status.labels import BANKS_TAKE
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, BY_HAND, INSUFFICIENT_FUNDS
 from orders.models import CheckoutSession, Merchant, Operation, Order, OrphanCharge

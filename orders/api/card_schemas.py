@@ -13,7 +13,7 @@ from orders.api.document_schemas import schema_of
 from orders.api.mandate_schemas import CONFIRMATION, KEYED_POST, MANDATE_ID, WITH_A_CONFIRMATION
 from orders.api.responses import WITH_A_BODY, WITH_A_KEY, WITHOUT_API_KEY, answers, ok, page
 from orders.api.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
-from orders.core.card_documents import (
+from orders.core.api_objects.card_documents import (
     CardAuthorizationDocument,
     CardDecisionDocument,
     CardDocument,

@@ -29,14 +29,14 @@ from orders.cards.change_card import close_card, freeze_card, unfreeze_card
 from orders.cards.create_card import create_card
 from orders.cards.ephemeral_keys import create_ephemeral_key
 from orders.core import access
-from orders.core.answers import done
-from orders.core.card_documents import (
+from orders.core.api_objects.card_documents import (
     CardAuthorizationDocument,
     CardEphemeralKeyDocument,
     current_document,
     with_operation,
 )
 from orders.core.paging import page
+from orders.core.responses import done
 from orders.errors import NotFound, ServiceUnavailable
 from orders.models import Card
 

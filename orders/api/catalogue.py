@@ -23,8 +23,8 @@ from orders.api.inputs import validated
 from orders.api.optional_keys import claim_of, write_once
 from orders.api.path_ids import M
 from orders.api.products import product_page
-from orders.core.answers import created, done
 from orders.core.paging import page
+from orders.core.responses import created, done
 from orders.errors import NotFound
 from orders.models import Merchant
 from orders.stores.catalogue.entries import (

@@ -15,7 +15,7 @@ from orders.api.mandate_inputs import terms_from
 from orders.api.payout_inputs import OnboardingLinkInput, beneficiary_details
 from orders.api.problems import flat_errors
 from orders.core.confirmations import Confirmation
-from orders.core.mandate_rules import MandateError, Spend, refuse_out_of_scope, usable_mandate
+from orders.core.rules.mandate_rules import MandateError, Spend, refuse_out_of_scope, usable_mandate
 from orders.errors import Invalid
 from orders.mandates.create_mandate import check_terms
 from orders.models import ConfirmationIntent, Mandate

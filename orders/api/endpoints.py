@@ -15,7 +15,7 @@ from orders.api.authentication import principal_of
 from orders.api.bodies import read_body, read_optional_body
 from orders.api.lost import lost_in_restore
 from orders.core.access import Principal
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import ApiKey, Merchant
 

@@ -14,7 +14,7 @@ from audit.models import MutationAttempt
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, Anomaly
 from orders.anomalies.anomaly_page import AnomalyDocument
-from orders.core.documents import (
+from orders.core.api_objects.documents import (
     CompleteAttemptDocument,
     PurchaseDocument,
     checkout_document,
@@ -23,7 +23,9 @@ from orders.core.documents import (
     operation_document,
     order_document,
 )
-from orders.core.mandate_rules import (
+from orders.core.mandate_usage import Sums, Usage
+from orders.core.purchase_status.flags import Sign
+from orders.core.rules.mandate_rules import (
     MandateError,
     MandateNotYours,
     MandateRequired,
@@ -32,8 +34,6 @@ from orders.core.mandate_rules import (
     refuse_over_limit,
     usable_mandate,
 )
-from orders.core.mandate_usage import Sums, Usage
-from orders.core.purchase_signs import Sign
 from orders.errors import Refusal, problem
 from orders.models import CheckoutSession, Mandate, Operation, Order
 from orders.payouts.execute_mandate import NOTHING_PAID

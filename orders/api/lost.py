@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from orders.core.checkout_rules import CheckoutAlreadyCompleted, paid_and_lost
-from orders.core.restore_rules import ClosedAfterRestore, refuse_after_restore
+from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, paid_and_lost
+from orders.core.rules.restore_rules import ClosedAfterRestore, refuse_after_restore
 from orders.errors import Refusal
 from orders.models import Merchant, OrphanCharge
 

@@ -11,13 +11,13 @@ from orders.api import examples
 from orders.api.mandate_inputs import MandateInput
 from orders.api.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
 from orders.api.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
-from orders.core.confirmations import HEADER
-from orders.core.mandate_documents import (
+from orders.core.api_objects.mandate_documents import (
     MandateChangeDocument,
     MandateDocument,
     ReservationDocument,
     mandate_document,
 )
+from orders.core.confirmations import HEADER
 from orders.core.mandate_usage import Sums, Usage
 from orders.models import Mandate
 

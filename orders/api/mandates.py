@@ -20,7 +20,7 @@ from orders.api.mandate_inputs import terms_from
 from orders.api.path_ids import M
 from orders.clock import database_now
 from orders.core import access
-from orders.core.mandate_documents import mandate_document, reservation_document
+from orders.core.api_objects.mandate_documents import mandate_document, reservation_document
 from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate

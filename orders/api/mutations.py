@@ -9,7 +9,7 @@ from rest_framework.response import Response
 from audit.queries import attempts
 from orders.api import schemas
 from orders.api.endpoints import MERCHANT, OPERATOR, Endpoint
-from orders.core.documents import mutation_document
+from orders.core.api_objects.documents import mutation_document
 from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 

@@ -20,10 +20,10 @@ from orders.api.optional_keys import claim_of, replay, store
 from orders.api.orders import one_of
 from orders.clock import database_now
 from orders.core import access
-from orders.core.answers import done
-from orders.core.documents import operation_document
+from orders.core.api_objects.documents import operation_document
 from orders.core.key_aliases import expand_key
 from orders.core.paging import page
+from orders.core.responses import done
 from orders.models import Operation
 from orders.payments import reconcile
 from orders.payments.cancel_operation import cancel_operation

@@ -12,7 +12,11 @@ from orders.api.document_schemas import schema_of
 from orders.api.inputs import CaptureInput, ConfirmInput, RefundInput, ShipInput, ShippingInput
 from orders.api.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
 from orders.api.schemas import EMPTY_OBJECT, LOST, PAGE, PREFER, key_parameter, query, sent
-from orders.core.documents import OperationWithOrderDocument, OrderDocument, PurchaseDocument
+from orders.core.api_objects.documents import (
+    OperationWithOrderDocument,
+    OrderDocument,
+    PurchaseDocument,
+)
 from orders.models import Order
 
 LIST_ORDERS: dict[str, Any] = {

@@ -12,7 +12,7 @@ from rest_framework.response import Response
 from orders.api import order_schemas as schemas
 from orders.api.endpoints import AGENT, MERCHANT, OPERATOR, Endpoint
 from orders.core import access
-from orders.core.documents import order_document
+from orders.core.api_objects.documents import order_document
 from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 from orders.errors import Invalid

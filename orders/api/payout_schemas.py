@@ -10,8 +10,8 @@ from orders.api.mandate_schemas import CONFIRMATION, KEYED_POST, MANDATE_ID, WIT
 from orders.api.payout_inputs import BeneficiaryInput, ExecutionInput, OnboardingLinkInput
 from orders.api.responses import WITH_A_MANDATE, answers, ok, page
 from orders.api.schemas import PAGE, PREFER, key_parameter, query, sent
-from orders.core.documents import OperationDocument, operation_document
-from orders.core.payout_documents import (
+from orders.core.api_objects.documents import OperationDocument, operation_document
+from orders.core.api_objects.payout_documents import (
     BeneficiaryDocument,
     PayoutDocument,
     beneficiary_document,

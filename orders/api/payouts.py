@@ -30,9 +30,9 @@ from orders.api.inputs import validated
 from orders.api.orders import one_of
 from orders.api.path_ids import M
 from orders.api.payout_inputs import ExecutionInput, OnboardingLinkInput, beneficiary_details
+from orders.core.api_objects.payout_documents import beneficiary_document, payout_document
 from orders.core.paging import page
-from orders.core.payout_documents import beneficiary_document, payout_document
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import ProviderUnreadable
 from orders.models import Beneficiary, Merchant, Payout

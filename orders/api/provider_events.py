@@ -16,7 +16,7 @@ from orders.api import schemas
 from orders.api.bodies import read_raw
 from orders.api.capacity import providers_event
 from orders.api.problems import request_id_of
-from orders.core.documents import ProviderEventReceivedDocument
+from orders.core.api_objects.documents import ProviderEventReceivedDocument
 from orders.errors import Invalid, ServiceUnavailable
 from orders.handlers.base import EventRequest, ForgedEvent, ProviderUnreadable
 from orders.handlers.registry import handler_for, known_handlers

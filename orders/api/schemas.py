@@ -27,7 +27,7 @@ from orders.api.responses import (
     ok,
     page,
 )
-from orders.core.documents import (
+from orders.core.api_objects.documents import (
     CheckoutSessionDocument,
     MutationDocument,
     OperationDocument,

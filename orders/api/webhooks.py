@@ -18,8 +18,8 @@ from orders.api.inputs import NothingInput, RedeliverInput, WebhookEndpointInput
 from orders.api.optional_keys import claim_of, replay, store, write_once
 from orders.api.orders import moment_of, one_of
 from orders.base.json_documents import time_text
-from orders.core.answers import done
 from orders.core.paging import page
+from orders.core.responses import done
 from orders.errors import Invalid
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.issued_secrets import response_to_store, with_secret

@@ -16,7 +16,7 @@ from orders.cards.responses import (
     note_refusal,
 )
 from orders.core.confirmations import Confirmation, use_confirmation
-from orders.core.mandate_rules import usable_mandate
+from orders.core.rules.mandate_rules import usable_mandate
 from orders.errors import NotFound, Refusal
 from orders.models import Card, Operation
 from orders.payments.accept import move_money

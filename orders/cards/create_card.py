@@ -20,7 +20,7 @@ from orders.cards.responses import (
 )
 from orders.cards.system_writes import start_write
 from orders.core.confirmations import Confirmation, use_confirmation
-from orders.core.mandate_rules import Spend, refuse_out_of_scope, usable_mandate
+from orders.core.rules.mandate_rules import Spend, refuse_out_of_scope, usable_mandate
 from orders.errors import Invalid, Refusal
 from orders.models import Card, Mandate, Merchant, Operation
 from orders.models.cards import new_card_id

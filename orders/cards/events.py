@@ -7,7 +7,7 @@ from django.db import connection
 from orders.cards import ledger
 from orders.cards.sync import converge, sync_card
 from orders.clock import database_now
-from orders.core.card_documents import IN_FLIGHT
+from orders.core.api_objects.card_documents import IN_FLIGHT
 from orders.handlers.base import ProviderEventData, ProviderUnreadable
 from orders.handlers.issuing import issuer_for
 from orders.handlers.registry import handler_for

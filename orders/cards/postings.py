@@ -15,7 +15,7 @@ from orders.cards.authorizations import lock_authorization, next_read_at
 from orders.cards.internal_keys import internal_claim
 from orders.clock import database_now
 from orders.core import audit_lines
-from orders.core.mandate_rules import Spend
+from orders.core.rules.mandate_rules import Spend
 from orders.errors import Refusal
 from orders.handlers.issuing import ProviderTransaction
 from orders.models import Card, CardAuthorization, Operation

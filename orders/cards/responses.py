@@ -7,9 +7,9 @@ from datetime import datetime
 
 from idempotency.responses import Answer, Claim
 from orders.core import audit_lines
-from orders.core.answers import RETRY_AFTER, done
-from orders.core.card_documents import current_document, with_operation
-from orders.core.mandate_rules import MandateError
+from orders.core.api_objects.card_documents import current_document, with_operation
+from orders.core.responses import RETRY_AFTER, done
+from orders.core.rules.mandate_rules import MandateError
 from orders.errors import Refusal
 from orders.models import Card
 from orders.payments import keys

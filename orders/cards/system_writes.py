@@ -18,7 +18,7 @@ from orders.cards.internal_keys import ACTOR, internal_claim
 from orders.cards.responses import CardBusy
 from orders.clock import database_now
 from orders.core import locks
-from orders.core.mandate_rules import MandateError, usable_mandate, why_unusable
+from orders.core.rules.mandate_rules import MandateError, usable_mandate, why_unusable
 from orders.errors import Refusal
 from orders.models import Card, Operation
 from orders.payments.accept import move_money

@@ -8,11 +8,11 @@ from idempotency import request_log
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core import audit_lines, locks
-from orders.core.answers import CheckoutResponder, done
-from orders.core.checkout_rules import refuse_unless_open
+from orders.core.api_objects.documents import checkout_document
 from orders.core.checkouts import read_checkout
-from orders.core.documents import checkout_document
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.responses import CheckoutResponder, done
+from orders.core.rules.checkout_rules import refuse_unless_open
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import NotFound, Refusal
 from orders.models import CheckoutSession
 from orders.payments import keys

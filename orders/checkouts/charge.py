@@ -15,7 +15,8 @@ from orders.checkouts.quoter import Quoter
 from orders.checkouts.unlocked_checkout import read_unlocked_checkout
 from orders.core import locks
 from orders.core.charge_details import Payment, describe
-from orders.core.checkout_rules import (
+from orders.core.checkouts import read_checkout
+from orders.core.rules.checkout_rules import (
     PASSED,
     CheckoutSeen,
     paid_before_change,
@@ -25,9 +26,8 @@ from orders.core.checkout_rules import (
     refuse_unless_open,
     refuse_unsupported_payment,
 )
-from orders.core.checkouts import read_checkout
-from orders.core.decline_limits import refuse_after_declines
-from orders.core.mandate_rules import Spend, refuse_without_mandate
+from orders.core.rules.decline_limits import refuse_after_declines
+from orders.core.rules.mandate_rules import Spend, refuse_without_mandate
 from orders.errors import Refusal
 from orders.models import CheckoutSession, Mandate, Operation
 from orders.models.orders import Order, derive_order_id

@@ -13,7 +13,7 @@ from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import complete_free_checkout
 from orders.checkouts.recover_charge import recover_charge
 from orders.core.charge_details import Payment as Payment
-from orders.core.decline_limits import agent_wait
+from orders.core.rules.decline_limits import agent_wait
 from orders.payments.accept import move_money
 from orders.payments.keyless import complete_without_key
 

@@ -14,23 +14,23 @@ from idempotency.rows import write
 from orders.base.constraints import violated_rule
 from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote
 from orders.core import audit_lines, locks
-from orders.core.answers import done
-from orders.core.checkout_rules import (
+from orders.core.api_objects.documents import order_document
+from orders.core.checkouts import read_checkout
+from orders.core.responses import done
+from orders.core.rules.checkout_rules import (
     PASSED,
     refuse_other_amount,
     refuse_others_cart,
     refuse_second_payment,
     refuse_unless_open,
 )
-from orders.core.checkouts import read_checkout
-from orders.core.documents import order_document
-from orders.core.mandate_rules import (
+from orders.core.rules.mandate_rules import (
     Spend,
     refuse_out_of_scope,
     refuse_without_mandate,
     usable_mandate,
 )
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import Order
 from orders.models.orders import derive_order_id

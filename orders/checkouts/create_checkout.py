@@ -10,8 +10,8 @@ from typing import Any
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core import audit_lines
-from orders.core.answers import CheckoutResponder, created
-from orders.core.documents import checkout_document
+from orders.core.api_objects.documents import checkout_document
+from orders.core.responses import CheckoutResponder, created
 from orders.currencies import refusal_for
 from orders.errors import Invalid
 from orders.handlers.registry import amounts_of, configured_handlers

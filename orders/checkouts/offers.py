@@ -13,8 +13,8 @@ from orders.checkouts import pricing
 from orders.checkouts.quoter import DatedQuote, Quoter, StoreNotReached
 from orders.clock import database_now
 from orders.core import locks
-from orders.core.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.models import CheckoutSession

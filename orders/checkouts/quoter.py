@@ -8,7 +8,7 @@ from datetime import datetime
 import structlog
 
 from orders.clock import database_now
-from orders.core.checkout_rules import CheckoutInProgress
+from orders.core.rules.checkout_rules import CheckoutInProgress
 from orders.errors import Refusal
 from orders.models import Merchant, Store
 from orders.payments.plans import AskFirst

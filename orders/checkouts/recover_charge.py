@@ -18,8 +18,8 @@ from idempotency.responses import Answer, Claim
 from orders.checkouts.charge import Charge, ChargeSnapshot
 from orders.checkouts.offers import read_offer
 from orders.core.charge_details import Payment
-from orders.core.checkout_rules import refuse_other_amount
-from orders.core.mandate_rules import may_use
+from orders.core.rules.checkout_rules import refuse_other_amount
+from orders.core.rules.mandate_rules import may_use
 from orders.models import Operation, OrphanCharge
 from orders.payments.accept import accept, move_money
 from orders.payments.keyless import complete_without_key

@@ -15,10 +15,10 @@ from orders.checkouts import pricing
 from orders.checkouts.create_checkout import open_checkout, refuse_unchargeable
 from orders.checkouts.quoter import Quoter
 from orders.core import audit_lines, locks
-from orders.core.answers import CheckoutResponder, done
-from orders.core.checkout_rules import NotYourCart, refuse_unless_open
 from orders.core.checkouts import checkout_as_it_stands, read_checkout
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.responses import CheckoutResponder, done
+from orders.core.rules.checkout_rules import NotYourCart, refuse_unless_open
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import CheckoutSession, Merchant, StockHold
 from orders.payments import keys

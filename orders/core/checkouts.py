@@ -8,10 +8,10 @@ from typing import Any
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.core import access
 from orders.core.access import Principal
-from orders.core.checkout_rules import CheckoutSeen
-from orders.core.documents import CompleteAttemptDocument, checkout_document
+from orders.core.api_objects.documents import CompleteAttemptDocument, checkout_document
 from orders.core.request_log import first_request
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.rules.checkout_rules import CheckoutSeen
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.core.sent_keys import sender_fields
 from orders.models import CheckoutSession, Operation
 

@@ -14,13 +14,13 @@ from django.db.models import Max
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, deferred, later
-from orders.core.audit_lines import Origin
-from orders.core.documents import (
+from orders.core.api_objects.documents import (
     ExternalMovementWithOrderDocument,
     operation_document,
     order_document,
 )
-from orders.core.purchase_signs import Sign
+from orders.core.audit_lines import Origin
+from orders.core.purchase_status.flags import Sign
 from orders.models import Beneficiary, Card, ExternalMovement, Mandate, Operation, Order, Payout
 
 # A provider tells its time in whole seconds: looked at earlier, what is over may not seem so.

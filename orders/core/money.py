@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 from django.db.models import Sum
 
-from orders.core.order_rules import settling
 from orders.core.pending import IS_UNKNOWN, amounts_unfunded
+from orders.core.rules.order_rules import settling
 from orders.models import ExternalMovement, Operation, Order
 
 

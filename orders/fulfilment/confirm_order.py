@@ -7,10 +7,10 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import write
-from orders.core.answers import done
-from orders.core.documents import order_document
-from orders.core.order_rules import refuse_unless_allowed, refuse_while_settling
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.api_objects.documents import order_document
+from orders.core.responses import done
+from orders.core.rules.order_rules import refuse_unless_allowed, refuse_while_settling
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Refusal
 from orders.payments import balance, keys
 from orders.payments.keys import Change

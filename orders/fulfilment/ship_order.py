@@ -6,16 +6,16 @@ from datetime import datetime
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
-from orders.core.answers import done
-from orders.core.documents import order_document
-from orders.core.order_rules import (
+from orders.core.api_objects.documents import order_document
+from orders.core.responses import done
+from orders.core.rules.order_rules import (
     refuse_if_capture_failed,
     refuse_if_charged_back,
     refuse_other_disputed,
     refuse_unless_allowed,
     refuse_while_refunded,
 )
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Refusal
 from orders.fulfilment.tracking_numbers import refuse_damaged
 from orders.payments import balance, keys

@@ -12,10 +12,10 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines, events
-from orders.core.answers import done
+from orders.core.api_objects.documents import order_document
 from orders.core.audit_lines import Origin
-from orders.core.documents import order_document
-from orders.core.order_rules import InvalidTransition
+from orders.core.responses import done
+from orders.core.rules.order_rules import InvalidTransition
 from orders.errors import Invalid, Refusal
 from orders.fulfilment.tracking_numbers import refuse_damaged
 from orders.models import Operation, Order, ShippingCorrection

@@ -6,7 +6,7 @@ from datetime import datetime
 from functools import partial
 
 from idempotency.responses import Answer, Claim
-from orders.core.order_rules import all_reserved
+from orders.core.rules.order_rules import all_reserved
 from orders.models import Operation
 from orders.payments.accept import move_money
 from orders.payments.modify import Modification

@@ -10,7 +10,7 @@ from orders.core.money import money_position
 from orders.core.operation_messages import (
     payment_method_name,
 )
-from orders.core.purchase_words import FREE_ORDER
+from orders.core.purchase_status.labels import FREE_ORDER
 from orders.currencies import format_amount
 from orders.mails.notices import name_of
 from orders.mails.write import Letter

@@ -11,7 +11,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.base.emails import validate_email
 from orders.core import audit_lines
-from orders.core.answers import done
+from orders.core.responses import done
 from orders.errors import Invalid, Refusal
 from orders.mails.receipts import receipt
 from orders.mails.write import write_mail

@@ -20,13 +20,13 @@ from idempotency.rows import write
 from orders.cards.follow_mandate import follow_mandate
 from orders.clock import database_now
 from orders.core import audit_lines, events, locks
-from orders.core.answers import done
+from orders.core.api_objects.documents import operation_document
+from orders.core.api_objects.mandate_documents import MandateChangeDocument, mandate_document
 from orders.core.confirmations import Confirmation, use_confirmation
-from orders.core.documents import operation_document
-from orders.core.mandate_documents import MandateChangeDocument, mandate_document
-from orders.core.mandate_rules import why_unusable
 from orders.core.mandate_usage import read_usage
 from orders.core.pending import WAITS_FOR_BUYER
+from orders.core.responses import done
+from orders.core.rules.mandate_rules import why_unusable
 from orders.errors import NotFound, Refusal
 from orders.models import Mandate, Operation
 from orders.payments import keys

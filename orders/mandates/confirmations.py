@@ -10,8 +10,8 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import remembered
 from orders.base.actor_names import PEOPLE
 from orders.core import audit_lines
-from orders.core.answers import created, done
 from orders.core.confirmations import Confirmation
+from orders.core.responses import created, done
 from orders.errors import Invalid, NotFound, Refusal
 from orders.mandates.confirmation_documents import confirmation_document
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate

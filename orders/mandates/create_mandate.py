@@ -11,10 +11,10 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, write
 from orders.base.actor_names import is_one_line
 from orders.core import audit_lines, events, locks
-from orders.core.answers import created
+from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.confirmations import Confirmation, use_confirmation
-from orders.core.mandate_documents import mandate_document
 from orders.core.mandate_usage import Usage
+from orders.core.responses import created
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
 from orders.mandates.change_mandate import REVOKE, apply_change

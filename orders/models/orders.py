@@ -72,7 +72,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
     """One purchase. Amounts are integers in minor units of `currency`.
 
     A transition sets fields of its own row and nothing else; its conditions read its own row
-    only. `orders.core.transitions` says in words why one is refused.
+    only. `orders.core.rules.transitions` says in words why one is refused.
     """
 
     class Status(models.TextChoices):

@@ -19,7 +19,7 @@ from idempotency.rows import remembered, version_of, write
 from orders.base.constraints import violated_rule
 from orders.clock import Stopwatch
 from orders.core import locks
-from orders.core.answers import under_way
+from orders.core.responses import under_way
 from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.registry import handler_for
 from orders.models import Operation

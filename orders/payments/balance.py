@@ -16,7 +16,7 @@ from idempotency.rows import Rows, write
 from orders.core import audit_lines, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
-from orders.core.transitions import ends_refunded, preconditions, step
+from orders.core.rules.transitions import ends_refunded, preconditions, step
 from orders.models import (
     CheckoutSession,
     DailyRollup,

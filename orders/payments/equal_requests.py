@@ -16,7 +16,7 @@ from idempotency.in_flight import Flight
 from idempotency.responses import Answer, Claim
 from idempotency.waiting import wait_for_owner
 from orders.clock import database_now
-from orders.core.answers import answer_of, under_way
+from orders.core.responses import answer_of, under_way
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import Operation
 from orders.payments import keys, reconcile

@@ -12,7 +12,7 @@ from idempotency.rows import Rows
 from orders.base.id_formats import OPERATION_ID
 from orders.core import audit_lines, events, mail_events
 from orders.core.audit_lines import Origin
-from orders.core.order_rules import UNDER_WAY
+from orders.core.rules.order_rules import UNDER_WAY
 from orders.handlers.base import Reversal
 from orders.models import ExternalMovement, Operation, Order, ProviderEvent
 from orders.payments import balance

@@ -14,7 +14,7 @@ from idempotency import request_log
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
 from orders.clock import database_now
-from orders.core.answers import answer_of
+from orders.core.responses import answer_of
 from orders.models import Operation, OrphanCharge
 from orders.models.orders import request_digits
 from orders.payments import keys, reconcile

@@ -19,8 +19,8 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, write
 from orders.core import audit_lines, locks
 from orders.core.audit_lines import Origin
-from orders.core.checkout_rules import BROKEN_BY
-from orders.core.mandate_rules import MandateError
+from orders.core.rules.checkout_rules import BROKEN_BY
+from orders.core.rules.mandate_rules import MandateError
 from orders.errors import Refusal
 from orders.payments.plans import AskFirst
 from orders.payments.repeats import repeated_answer

@@ -10,7 +10,7 @@ import structlog
 from idempotency.responses import Answer
 from idempotency.rows import Rows, remembered, write
 from orders.core import audit_lines, events
-from orders.core.answers import answer_of
+from orders.core.responses import answer_of
 from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
 from orders.models import CheckoutSession, Operation
 from orders.payments import mismatches, reservations

@@ -10,9 +10,9 @@ from typing import Any
 from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines, events, locks
-from orders.core.answers import why_nothing_was_sent
-from orders.core.order_rules import OrderRefusal, destination, refuse_if_perhaps_made
-from orders.core.transitions import checks
+from orders.core.responses import why_nothing_was_sent
+from orders.core.rules.order_rules import OrderRefusal, destination, refuse_if_perhaps_made
+from orders.core.rules.transitions import checks
 from orders.errors import NotFound, Refusal
 from orders.handlers.registry import handler_for
 from orders.models import Operation, Order

@@ -7,7 +7,7 @@ from datetime import datetime
 from audit.record import new_mutation_id
 from idempotency.rows import Rows
 from orders.core import audit_lines, events
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.handlers.base import Handler
 from orders.handlers.registry import handler_for
 from orders.models import Operation

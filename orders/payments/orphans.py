@@ -12,10 +12,10 @@ from functools import partial
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.base.id_formats import ORDER_ID
-from orders.core.answers import done
-from orders.core.checkout_rules import CheckoutInProgress, paid_and_lost
-from orders.core.documents import OrphanChargeDocument
+from orders.core.api_objects.documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
+from orders.core.responses import done
+from orders.core.rules.checkout_rules import CheckoutInProgress, paid_and_lost
 from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge

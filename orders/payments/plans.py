@@ -12,7 +12,7 @@ from idempotency.models import IdempotencyRecord
 from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.clock import Stopwatch
-from orders.core.mandate_rules import Spend
+from orders.core.rules.mandate_rules import Spend
 from orders.errors import Refusal
 from orders.handlers.base import Handler
 from orders.models import Beneficiary, Card, CheckoutSession, Mandate, Operation, Order, Payout

@@ -17,7 +17,7 @@ from idempotency.rows import Rows, write
 from orders.clock import database_now
 from orders.core import audit_lines, events, locks
 from orders.core.audit_lines import Origin
-from orders.core.order_rules import settling
+from orders.core.rules.order_rules import settling
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import (
     PROVIDER,

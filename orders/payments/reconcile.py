@@ -20,7 +20,7 @@ from idempotency.responses import Answer
 from idempotency.rows import write
 from orders.clock import Stopwatch, database_now
 from orders.core import locks
-from orders.core.answers import answer_of
+from orders.core.responses import answer_of
 from orders.handlers.base import KEYS_TAKEN, Outcome, Result
 from orders.handlers.calls import provider_call
 from orders.handlers.look_up_request import LookUpRequest

@@ -10,11 +10,15 @@ import orjson
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer
+from orders.core.api_objects.documents import (
+    operation_and_order_document,
+    operation_document,
+    order_document,
+)
+from orders.core.api_objects.mandate_documents import mandate_document
+from orders.core.api_objects.payout_documents import beneficiary_document
 from orders.core.checkouts import checkout_as_it_stands
-from orders.core.documents import operation_and_order_document, operation_document, order_document
-from orders.core.mandate_documents import mandate_document
 from orders.core.mandate_usage import read_usage
-from orders.core.payout_documents import beneficiary_document
 from orders.errors import problem
 from orders.models import Beneficiary, CheckoutSession, Mandate, Operation, Order
 from orders.payments.movements import SUBJECT_MOVEMENTS

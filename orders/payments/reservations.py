@@ -12,8 +12,13 @@ from typing import Any
 from django.db.models.functions import Now
 
 from idempotency.rows import Rows, later, remembered
-from orders.core.mandate_rules import Spend, refuse_out_of_scope, refuse_over_limit, usable_mandate
 from orders.core.mandate_usage import day_of, read_usage
+from orders.core.rules.mandate_rules import (
+    Spend,
+    refuse_out_of_scope,
+    refuse_over_limit,
+    usable_mandate,
+)
 from orders.handlers.base import ProviderPayment
 from orders.models import Operation, Order, Reservation
 

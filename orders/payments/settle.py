@@ -24,9 +24,9 @@ from idempotency.rows import Rows, as_saved, later, write
 from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.core import audit_lines, events, locks
-from orders.core.answers import declined, done, nothing_was_sent
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
 from orders.core.operation_messages import CAUSES
+from orders.core.responses import declined, done, nothing_was_sent
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
 from orders.models import Operation, Order

@@ -14,9 +14,9 @@ from idempotency.responses import Answer
 from idempotency.rows import later, write
 from orders.clock import Stopwatch, database_now
 from orders.core import locks
-from orders.core.answers import under_way
-from orders.core.mandate_rules import why_unusable
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.responses import under_way
+from orders.core.rules.mandate_rules import why_unusable
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.handlers.base import (
     KEY_SPENT,
     KEY_TAKEN,

@@ -9,7 +9,7 @@ from idempotency.claims import unresolved
 from idempotency.responses import Answer
 from idempotency.rows import Rows, write
 from orders.core import audit_lines, events
-from orders.core.answers import under_way
+from orders.core.responses import under_way
 from orders.handlers.base import BUYER, NO_SUCH_ID, OTHER_PAYMENT, PROVIDER, REFUND_PENDING, Outcome
 from orders.models import Operation
 from orders.payments import hand_offs

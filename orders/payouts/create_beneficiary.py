@@ -13,10 +13,10 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines
-from orders.core.answers import done
+from orders.core.api_objects.payout_documents import beneficiary_changed, beneficiary_document
 from orders.core.confirmations import Confirmation, use_confirmation
-from orders.core.payout_documents import beneficiary_changed, beneficiary_document
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.responses import done
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, Refusal
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import (

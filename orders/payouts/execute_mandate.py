@@ -8,7 +8,8 @@ from datetime import datetime
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, remembered
 from orders.core import audit_lines
-from orders.core.mandate_rules import (
+from orders.core.api_objects.payout_documents import payout_changed
+from orders.core.rules.mandate_rules import (
     MandateError,
     MandateNotYours,
     Spend,
@@ -16,7 +17,6 @@ from orders.core.mandate_rules import (
     refuse_out_of_scope,
     usable_mandate,
 )
-from orders.core.payout_documents import payout_changed
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.handlers.payouts import provider_class

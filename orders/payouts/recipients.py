@@ -6,7 +6,7 @@ from django.db import connection, transaction
 
 from idempotency.rows import write
 from orders.clock import database_now
-from orders.core.payout_documents import beneficiary_changed
+from orders.core.api_objects.payout_documents import beneficiary_changed
 from orders.errors import Refusal
 from orders.handlers.payouts import Recipient, UnknownRecipient, provider_for
 from orders.handlers.registry import handler_for

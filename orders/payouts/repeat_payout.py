@@ -16,10 +16,10 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.clock import Stopwatch, database_now
 from orders.core import audit_lines, locks
-from orders.core.answers import done
-from orders.core.documents import operation_document
-from orders.core.mandate_rules import why_unusable
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.api_objects.documents import operation_document
+from orders.core.responses import done
+from orders.core.rules.mandate_rules import why_unusable
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.base import Handler, Result
 from orders.handlers.calls import provider_call

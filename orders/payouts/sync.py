@@ -11,7 +11,7 @@ from idempotency.rows import write
 from orders.base.id_formats import OPERATION_ID
 from orders.clock import database_now
 from orders.core import audit_lines, locks
-from orders.core.payout_documents import payout_changed
+from orders.core.api_objects.payout_documents import payout_changed
 from orders.handlers.base import BY_HAND, KEYS_TAKEN, PROVIDER, Outcome, Result
 from orders.handlers.payouts import PayoutState, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for

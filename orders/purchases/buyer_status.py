@@ -6,11 +6,11 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from zoneinfo import ZoneInfo
 
-from orders.core import purchase_words as words
 from orders.core.buyer_links import BuyerLink
 from orders.core.operation_messages import public_error
-from orders.core.purchase_signs import IN_DOUBT, PurchaseFacts, Sign
-from orders.core.purchase_states import state_of
+from orders.core.purchase_status import labels as words
+from orders.core.purchase_status.flags import IN_DOUBT, PurchaseFacts, Sign
+from orders.core.purchase_status.states import state_of
 from orders.handlers.base import Result
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import CAPTURE_FAILED

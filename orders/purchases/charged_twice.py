@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from orders.anomalies import double_charge_rules as rules
 from orders.core.error_charges import ErrorCharge, error_charges_among
-from orders.core.purchase_words import FREE_ORDER, NO_MONEY_TAKEN
+from orders.core.purchase_status.labels import FREE_ORDER, NO_MONEY_TAKEN
 from orders.core.request_log import Requests
 from orders.currencies import format_amount
 from orders.models import Order

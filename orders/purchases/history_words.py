@@ -20,7 +20,7 @@ from orders.core.operation_messages import (
     RELEASED_UNCONFIRMED,
     pending_message,
 )
-from orders.core.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
+from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED

@@ -8,7 +8,7 @@ from django.db.models.lookups import GreaterThan
 
 from orders.base.inline import Inline
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
-from orders.core.purchase_signs import Sign
+from orders.core.purchase_status.flags import Sign
 from orders.core.refunds_owed import AMOUNT_OWED, UncoveredRefunds
 from orders.handlers.base import BY_HAND
 from orders.models import (

@@ -30,9 +30,9 @@ from orders.core.operation_messages import (
     public_error,
 )
 from orders.core.pending import amounts_unfunded
-from orders.core.purchase_signs import PurchaseFacts, Release, Sign
-from orders.core.purchase_states import UTC, PurchaseState, state_of
-from orders.core.purchase_warnings import duplicate_warning
+from orders.core.purchase_status.flags import PurchaseFacts, Release, Sign
+from orders.core.purchase_status.states import UTC, PurchaseState, state_of
+from orders.core.purchase_status.warnings import duplicate_warning
 from orders.core.refund_failures import latest_failures
 from orders.core.refunds_owed import amounts_owed
 from orders.core.wording import provider_name

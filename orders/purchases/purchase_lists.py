@@ -15,7 +15,7 @@ from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from orders.base.inline import Inline, exists_per_row
 from orders.core.paging import place_of, rows_after
-from orders.core.purchase_signs import Sign
+from orders.core.purchase_status.flags import Sign
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.purchases.purchase_dates import DateFilter
 from orders.purchases.purchase_facts import checkout_has_state

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from django.db.models import Q
 
 from orders.base.inline import Inline
-from orders.core.purchase_signs import Sign
+from orders.core.purchase_status.flags import Sign
 from orders.models import Order
 
 

@@ -8,8 +8,8 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from audit.queries import lines_of_order
-from orders.core.documents import PurchaseDocument, order_document
-from orders.core.purchase_states import UTC, PurchaseState
+from orders.core.api_objects.documents import PurchaseDocument, order_document
+from orders.core.purchase_status.states import UTC, PurchaseState
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases.purchase_facts import full_state_of, states_of_checkouts, states_of_orders
 

@@ -36,7 +36,7 @@ from orders.core.operation_messages import (
     pending_message,
 )
 from orders.core.pending import IS_WAITING
-from orders.core.purchase_warnings import order_names
+from orders.core.purchase_status.warnings import order_names
 from orders.core.request_log import Requests, requests_about
 from orders.currencies import format_amount
 from orders.handlers.base import BY_HAND

@@ -25,7 +25,7 @@ from orders.anomalies.anomaly_kinds import (
 from orders.anomalies.store_anomalies import MAX_SYNC_DELAY
 from orders.base.inline import Inline, sql_of
 from orders.core.pending import unfunded_refunds
-from orders.core.purchase_signs import Sign
+from orders.core.purchase_status.flags import Sign
 from orders.models import (
     ExternalMovement,
     Finding,

@@ -10,7 +10,7 @@ from idempotency.fingerprints import fingerprint
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.core import audit_lines, locks
-from orders.core.order_rules import OrderRefusal
+from orders.core.rules.order_rules import OrderRefusal
 from orders.errors import NotFound
 from orders.mails.notices import refund_decided
 from orders.models import Operation, Order, RefundRequest

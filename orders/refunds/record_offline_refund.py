@@ -8,9 +8,9 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.clock import database_now
 from orders.core import audit_lines, events
-from orders.core.answers import done
-from orders.core.order_rules import InvalidTransition
 from orders.core.refunds_owed import amounts_owed
+from orders.core.responses import done
+from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.models import OfflineRefund, Order, RefundRequest

@@ -9,7 +9,7 @@ from django.db.models import Q, QuerySet
 
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
-from orders.core.order_rules import OrderRefusal
+from orders.core.rules.order_rules import OrderRefusal
 from orders.currencies import format_amount
 from orders.models import Operation, Order, RefundRequest
 from orders.payments.accept import move_money

@@ -7,7 +7,7 @@ from functools import partial
 
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
-from orders.core.order_rules import (
+from orders.core.rules.order_rules import (
     InvalidTransition,
     amount_to_refund,
     refuse_other_refunded,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from orders.core.order_rules import InvalidTransition, OrderRefusal
+from orders.core.rules.order_rules import InvalidTransition, OrderRefusal
 from orders.currencies import format_amount
 from orders.models import Order, RefundRequest
 

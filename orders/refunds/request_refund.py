@@ -9,7 +9,7 @@ from django.db import transaction
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.core import audit_lines
-from orders.core.order_rules import OrderRefusal, amount_to_refund, refuse_other_refunded
+from orders.core.rules.order_rules import OrderRefusal, amount_to_refund, refuse_other_refunded
 from orders.errors import Refusal
 from orders.mails.notices import refund_requested
 from orders.models import Order, RefundRequest

@@ -7,7 +7,7 @@ from datetime import datetime
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core import audit_lines, locks
-from orders.core.answers import done
+from orders.core.responses import done
 from orders.currencies import TABLE, format_amount, is_currency
 from orders.errors import Invalid, NotFound
 from orders.models import Merchant

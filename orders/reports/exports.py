@@ -26,7 +26,7 @@ from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
 from orders.core.paging import place_of, rows_after
-from orders.core.purchase_states import UTC
+from orders.core.purchase_status.states import UTC
 from orders.currencies import decimal_text
 from orders.models import BalanceTransaction, CheckoutSession, Operation, Order
 from orders.purchases.purchase_facts import states_of_checkouts, states_of_orders

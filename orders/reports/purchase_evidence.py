@@ -14,7 +14,7 @@ from audit.masking import MASKED, masked
 from audit.models import MutationAttempt
 from idempotency.models import Arrival, OutboxEvent
 from orders.base.json_documents import time_text
-from orders.core.documents import (
+from orders.core.api_objects.documents import (
     ExternalMovementDocument,
     checkout_document,
     operation_document,

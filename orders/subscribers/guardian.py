@@ -9,7 +9,7 @@ from idempotency.models import OutboxEvent
 from orders.cards import follow_up as cards
 from orders.checkouts.recover_charge import take_up_charge
 from orders.clock import database_now
-from orders.core.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
+from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
 from orders.models import Operation, Order
 from orders.payments import reconcile, submit
 from orders.payments.double_charges import update_charged_twice

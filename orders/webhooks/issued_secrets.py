@@ -9,7 +9,7 @@ from hashlib import sha256
 import orjson
 
 from idempotency.responses import Answer
-from orders.core.answers import done
+from orders.core.responses import done
 from orders.models import WebhookEndpoint
 from orders.webhooks.webhook_documents import NewWebhookEndpointDocument
 

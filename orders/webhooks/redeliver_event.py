@@ -15,7 +15,7 @@ from idempotency.models import OutboxEvent
 from idempotency.responses import Answer, Claim
 from idempotency.wake_ups import nudge_later
 from orders.core import audit_lines
-from orders.core.answers import done
+from orders.core.responses import done
 from orders.errors import NotFound
 from orders.payments import keys
 from orders.payments.keys import Change

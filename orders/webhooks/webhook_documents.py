@@ -8,15 +8,15 @@ from typing import Annotated, Any, Literal
 import orjson
 
 from orders.base.json_documents import GIVEN, Document, source
-from orders.core.card_documents import CardDocument
-from orders.core.documents import (
+from orders.core.api_objects.card_documents import CardDocument
+from orders.core.api_objects.documents import (
     ExternalMovementWithOrderDocument,
     OperationDocument,
     OperationWithOrderDocument,
     OrderDocument,
 )
-from orders.core.mandate_documents import MandateDocument
-from orders.core.payout_documents import BeneficiaryDocument, PayoutDocument
+from orders.core.api_objects.mandate_documents import MandateDocument
+from orders.core.api_objects.payout_documents import BeneficiaryDocument, PayoutDocument
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 
 

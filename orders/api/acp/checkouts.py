@@ -16,8 +16,8 @@ from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session, Status
 from orders.api.protocols.shops import Shop
 from orders.core import access
-from orders.core.answers import RETRY_AFTER, done
-from orders.core.checkout_rules import CheckoutNotReady, OutOfStock
+from orders.core.responses import RETRY_AFTER, done
+from orders.core.rules.checkout_rules import CheckoutNotReady, OutOfStock
 from orders.errors import Refusal
 from orders.payments.keys import RequestInProgress
 from orders.stores.quotes import Message

@@ -17,7 +17,7 @@ from django.db import connection
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
 from orders.api.mcp.advice import AdvisedError
-from orders.core.checkout_rules import CheckoutInProgress
+from orders.core.rules.checkout_rules import CheckoutInProgress
 from orders.payments import keys
 
 State = IdempotencyRecord.State

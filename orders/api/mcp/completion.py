@@ -22,9 +22,9 @@ from orders.api.protocols.mandates import mandate_for, named_mandate
 from orders.api.public_url import public_url
 from orders.checkouts import complete_checkout as core
 from orders.core import access
-from orders.core.checkout_rules import AmountChanged
+from orders.core.api_objects.documents import order_document
 from orders.core.checkouts import checkout_as_seen_by
-from orders.core.documents import order_document
+from orders.core.rules.checkout_rules import AmountChanged
 from orders.errors import NotFound, Refusal
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import CheckoutSession

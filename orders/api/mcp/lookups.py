@@ -23,8 +23,8 @@ from orders.api.protocols.checkouts import unless_lost
 from orders.clock import database_now
 from orders.core import access
 from orders.core.access import Principal
-from orders.core.documents import order_document
-from orders.core.mandate_documents import mandate_document
+from orders.core.api_objects.documents import order_document
+from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
 from orders.core.sent_keys import uses_of

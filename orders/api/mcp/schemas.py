@@ -14,8 +14,8 @@ from orders.api.cart_inputs import MAX_ITEMS
 from orders.api.catalogue_documents import ListedProductDocument
 from orders.api.document_schemas import Schema, schema_of
 from orders.base.json_documents import Document, without_null
-from orders.core.documents import CheckoutSessionDocument, OrderDocument
-from orders.core.mandate_documents import MandateDocument
+from orders.core.api_objects.documents import CheckoutSessionDocument, OrderDocument
+from orders.core.api_objects.mandate_documents import MandateDocument
 from orders.core.paging import MOST
 from orders.handlers.base import PAYMENT_METHODS
 

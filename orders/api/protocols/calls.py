@@ -19,8 +19,8 @@ from orders.api.problems import request_id_of
 from orders.api.protocols.sessions import Session
 from orders.api.public_url import public_url
 from orders.core.access import Principal
-from orders.core.answers import done
 from orders.core.buyer_links import buyer_url
+from orders.core.responses import done
 from orders.models import CheckoutSession
 
 

@@ -23,8 +23,8 @@ from orders.api.protocols.sessions import Session, Status
 from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core import access
-from orders.core.checkout_rules import CheckoutCanceled
-from orders.core.restore_rules import refuse_after_restore
+from orders.core.rules.checkout_rules import CheckoutCanceled
+from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import NotFound
 from orders.models import Operation
 

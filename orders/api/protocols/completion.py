@@ -22,7 +22,7 @@ from orders.api.public_url import public_url
 from orders.checkouts.complete_checkout import complete_checkout
 from orders.checkouts.store_checkout import update_checkout
 from orders.core import access
-from orders.core.checkout_rules import AmountChanged
+from orders.core.rules.checkout_rules import AmountChanged
 from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession, Operation
 from orders.payments import keys

@@ -32,8 +32,8 @@ from orders.api.ucp.orders import render_order
 from orders.api.ucp.payments import UnknownHandler, read_payment
 from orders.api.ucp.profile import business_profile_url
 from orders.core import access
-from orders.core.answers import done
-from orders.core.checkout_rules import CheckoutInProgress, OutOfStock
+from orders.core.responses import done
+from orders.core.rules.checkout_rules import CheckoutInProgress, OutOfStock
 from orders.errors import NotFound, Refusal
 
 Arguments = ParamSpec("Arguments")

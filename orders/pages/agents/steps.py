@@ -12,7 +12,7 @@ from django.utils import timezone
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
-from orders.core.answers import done
+from orders.core.responses import done
 from orders.errors import Invalid, NotFound
 from orders.handlers.registry import label_of
 from orders.merchants.lookup import find_merchant

@@ -14,7 +14,7 @@ from django.utils.http import urlencode
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
-from orders.core.answers import done
+from orders.core.responses import done
 from orders.errors import NotFound
 from orders.models import Merchant, Product
 from orders.pages.store.forms import EntryForm

@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 
 from idempotency.rows import Rows, later, remembered
 from orders.core import events
-from orders.core.card_documents import IN_FLIGHT, card_document
+from orders.core.api_objects.card_documents import IN_FLIGHT, card_document
 from orders.handlers.issuing import CardState, ProviderCard
 from orders.models import Card, Mandate, Operation
 from orders.models.operations import CARD_WRITES

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from idempotency.rows import Rows
-from orders.core.card_documents import IN_FLIGHT, card_document
+from orders.core.api_objects.card_documents import IN_FLIGHT, card_document
 from orders.handlers.base import Handler, Outcome, Result
 from orders.handlers.issuing import CardRequest, CardState, CardUpdate, ProviderCard, issuer_for
 from orders.handlers.look_up_request import LookUpRequest

@@ -8,8 +8,8 @@ from django.conf import settings
 
 from idempotency.rows import Rows, write
 from orders.core import events
-from orders.core.decline_limits import count_decline
-from orders.core.documents import order_document
+from orders.core.api_objects.documents import order_document
+from orders.core.rules.decline_limits import count_decline
 from orders.handlers.base import ChargeRequest, Handler, Outcome
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest

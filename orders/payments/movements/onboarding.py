@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from idempotency.rows import Rows
-from orders.core.payout_documents import beneficiary_changed, beneficiary_document
+from orders.core.api_objects.payout_documents import beneficiary_changed, beneficiary_document
 from orders.handlers.base import Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import RecipientRequest, provider_class, provider_for

@@ -11,8 +11,8 @@ from django.utils.functional import cached_property
 from idempotency.responses import Answer, Claim
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.core.money import is_settling, money_position
-from orders.core.purchase_warnings import duplicate_warning, fraud_warning
-from orders.core.transitions import obstacles
+from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
+from orders.core.rules.transitions import obstacles
 from orders.core.wording import (
     BEING_REFUNDED,
     address_lines,

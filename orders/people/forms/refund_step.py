@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
 from orders.core.pending import amounts_unfunded
-from orders.core.purchase_warnings import top_up
+from orders.core.purchase_status.warnings import top_up
 from orders.core.refunds_owed import amounts_owed
 from orders.core.wording import provider_name
 from orders.currencies import (

@@ -13,8 +13,8 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
 from orders.core.money import money_position
-from orders.core.purchase_signs import IN_DOUBT
-from orders.core.purchase_words import DECLINED
+from orders.core.purchase_status.flags import IN_DOUBT
+from orders.core.purchase_status.labels import DECLINED
 from orders.currencies import format_amount
 from orders.people.purchases.purchase_named import purchase_named
 from orders.people.viewer import Viewer

@@ -21,8 +21,8 @@ from orders.core.operation_messages import (
     private_error,
     public_error,
 )
-from orders.core.purchase_warnings import top_up
-from orders.core.purchase_words import BANKS_TAKE, NO_MONEY_TAKEN
+from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN
+from orders.core.purchase_status.warnings import top_up
 from orders.core.refund_failures import failure_reason
 from orders.core.wording import provider_name
 from orders.currencies import format_amount

@@ -15,8 +15,8 @@ from django import forms
 from django.db.models import Q
 
 from orders.base.id_formats import LONGEST
-from orders.core.purchase_signs import PurchaseFacts, Sign
-from orders.core.purchase_states import state_of
+from orders.core.purchase_status.flags import PurchaseFacts, Sign
+from orders.core.purchase_status.states import state_of
 from orders.currencies import AmountUnreadable, is_currency, read_amount
 from orders.models import Merchant, Order
 from orders.people.merchant_choice import MerchantField, suggested_merchants

@@ -12,8 +12,8 @@ from django.views.decorators.http import require_safe
 from orders.anomalies.likely_duplicates import intended_repeats_of
 from orders.core.line_items import line_subtotal
 from orders.core.money import MoneyPosition, money_position
-from orders.core.purchase_signs import Sign
-from orders.core.purchase_states import PurchaseState
+from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.states import PurchaseState
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.errors import NotFound

@@ -8,8 +8,8 @@ from datetime import datetime
 
 from django.utils.safestring import SafeString
 
-from orders.core.purchase_signs import PurchaseFacts, Sign
-from orders.core.purchase_states import PurchaseState, state_of
+from orders.core.purchase_status.flags import PurchaseFacts, Sign
+from orders.core.purchase_status.states import PurchaseState, state_of
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
 from orders.people.viewer import Viewer

@@ -14,8 +14,8 @@ from django.views.decorators.http import require_safe
 
 from idempotency.models import IdempotencyRecord
 from orders.base.id_formats import LONGEST
-from orders.core.purchase_signs import Sign
-from orders.core.purchase_states import PurchaseState
+from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
 from orders.models import CheckoutSession
 from orders.people.spending.search_rows import spending_rows

@@ -9,9 +9,9 @@ from django.db import transaction
 
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.spreadsheet_damage import damage
-from orders.core.purchase_signs import Sign
-from orders.core.purchase_states import PurchaseState
-from orders.core.purchase_warnings import duplicate_warning
+from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.states import PurchaseState
+from orders.core.purchase_status.warnings import duplicate_warning
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.people.purchases.shipment_lines import (
     LONGEST_CARRIER,

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
-from orders.core.mandate_rules import PERIODS
 from orders.core.mandate_usage import (
     EXPIRED,
     PER_PURCHASE,
@@ -15,6 +14,7 @@ from orders.core.mandate_usage import (
     limits_of,
     status_of,
 )
+from orders.core.rules.mandate_rules import PERIODS
 from orders.currencies import format_amount
 from orders.models import Mandate
 

@@ -10,7 +10,7 @@ from django.utils import timezone
 from idempotency.responses import Answer, Claim
 from orders.cards.change_card import close_card, freeze_card, unfreeze_card
 from orders.cards.create_card import create_card
-from orders.core.mandate_rules import why_unusable
+from orders.core.rules.mandate_rules import why_unusable
 from orders.models import Card, Mandate
 from orders.people.forms.step_forms import StepForm
 from orders.people.spending.labels import card_name, mandate_name

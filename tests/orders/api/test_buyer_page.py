@@ -11,8 +11,8 @@ from django.utils import timezone
 
 from audit.masking import mask
 from orders.core.buyer_links import buyer_url, read_link
-from orders.core.purchase_signs import Sign
-from orders.core.purchase_states import UTC
+from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.states import UTC
 from orders.models import AgentSettings, CheckoutSession, Merchant
 from orders.purchases.buyer_status import buyer_status, order_status
 from orders.purchases.purchase_conditions import ORDER_SIGNS

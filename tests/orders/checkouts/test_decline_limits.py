@@ -9,7 +9,7 @@ from django.db.models import F
 from django.utils import timezone
 
 from idempotency.redis_client import redis_client
-from orders.core import decline_limits
+from orders.core.rules import decline_limits
 from orders.errors import RateLimited
 from orders.handlers.base import Outcome, Result
 from orders.models import CheckoutSession, Operation

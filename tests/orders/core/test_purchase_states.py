@@ -9,8 +9,8 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from orders.core.purchase_signs import PurchaseFacts, Sign
-from orders.core.purchase_states import STATES, state_of
+from orders.core.purchase_status.flags import PurchaseFacts, Sign
+from orders.core.purchase_status.states import STATES, state_of
 
 PAID = PurchaseFacts(
     signs=frozenset({Sign.TO_SHIP}),

@@ -24,7 +24,7 @@ from orders.anomalies.anomalies import anomalies
 from orders.anomalies.attention import needs_attention
 from orders.base.inline import planned_for_a_page
 from orders.core.money import money_position
-from orders.core.purchase_signs import Sign
+from orders.core.purchase_status.flags import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
 from orders.people.purchases.purchase_tabs import tabs_of

@@ -10,7 +10,7 @@ import pytest
 from django.db import transaction
 from django_fsm import ConcurrentTransition, TransitionNotAllowed
 
-from orders.core.transitions import REACHED_FROM, can_transition, preconditions
+from orders.core.rules.transitions import REACHED_FROM, can_transition, preconditions
 from orders.models import CheckoutSession, Operation, Order
 from tests.audit.rules import refused_by, undone
 from tests.orders.models.lifecycles import (

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from orders.core.purchase_signs import Sign
+from orders.core.purchase_status.flags import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
 from orders.purchases.purchase_facts import (

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from orders.core.purchase_words import DECLINED
+from orders.core.purchase_status.labels import DECLINED
 from orders.models import ExternalMovement, Operation, Order
 from orders.purchases import purchase_dates
 from orders.sandbox.client import SandboxControl

@@ -9,7 +9,7 @@ import pytest
 from django.utils import timezone
 
 from orders.anomalies.watch_anomalies import watch_anomalies
-from orders.core.purchase_signs import Sign
+from orders.core.purchase_status.flags import Sign
 from orders.models import Comment, Merchant
 from orders.people.purchases import purchase_list, purchase_tabs
 from orders.people.purchases.purchase_filters import MOVED_STATES

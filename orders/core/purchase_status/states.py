@@ -4,7 +4,7 @@ A purchase has signs: what is true of it (`orders.purchases.purchase_facts` read
 be true at once. The first member of `Sign` that is true is the state that matters most, everywhere:
 on pages, in lists and their filters, in files, and as `status_detail` in the API.
 
-To add a state: a member of `Sign` at its place, its words in `orders.core.purchase_words`, its row
+To add a state: a member of `Sign` at its place, its words in `orders.core.purchase_status.labels`, its row
 in `STATES`, its condition in `orders.purchases.purchase_facts`, and its row in the table of
 `tests/orders/core/test_purchase_states.py`.
 """
@@ -16,10 +16,10 @@ from dataclasses import dataclass
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
-from orders.core import purchase_words as words
-from orders.core.purchase_signs import NOTHING_TAKEN, PurchaseFacts, Sign
-from orders.core.purchase_warnings import may_be_paid_twice, warnings_of
-from orders.core.purchase_words import Words
+from orders.core.purchase_status import labels as words
+from orders.core.purchase_status.flags import NOTHING_TAKEN, PurchaseFacts, Sign
+from orders.core.purchase_status.labels import Words
+from orders.core.purchase_status.warnings import may_be_paid_twice, warnings_of
 
 UTC = ZoneInfo("UTC")
 

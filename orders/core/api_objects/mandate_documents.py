@@ -6,7 +6,12 @@ from datetime import datetime
 from typing import Annotated, Any, Literal
 
 from orders.base.json_documents import GIVEN, Document, source
-from orders.core.documents import Amount, Currency, OperationDocument, operation_document
+from orders.core.api_objects.documents import (
+    Amount,
+    Currency,
+    OperationDocument,
+    operation_document,
+)
 from orders.core.mandate_usage import STATUSES, Usage, amount_left, limits_of, status_of
 from orders.models import Mandate, Reservation
 from orders.models.mandates import LIMITS

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from orders.base.verbs import VERBS
-from orders.core.purchase_signs import PurchaseFacts, Release, Sign
+from orders.core.purchase_status.flags import PurchaseFacts, Release, Sign
 from orders.currencies import format_amount
 from orders.models.orders import CAPTURE_FAILED
 

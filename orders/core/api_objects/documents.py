@@ -19,7 +19,7 @@ from orders.base.json_documents import (
     source,
     time_text,
 )
-from orders.core.purchase_signs import Sign
+from orders.core.purchase_status.flags import Sign
 from orders.models import (
     CheckoutSession,
     ExternalMovement,

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
+from orders.core.api_objects.documents import OperationSummaryDocument, operation_document
 from orders.core.charge_details import Payment
-from orders.core.documents import OperationSummaryDocument, operation_document
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.handlers.registry import amounts_of, capabilities_of, label_of

@@ -8,7 +8,7 @@ from typing import Annotated, Any, Literal
 from idempotency.rows import Rows
 from orders.base.json_documents import OPTIONAL, Document, source
 from orders.core import events
-from orders.core.documents import Amount, Currency
+from orders.core.api_objects.documents import Amount, Currency
 from orders.models import Beneficiary, Payout
 
 

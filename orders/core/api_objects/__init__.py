@@ -1,0 +1,1 @@
+"""The objects that the API and webhooks return, with their fields."""

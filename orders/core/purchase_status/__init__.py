@@ -1,0 +1,1 @@
+"""The status of a purchase as users see it: flags, states, labels and warnings."""

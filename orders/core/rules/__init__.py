@@ -1,0 +1,1 @@
+"""Rules for checkouts, orders and mandates, and the errors that they raise."""
