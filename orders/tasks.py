@@ -11,7 +11,7 @@ from django.utils import timezone
 
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.cards.sync import sync_due
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.payments.stalled import release_stalled_operations
 from orders.prune import Pruned, prune
 from orders.reconciliation.compare_providers import compare_what_is_due
@@ -39,7 +39,7 @@ def reconcile_operations() -> None:
     Several of these at once ask once each.
     """
     release_stalled_operations()
-    for _ in reconcile.look_up_what_is_due(actor=ACTOR, at_most=A_WHILE):
+    for _ in look_up.look_up_what_is_due(actor=ACTOR, at_most=A_WHILE):
         pass
     take_up_due_events(at_most=A_WHILE)
 

@@ -2,7 +2,7 @@
 
 from orders.clock import database_now
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from tests.cards import new_card, post_card
 from tests.mandates import new_mandate
 from tests.payouts import new_payee, post_beneficiary
@@ -45,7 +45,7 @@ def unknown_operation(shop, stripe, kind, fault="drop_after"):
         mute(shop, stripe)
         shop.let_time_pass(90)
         spend = Operation.objects.get(merchant=shop.id, type=kind)
-        reconcile.look_up(spend.id, actor="system:test", now=database_now())
+        look_up.look_up(spend.id, actor="system:test", now=database_now())
         stripe.clear_faults()
     else:
         card = new_card(shop)

@@ -23,9 +23,9 @@ from orders.currencies import format_amount
 from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import label_of
 from orders.models import Operation
-from orders.payments import reconcile
-from orders.payments.absences import NO_PROOF
+from orders.payments import look_up
 from orders.payments.cancel_operation import cancel_operation
+from orders.payments.outcomes.absences import NO_PROOF
 from orders.people.forms.fields import reason_field
 from orders.people.forms.step_forms import StepForm
 from orders.reconciliation.possible_verdicts import (
@@ -129,7 +129,7 @@ class LookUp(OperationStep):
         ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
-        reconcile.look_up(self.row.id, actor=claim.actor, now=database_now())
+        look_up.look_up(self.row.id, actor=claim.actor, now=database_now())
         self.row.refresh_from_db()
         if self.row.is_final:
             return f"Status checked: the operation {self.row.status}."
@@ -194,7 +194,7 @@ class Settle(OperationStep):
     @cached_property
     def outcome(self) -> Outcome:
         """What the provider says now."""
-        return reconcile.ask(self.row)
+        return look_up.ask(self.row)
 
     @cached_property
     def impossible(self) -> dict[str, str]:

@@ -12,8 +12,8 @@ from orders.core import audit_lines
 from orders.core.responses import done
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import Finding
-from orders.payments import keys
-from orders.payments.keys import Change
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 
 class FindingNotOpen(Refusal):

@@ -18,7 +18,7 @@ from django.conf import settings
 from idempotency.in_flight import flight_of
 from idempotency.responses import Claim
 from orders.errors import ServiceUnavailable
-from orders.payments.keys import STILL_IN_PROGRESS, RequestInProgress
+from orders.payments.retries.keys import STILL_IN_PROGRESS, RequestInProgress
 
 
 class Places:

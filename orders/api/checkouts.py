@@ -34,7 +34,7 @@ from orders.core.checkouts import checkout_as_seen_by
 from orders.core.key_aliases import resolve_alias
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
-from orders.payments import keys
+from orders.payments.retries import keys
 
 
 class CreateCheckout(DirectEndpoint):

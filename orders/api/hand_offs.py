@@ -18,7 +18,8 @@ from orders.clock import database_now
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import BUYER, PROVIDER
 from orders.models import Operation
-from orders.payments import hand_offs, reconcile
+from orders.payments import look_up
+from orders.payments.outcomes import hand_offs
 
 ACTOR = "system:hand-off"
 
@@ -38,12 +39,12 @@ def _hand_off(link: str, *, returning: bool) -> HttpResponse:
         return page("not_found", status=404)
     with suppress(ServiceUnavailable), slow_request(charge.merchant_id):
         if not returning and _is_open(charge):
-            outcome = reconcile.ask(charge)
+            outcome = look_up.ask(charge)
             if outcome.action_url:
                 return HttpResponseRedirect(outcome.action_url, headers=HEADERS)
             if outcome.waiting_for == BUYER:
                 return page("hand_off")  # a shared payment token: the platform authenticates
-        reconcile.look_up(charge.id, actor=ACTOR, now=database_now())
+        look_up.look_up(charge.id, actor=ACTOR, now=database_now())
         charge.refresh_from_db()
     if returning or charge.is_final or charge.waiting_for == PROVIDER:
         return HttpResponseRedirect(charge.handler_request["return_url"], headers=HEADERS)

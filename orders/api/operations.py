@@ -25,7 +25,7 @@ from orders.core.key_aliases import expand_key
 from orders.core.paging import page
 from orders.core.responses import done
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.payments.cancel_operation import cancel_operation
 
 
@@ -103,7 +103,7 @@ class LookUpOperation(Endpoint):
         if response := replay(claim):
             return reply(response, key=claim.key)
         with slow_request(self.principal.merchant_id):
-            reconcile.look_up(operation.id, actor=self.principal.actor, now=database_now())
+            look_up.look_up(operation.id, actor=self.principal.actor, now=database_now())
         operation.refresh_from_db()
         response = done(operation_document(operation, for_merchant=True))
         # An unknown outcome is never stored, so a retry looks it up again.

@@ -11,7 +11,7 @@ from django.utils import timezone
 from idempotency.responses import Answer, Claim
 from orders.api.endpoints import Endpoint
 from orders.api.idempotent import claim_from, key_of
-from orders.payments import keys
+from orders.payments.retries import keys
 
 UNUSED = Answer(status=0, body=b"")
 

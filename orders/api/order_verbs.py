@@ -36,7 +36,7 @@ from orders.fulfilment.ship_order import ship_order
 from orders.fulfilment.update_shipping import update_shipping
 from orders.fulfilment.void_order import void_order
 from orders.models import Order
-from orders.payments import keys
+from orders.payments.retries import keys
 from orders.refunds.refund_order import refund_order
 
 

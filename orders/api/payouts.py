@@ -36,7 +36,7 @@ from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import ProviderUnreadable
 from orders.models import Beneficiary, Merchant, Payout
-from orders.payments import keys
+from orders.payments.retries import keys
 from orders.payouts import access, create_beneficiary, execute_mandate, onboarding_links
 from orders.payouts.recipients import refresh_beneficiary
 

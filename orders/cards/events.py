@@ -13,8 +13,8 @@ from orders.handlers.issuing import issuer_for
 from orders.handlers.registry import handler_for
 from orders.models import Card, Merchant, Operation
 from orders.models.operations import CARD_WRITES
-from orders.payments import reconcile
-from orders.payments.provider_changes import ProviderSilent
+from orders.payments import look_up
+from orders.payments.sync.provider_changes import ProviderSilent
 
 NOT_OURS = "no card of ours"
 
@@ -46,7 +46,7 @@ def _read(
     writes = merchant.operations.filter(type__in=CARD_WRITES, status__in=IN_FLIGHT)
     write: Operation | None = writes.filter(root_id=notice.operation_id).first()
     if write is not None:
-        reconcile.look_up(write.id, actor=actor, now=database_now())
+        look_up.look_up(write.id, actor=actor, now=database_now())
     card = merchant.cards.filter(handler=handler, reference=notice.reference).first()
     if card is not None:
         sync_card(card.id, actor=actor)

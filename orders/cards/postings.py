@@ -19,8 +19,8 @@ from orders.core.rules.mandate_rules import Spend
 from orders.errors import Refusal
 from orders.handlers.issuing import ProviderTransaction
 from orders.models import Card, CardAuthorization, Operation
-from orders.payments import reservations
 from orders.payments.accept import accept
+from orders.payments.effects import reservations
 from orders.payments.movements import card_spend, card_status
 from orders.payments.plans import Plan, Turn
 from orders.payments.settle import settle

@@ -12,7 +12,7 @@ from orders.core.responses import RETRY_AFTER, done
 from orders.core.rules.mandate_rules import MandateError
 from orders.errors import Refusal
 from orders.models import Card
-from orders.payments import keys
+from orders.payments.retries import keys
 
 CREATED, ACCEPTED, SERVER_ERROR = 201, 202, 500
 

@@ -15,8 +15,8 @@ from orders.core.rules.checkout_rules import refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import NotFound, Refusal
 from orders.models import CheckoutSession
-from orders.payments import keys
-from orders.payments.keys import Change
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 
 def cancel_checkout(

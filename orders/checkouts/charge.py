@@ -31,14 +31,14 @@ from orders.core.rules.mandate_rules import Spend, refuse_without_mandate
 from orders.errors import Refusal
 from orders.models import CheckoutSession, Mandate, Operation
 from orders.models.orders import Order, derive_order_id
-from orders.payments import keys
-from orders.payments.hand_offs import new_link
-from orders.payments.merchant_orders import paid_by_another
+from orders.payments.effects.merchant_orders import paid_by_another
 from orders.payments.orphans import (
     may_be_paid_already,
     no_such_checkout,
 )
+from orders.payments.outcomes.hand_offs import new_link
 from orders.payments.plans import Plan, Turn, UnlockedRead
+from orders.payments.retries import keys
 
 
 class NothingToCharge(Exception):

@@ -15,7 +15,7 @@ from orders.checkouts.recover_charge import recover_charge
 from orders.core.charge_details import Payment as Payment
 from orders.core.rules.decline_limits import agent_wait
 from orders.payments.accept import move_money
-from orders.payments.keyless import complete_without_key
+from orders.payments.retries.keyless import complete_without_key
 
 
 def complete_checkout(

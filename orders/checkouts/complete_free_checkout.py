@@ -34,9 +34,9 @@ from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import Order
 from orders.models.orders import derive_order_id
-from orders.payments import keys
-from orders.payments.merchant_orders import ONE_PAYMENT, paid_by_another
-from orders.payments.new_orders import create_order
+from orders.payments.effects.merchant_orders import ONE_PAYMENT, paid_by_another
+from orders.payments.effects.new_orders import create_order
+from orders.payments.retries import keys
 
 
 def complete_free_checkout(

@@ -17,8 +17,8 @@ from orders.errors import Invalid
 from orders.handlers.registry import amounts_of, configured_handlers
 from orders.models import CheckoutSession
 from orders.models.checkouts import new_checkout_id
-from orders.payments import keys
-from orders.payments.keys import Change
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 
 class AmountNotChargeable(Invalid):

@@ -18,7 +18,7 @@ from orders.core.rules.restore_rules import refuse_after_restore
 from orders.currencies import format_amount
 from orders.errors import Refusal
 from orders.models import CheckoutSession
-from orders.payments import stock
+from orders.payments.effects import stock
 from orders.stores.base import UnknownProducts
 from orders.stores.quotes import Message, Quote
 

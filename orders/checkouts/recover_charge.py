@@ -22,7 +22,6 @@ from orders.core.rules.checkout_rules import refuse_other_amount
 from orders.core.rules.mandate_rules import may_use
 from orders.models import Operation, OrphanCharge
 from orders.payments.accept import accept, move_money
-from orders.payments.keyless import complete_without_key
 from orders.payments.orphans import (
     is_paid_by,
     lost_charge,
@@ -30,6 +29,7 @@ from orders.payments.orphans import (
     orphan_to_take_up,
 )
 from orders.payments.plans import Intent, Plan, Turn
+from orders.payments.retries.keyless import complete_without_key
 from orders.payments.submit import submit
 
 # The prefix of internal keys, used when the charge's own key is lost or has a final response.

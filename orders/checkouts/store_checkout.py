@@ -21,8 +21,8 @@ from orders.core.rules.checkout_rules import NotYourCart, refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
 from orders.models import CheckoutSession, Merchant, StockHold
-from orders.payments import keys
-from orders.payments.keys import Change
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 from orders.stores.base import UnknownProducts
 from orders.stores.quotes import Cart
 

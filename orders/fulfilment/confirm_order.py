@@ -12,9 +12,10 @@ from orders.core.responses import done
 from orders.core.rules.order_rules import refuse_unless_allowed, refuse_while_settling
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Refusal
-from orders.payments import balance, keys
-from orders.payments.keys import Change
+from orders.payments.effects import balance
 from orders.payments.modify import note_refusal, order_of
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 
 def confirm_order(*, claim: Claim, stock_available: bool | None = None, now: datetime) -> Answer:

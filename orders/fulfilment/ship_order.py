@@ -18,9 +18,10 @@ from orders.core.rules.order_rules import (
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Refusal
 from orders.fulfilment.tracking_numbers import refuse_damaged
-from orders.payments import balance, keys
-from orders.payments.keys import Change
+from orders.payments.effects import balance
 from orders.payments.modify import note_refusal, order_of
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 
 def ship_order(

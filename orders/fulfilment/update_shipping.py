@@ -19,9 +19,9 @@ from orders.core.rules.order_rules import InvalidTransition
 from orders.errors import Invalid, Refusal
 from orders.fulfilment.tracking_numbers import refuse_damaged
 from orders.models import Operation, Order, ShippingCorrection
-from orders.payments import keys
-from orders.payments.keys import Change
 from orders.payments.modify import order_of
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 from orders.search.searchable_fields import order_search
 
 PARCEL_FIELDS = ("carrier", "tracking_number")

@@ -16,9 +16,9 @@ from orders.errors import Invalid, Refusal
 from orders.mails.receipts import receipt
 from orders.mails.write import write_mail
 from orders.models import Mail, Order
-from orders.payments import keys
-from orders.payments.keys import Change
 from orders.payments.modify import order_of
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 NOT_SET_UP = "Email is not configured."
 NOT_PAID = "A receipt is available only after the payment is captured."

@@ -29,8 +29,8 @@ from orders.core.responses import done
 from orders.core.rules.mandate_rules import why_unusable
 from orders.errors import NotFound, Refusal
 from orders.models import Mandate, Operation
-from orders.payments import keys
 from orders.payments.cancel_operation import cancel_for_mandate
+from orders.payments.retries import keys
 
 SUSPEND, RESUME, REVOKE = "suspend", "resume", "revoke"
 TARGETS = {

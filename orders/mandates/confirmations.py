@@ -16,7 +16,7 @@ from orders.errors import Invalid, NotFound, Refusal
 from orders.mandates.confirmation_documents import confirmation_document
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
 from orders.models.confirmations import EXPIRED, LIFETIME, new_confirmation_id
-from orders.payments import keys
+from orders.payments.retries import keys
 
 Action, Status = ConfirmationIntent.Action, ConfirmationIntent.Status
 # The actions on an existing object. The others create theirs.

@@ -20,7 +20,7 @@ from orders.handlers.registry import known_handlers
 from orders.mandates.change_mandate import REVOKE, apply_change
 from orders.models import Beneficiary, Mandate, Merchant
 from orders.models.mandates import new_mandate_id
-from orders.payments import keys
+from orders.payments.retries import keys
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -11,7 +11,7 @@ from orders.handlers.registry import handler_for
 from orders.merchants.credentials import readable_values, schemas, seal, write_row
 from orders.merchants.provider_spending import read_spending
 from orders.models import Merchant, Operation, ProviderCredential
-from orders.payments.accounts import account_of, ask_account, known_account
+from orders.payments.outcomes.accounts import account_of, ask_account, known_account
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

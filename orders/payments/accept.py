@@ -24,12 +24,13 @@ from orders.errors import Refusal, ServiceUnavailable
 from orders.handlers.registry import handler_for
 from orders.models import Operation
 from orders.models.operations import new_operation_id
-from orders.payments import exclusive_tokens, keys
-from orders.payments.equal_requests import answer_equal_request, follow
-from orders.payments.merchant_orders import ONE_PAYMENT
+from orders.payments import exclusive_tokens
+from orders.payments.effects.merchant_orders import ONE_PAYMENT
 from orders.payments.new_operations import plan_operation
 from orders.payments.orphans import taken_up
 from orders.payments.plans import AskFirst, Intent, MoneyRequest, ReadUnlocked, Turn
+from orders.payments.retries import keys
+from orders.payments.retries.duplicates import answer_equal_request, follow
 from orders.payments.submit import submit
 
 Seen = TypeVar("Seen")

@@ -19,7 +19,7 @@ from orders.core.rules.mandate_rules import MandateError
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Refusal
 from orders.models import Operation
-from orders.payments import reservations
+from orders.payments.effects import reservations
 from orders.payments.movements import MOVEMENTS
 
 

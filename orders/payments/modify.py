@@ -16,13 +16,13 @@ from orders.core.rules.transitions import checks
 from orders.errors import NotFound, Refusal
 from orders.handlers.registry import handler_for
 from orders.models import Operation, Order
-from orders.payments import keys
-from orders.payments.lost_refunds import (
+from orders.payments.plans import AskFirst, Plan, Turn
+from orders.payments.restore.lost_refunds import (
     lost_refund,
     may_have_lost_refunds,
 )
-from orders.payments.plans import AskFirst, Plan, Turn
-from orders.payments.provider_changes import ProviderSilent, sync_payment
+from orders.payments.retries import keys
+from orders.payments.sync.provider_changes import ProviderSilent, sync_payment
 
 # Checks the locked order and changes what the operation is to hold. Returns its amount, and what
 # else is to be written with it.

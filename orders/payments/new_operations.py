@@ -14,9 +14,9 @@ from orders.models import Operation
 from orders.models.operations import Subject, handler_key
 from orders.models.orders import request_digits
 from orders.payments import exclusive_tokens
+from orders.payments.effects.reservations import reserve
 from orders.payments.plans import Plan, Turn
 from orders.payments.provider_time import begin_sending
-from orders.payments.reservations import reserve
 
 
 def plan_operation(

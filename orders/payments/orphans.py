@@ -20,12 +20,12 @@ from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import request_digits
-from orders.payments import keys
-from orders.payments.balance import reopen_unless_held
-from orders.payments.double_charges import update_charged_twice
-from orders.payments.hold_orphan import checkout_of, line_of
-from orders.payments.keys import Change
+from orders.payments.effects.balance import reopen_unless_held
+from orders.payments.outcomes.double_charges import update_charged_twice
 from orders.payments.plans import Turn
+from orders.payments.restore.hold_orphan import checkout_of, line_of
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 
 class OrphanNotHeld(Refusal):

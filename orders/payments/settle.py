@@ -30,12 +30,13 @@ from orders.core.responses import declined, done, nothing_was_sent
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
 from orders.models import Operation, Order
-from orders.payments import mismatches, reservations
-from orders.payments.late_outcomes import record_late_outcome, response_for_audit
-from orders.payments.lost_requests import held_for_another
+from orders.payments.effects import reservations
 from orders.payments.movements import MOVEMENTS
+from orders.payments.outcomes import mismatches
+from orders.payments.outcomes.late_outcomes import record_late_outcome, response_for_audit
+from orders.payments.outcomes.unresolved import REFERENCE_TAKEN, record_unresolved
 from orders.payments.plans import Intent
-from orders.payments.unresolved import REFERENCE_TAKEN, record_unresolved
+from orders.payments.restore.lost_requests import held_for_another
 
 log = structlog.get_logger(__name__)
 

@@ -28,13 +28,14 @@ from orders.handlers.calls import provider_call
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.payments import absences, reconcile
+from orders.payments import look_up
 from orders.payments.cancel_operation import cancel_for_mandate
-from orders.payments.made_meanwhile import made_meanwhile
 from orders.payments.movements import MOVEMENTS, SUBJECT_MOVEMENTS
+from orders.payments.outcomes import absences
 from orders.payments.plans import AskFirst, Intent
 from orders.payments.prepared_charges import TOO_LATE
 from orders.payments.provider_time import begin_sending
+from orders.payments.restore.made_meanwhile import made_meanwhile
 from orders.payments.settle import settle
 
 log = structlog.get_logger(__name__)
@@ -132,11 +133,11 @@ def _made_before(operation: Operation, handler: Handler) -> Outcome | None:
     that may have forgotten it the same request would be another movement. Each earlier try was
     proven not to have been made when it ended: this look is for what came later all the same.
     """
-    before = reconcile.look_up_request_for(operation, with_itself=False)
+    before = look_up.look_up_request_for(operation, with_itself=False)
     if not operation.reference and _is_remembered(before, handler):
         return None
     connection.close()
-    outcome = reconcile.query_provider(operation, before)
+    outcome = look_up.query_provider(operation, before)
     if outcome.result is not Result.NOT_SENT:
         return outcome
     return GONE if operation.reference else None
@@ -158,13 +159,13 @@ def _under_spent_key(operation: Operation, error: Outcome) -> Outcome:
     """
     operation.may_complete_late = True
     try:
-        request = reconcile.look_up_request_for(operation)
+        request = look_up.look_up_request_for(operation)
         has_waited = absences.has_waited_out_error(operation)
     except (OperationalError, InterfaceError):
         connection.close()
         return error
     connection.close()
-    outcome = reconcile.query_provider(operation, request)
+    outcome = look_up.query_provider(operation, request)
     if outcome.result is Result.NOT_SENT:
         outcome = SPENT if has_waited else error
     return replace(outcome, may_complete_late=True)

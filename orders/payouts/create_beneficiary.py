@@ -29,9 +29,9 @@ from orders.handlers.payouts import (
 from orders.handlers.registry import configured_handlers, handler_for, label_of
 from orders.models import Beneficiary, Merchant, Operation
 from orders.models.payouts import new_beneficiary_id
-from orders.payments import keys
 from orders.payments.accept import move_money
 from orders.payments.plans import Plan, Turn
+from orders.payments.retries import keys
 from orders.payouts.access import lock_beneficiary
 from orders.payouts.recipients import ProviderUnavailable, status_fields
 

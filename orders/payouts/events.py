@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.handlers.base import ProviderEventData, ProviderUnreadable
 from orders.models import Beneficiary, Merchant, Operation
-from orders.payments.provider_changes import ProviderSilent
+from orders.payments.sync.provider_changes import ProviderSilent
 from orders.payouts.recipients import refresh_beneficiary
 from orders.payouts.sync import Sync, read_payout, sync_payout
 

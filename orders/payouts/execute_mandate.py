@@ -22,9 +22,9 @@ from orders.errors import Invalid, Refusal
 from orders.handlers.payouts import provider_class
 from orders.models import Mandate, Operation, OrphanPayout, Payout
 from orders.models.payouts import new_payout_id
-from orders.payments import keys
 from orders.payments.accept import move_money
 from orders.payments.plans import Plan, Turn
+from orders.payments.retries import keys
 from orders.payouts.access import lock_beneficiary, lock_payout
 
 ROUTE = "execute_mandate"

@@ -28,7 +28,7 @@ from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import OnboardingLink, provider_class, provider_for
 from orders.handlers.registry import handler_for, label_of
 from orders.models import Beneficiary, ConfirmationIntent
-from orders.payments import keys
+from orders.payments.retries import keys
 from orders.payouts.access import lock_beneficiary
 from orders.payouts.execute_mandate import BeneficiaryNotReady
 from orders.payouts.recipients import ProviderUnavailable

@@ -26,8 +26,10 @@ from orders.handlers.calls import provider_call
 from orders.handlers.payouts import provider_class, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.payments import absences, keys, reconcile
+from orders.payments import look_up
 from orders.payments.movements.payout import payout_request
+from orders.payments.outcomes import absences
+from orders.payments.retries import keys
 from orders.payments.settle import settle
 
 ROUTE = "repeat_payout"
@@ -50,7 +52,7 @@ def why_not_repeatable(operation: Operation, *, now: datetime) -> str:
         return "The provider has no safe way to repeat this operation."
     if not operation.is_unknown or operation.reference:
         return "The provider has already reported on it."
-    if not reconcile.sender_is_gone(operation, now=now):
+    if not look_up.sender_is_gone(operation, now=now):
         return "The first request may still be in progress. Wait a minute."
     first_sent_at = min(payout.created_at, absences.first_submitted_at(operation) or now)
     if now - first_sent_at >= window:

@@ -16,9 +16,10 @@ from orders.handlers.base import BY_HAND, KEYS_TAKEN, PROVIDER, Outcome, Result
 from orders.handlers.payouts import PayoutState, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, OrphanPayout
-from orders.payments import reconcile, reservations
-from orders.payments.provider_changes import ProviderSilent
+from orders.payments import look_up
+from orders.payments.effects import reservations
 from orders.payments.settle import settle
+from orders.payments.sync.provider_changes import ProviderSilent
 
 log = structlog.get_logger(__name__)
 
@@ -59,9 +60,7 @@ def sync_payout(merchant: Merchant, handler: str, current: ProviderPayout, *, ac
         return _sync_lost(merchant, handler, current, actor=actor)
     operation, result = attempt.newest_try(), Sync.UNCHANGED
     if operation.status in (Status.SUBMITTING, Status.INDETERMINATE):
-        reconcile.look_up(
-            operation.id, actor=actor, now=database_now(), reference=current.reference
-        )
+        look_up.look_up(operation.id, actor=actor, now=database_now(), reference=current.reference)
         operation, result = attempt.newest_try(), Sync.SETTLED
         if not operation.is_final:
             return _of_open(operation, current)

@@ -25,7 +25,7 @@ from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
 from orders.models import CheckoutSession, Operation, Order
-from orders.payments.mismatches import CHARGED_IN_ERROR
+from orders.payments.outcomes.mismatches import CHARGED_IN_ERROR
 from orders.purchases.store_history import store_entry
 from orders.stores.results import ACTOR as STORE
 

@@ -36,7 +36,7 @@ from orders.models import (
     RefundRequest,
     StoreOrder,
 )
-from orders.payments.absences import NO_PROOF
+from orders.payments.outcomes.absences import NO_PROOF
 from orders.purchases.comments import due_follow_ups
 from orders.purchases.purchase_conditions import (
     MAY_HAVE_CHANGED,

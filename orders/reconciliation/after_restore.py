@@ -33,7 +33,7 @@ from orders.handlers.registry import (
 )
 from orders.models import ExternalMovement, Merchant, MerchantEventStream, Operation, Order
 from orders.models.orphan_charges import CLOCK_SLACK
-from orders.payments import absences
+from orders.payments.outcomes import absences
 from orders.payments.settle import settle_locked
 from orders.reconciliation.check_mandates import check_mandates
 from orders.reconciliation.differences import Comparison, Difference

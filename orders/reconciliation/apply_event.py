@@ -12,16 +12,18 @@ from orders.core.audit_lines import Origin
 from orders.errors import ServiceUnavailable
 from orders.handlers.base import Outcome, ProviderEventData, ProviderPayment, Result
 from orders.models import Merchant, Operation, Order, ProviderEvent
-from orders.payments import fraud_warnings, mismatches, reconcile
-from orders.payments.late_outcomes import can_have_order, outcome_of
-from orders.payments.provider_changes import (
+from orders.payments import look_up
+from orders.payments.outcomes import mismatches
+from orders.payments.outcomes.late_outcomes import can_have_order, outcome_of
+from orders.payments.settle import settle
+from orders.payments.sync import fraud_warnings
+from orders.payments.sync.provider_changes import (
     NOTHING_NEW,
     ProviderSilent,
     follow_contradiction,
     read_payment,
     sync_payment,
 )
-from orders.payments.settle import settle
 from orders.payouts import events as payout_events
 from orders.reconciliation.compare_payment import MONEY, compare_payment
 
@@ -105,14 +107,14 @@ def _look_up(operation: Operation, reference: str, *, actor: str) -> str:
     """
     now = database_now()
     statuses = Operation.objects.values_list("status", flat=True)
-    if not reconcile.is_being_looked_up(operation, now=now):
-        reconcile.look_up(operation.id, actor=actor, now=now, reference=reference)
+    if not look_up.is_being_looked_up(operation, now=now):
+        look_up.look_up(operation.id, actor=actor, now=now, reference=reference)
         status: str = statuses.get(id=operation.id)
         if status != Operation.Status.SUBMITTING:
             return status
     if operation.type == Operation.Type.REFUND:
         # Settle a failure now: a stale success would mark the order refunded, which is final.
-        outcome = reconcile.ask(operation, operation.reference or reference)
+        outcome = look_up.ask(operation, operation.reference or reference)
         if outcome.result is Result.DECLINED and outcome.reference:
             settle(operation.id, outcome, actor=actor, now=database_now())
             return str(statuses.get(id=operation.id))

@@ -10,18 +10,18 @@ from orders.core.audit_lines import Origin
 from orders.currencies import format_amount
 from orders.handlers.base import ProviderPayment
 from orders.models import Merchant, Operation, Order, OrphanCharge
-from orders.payments import reconcile
-from orders.payments.double_charges import update_charged_twice
-from orders.payments.hold_orphan import hold_orphan
-from orders.payments.late_outcomes import can_have_order, outcome_of
-from orders.payments.provider_changes import (
+from orders.payments import look_up
+from orders.payments.outcomes.double_charges import update_charged_twice
+from orders.payments.outcomes.late_outcomes import can_have_order, outcome_of
+from orders.payments.restore.hold_orphan import hold_orphan
+from orders.payments.settle import settle
+from orders.payments.sync.provider_changes import (
     NOTHING_NEW,
     ProviderSilent,
     follow_contradiction,
     read_payment,
     sync_payment,
 )
-from orders.payments.settle import settle
 from orders.reconciliation.differences import Difference
 
 MONEY = ("authorized", "captured")
@@ -112,7 +112,7 @@ def _orphan(
 def _look_up(operation: Operation, payment: ProviderPayment, *, actor: str) -> Difference | None:
     if operation.submitted_at is None:
         return _made_before(operation, payment, actor=actor)
-    reconcile.look_up(operation.id, actor=actor, now=database_now(), reference=payment.reference)
+    look_up.look_up(operation.id, actor=actor, now=database_now(), reference=payment.reference)
     operation.refresh_from_db()
     if operation.is_waiting:
         return None

@@ -10,9 +10,10 @@ from orders.errors import Refusal
 from orders.handlers.base import NO_SUCH_ID, PROVIDER, Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.payments import absences, hand_offs, reconcile
-from orders.payments.absences import NOT_SEEN_YET
+from orders.payments import look_up
 from orders.payments.movements import SUBJECT_MOVEMENTS
+from orders.payments.outcomes import absences, hand_offs
+from orders.payments.outcomes.absences import NOT_SEEN_YET
 
 SUCCEEDED, FAILED = "succeeded", "failed"
 BACK_FIRST = "Refund or void it in full in the {dashboard}, then mark it as failed here."
@@ -29,7 +30,7 @@ class ProviderSaysOtherwise(Refusal):
 def can_be_settled(operation: Operation) -> bool:
     """Whether it was sent, has not ended, and its sender can no longer be at work."""
     if operation.status == Operation.Status.SUBMITTING:
-        return reconcile.sender_is_gone(operation, now=database_now())
+        return look_up.sender_is_gone(operation, now=database_now())
     return bool(operation.status == Operation.Status.INDETERMINATE)
 
 
@@ -123,7 +124,7 @@ def _why_to_wait(operation: Operation, verdict: str, outcome: Outcome) -> str:
     """Return why it is too early to decide although the provider has no answer, or nothing."""
     is_silent = outcome.result is Result.UNKNOWN and verdict == FAILED
     if outcome.code == NOT_SEEN_YET or (
-        is_silent and not reconcile.sender_is_gone(operation, now=database_now())
+        is_silent and not look_up.sender_is_gone(operation, now=database_now())
     ):
         return "the request may still arrive at the provider"
     is_heard_out = outcome.code in (NO_SUCH_ID, *absences.OTHER_ACCOUNTS)

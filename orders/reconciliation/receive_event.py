@@ -15,7 +15,7 @@ import structlog
 from idempotency.fair_share import Turns
 from orders.handlers.base import ProviderEventData
 from orders.models import Merchant, ProviderEvent
-from orders.payments.provider_changes import (
+from orders.payments.sync.provider_changes import (
     ProviderSilent,
 )
 from orders.reconciliation import stored_events

@@ -17,7 +17,7 @@ from orders.anomalies.anomaly_kinds import NOT_AT_THE_PROVIDER, NOT_COMPARED, OR
 from orders.base.keywords import renamed
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
-from orders.payments.accounts import account_of
+from orders.payments.outcomes.accounts import account_of
 from orders.reconciliation.compare_payment import compare_older_payment, compare_payment
 from orders.reconciliation.differences import Comparison, Difference
 

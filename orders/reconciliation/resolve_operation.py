@@ -25,11 +25,13 @@ from orders.errors import Invalid, NotFound, Refusal
 from orders.handlers.base import BUYER, BY_HAND, NO_SUCH_ID, OTHER_PAYMENT, Outcome, Result
 from orders.handlers.registry import handler_for, label_of
 from orders.models import Operation
-from orders.payments import keys, mismatches, reconcile
-from orders.payments.keys import Change
+from orders.payments import look_up
 from orders.payments.movements import MOVEMENTS
-from orders.payments.provider_changes import ProviderSilent, sync_payment
+from orders.payments.outcomes import mismatches
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 from orders.payments.settle import ONE_MOVEMENT_ONE_OPERATION, settle, settle_locked
+from orders.payments.sync.provider_changes import ProviderSilent, sync_payment
 from orders.reconciliation.possible_verdicts import (
     FAILED,
     SUCCEEDED,
@@ -163,7 +165,7 @@ def _ask_provider(operation: Operation, verdict: str, reference: str) -> Outcome
     if verdict == SUCCEEDED:
         _check_reference(operation, reference)
     provider_reference = reference if verdict == SUCCEEDED else ""
-    outcome = reconcile.ask(operation, provider_reference)
+    outcome = look_up.ask(operation, provider_reference)
     # An id that the provider gave us, and does not know now, belongs to a former account.
     is_mistaken = outcome.code == NO_SUCH_ID and provider_reference not in ("", operation.reference)
     if outcome.code == OTHER_PAYMENT or is_mistaken:

@@ -14,9 +14,9 @@ from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.models import OfflineRefund, Order, RefundRequest
-from orders.payments import keys
-from orders.payments.keys import Change
 from orders.payments.modify import order_of
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 NOTHING_OWED = "No failed refund is owed to the buyer."
 REQUEST_WAITS = "A refund of this order is awaiting approval. Finance must decide it first."

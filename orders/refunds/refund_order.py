@@ -16,10 +16,10 @@ from orders.core.rules.order_rules import (
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order
 from orders.payments.accept import move_money
-from orders.payments.keys import KeyReused
 from orders.payments.modify import Refund
 from orders.payments.movements.base import origin_of
 from orders.payments.movements.refund import no_longer_external
+from orders.payments.retries.keys import KeyReused
 from orders.refunds.refund_request_rules import PaidMeanwhile
 
 

@@ -14,8 +14,8 @@ from orders.errors import Refusal
 from orders.mails.notices import refund_requested
 from orders.models import Order, RefundRequest
 from orders.models.refund_requests import new_refund_request_id
-from orders.payments.keys import KeyReused
 from orders.payments.modify import note_refusal, order_of
+from orders.payments.retries.keys import KeyReused
 from orders.refunds.refund_request_rules import Seen, refuse_decided, refuse_unseen_offline_refund
 
 

@@ -11,8 +11,8 @@ from orders.core.responses import done
 from orders.currencies import TABLE, format_amount, is_currency
 from orders.errors import Invalid, NotFound
 from orders.models import Merchant
-from orders.payments import keys
-from orders.payments.keys import Change
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 
 
 def set_refund_limit(

@@ -16,7 +16,7 @@ from orders.core import audit_lines, events, locks
 from orders.core.audit_lines import Origin
 from orders.models import Order, StockHold, StoreOrder
 from orders.models.orders import is_captured
-from orders.payments import balance
+from orders.payments.effects import balance
 from orders.search.searchable_fields import order_number_search, shipping_search
 from orders.stores import health
 from orders.stores.compare import differences, digest

@@ -11,10 +11,10 @@ from orders.checkouts.recover_charge import take_up_charge
 from orders.clock import database_now
 from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
 from orders.models import Operation, Order
-from orders.payments import reconcile, submit
-from orders.payments.double_charges import update_charged_twice
+from orders.payments import look_up, submit
 from orders.payments.movements.base import provider_origin
-from orders.payments.provider_changes import follow_contradiction, read_payment, sync_payment
+from orders.payments.outcomes.double_charges import update_charged_twice
+from orders.payments.sync.provider_changes import follow_contradiction, read_payment, sync_payment
 from orders.payouts import follow_up as payouts
 
 log = structlog.get_logger(__name__)
@@ -49,7 +49,7 @@ def guard_intention(event: OutboxEvent) -> None:
     if operation.status == Operation.Status.ACCEPTED:
         submit.submit_queued(operation)
         return
-    reconcile.look_up(operation.id, actor=ACTOR, now=database_now())
+    look_up.look_up(operation.id, actor=ACTOR, now=database_now())
 
 
 def _check_extra_payment(operation: Operation) -> None:

@@ -17,8 +17,8 @@ from idempotency.wake_ups import nudge_later
 from orders.core import audit_lines
 from orders.core.responses import done
 from orders.errors import NotFound
-from orders.payments import keys
-from orders.payments.keys import Change
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
 from orders.webhooks.send_webhook import redeliver_event as redeliver_webhooks
 
 AT_ONCE = 500  # events in one transaction

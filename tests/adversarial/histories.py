@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 from idempotency import delivery
 from orders.clock import database_now
 from orders.models import Merchant, Operation, Order, ProviderEvent
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.sandbox.client import SandboxRefused
@@ -123,7 +123,7 @@ class History:
         self.log.append(f"{seconds} s pass")
         self.shop.let_time_pass(seconds)
         for operation in self._unresolved():
-            reconcile.look_up(operation.id, actor="system:test", now=database_now())
+            look_up.look_up(operation.id, actor="system:test", now=database_now())
         self.shop.take_up_events()
         delivery.deliver_due(at_most=timedelta(minutes=1))
 

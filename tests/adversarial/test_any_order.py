@@ -27,7 +27,9 @@ from idempotency.redis_client import redis_client
 from orders.clock import database_now
 from orders.core import locks
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent
-from orders.payments import accept, keys, provider_changes, reconcile, settle, submit
+from orders.payments import accept, look_up, settle, submit
+from orders.payments.retries import keys
+from orders.payments.sync import provider_changes
 from orders.reconciliation.receive_event import take_up_due_events
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from tests import proof
@@ -42,7 +44,7 @@ TOKENS = [
 ]  # fmt: skip
 CRASHES = [
     (accept, "write"), (accept, "submit"), (submit, "settle"),
-    (settle, "write"), (keys, "cache_answer"), (reconcile, "settle"),
+    (settle, "write"), (keys, "cache_answer"), (look_up, "settle"),
     (locks, "order"), (provider_changes, "write"),
 ]  # fmt: skip
 FAULTS = ["drop_before", "drop_after", "error_after", "empty", "rate_limited", "in_use"]
@@ -190,14 +192,14 @@ class AnyOrder(RuleBasedStateMachine):
 
     @rule()
     def reconcile(self) -> None:
-        for _ in reconcile.look_up_what_is_due(actor="system:test", at_most=timedelta(hours=1)):
+        for _ in look_up.look_up_what_is_due(actor="system:test", at_most=timedelta(hours=1)):
             pass
         take_up_due_events(at_most=timedelta(hours=1))
 
     @rule(request=requests)
     def look_up_now(self, request: Request) -> None:
         for one in Operation.objects.filter(checkout_id=request[0]):
-            reconcile.look_up(one.id, actor="system:test", now=database_now())
+            look_up.look_up(one.id, actor="system:test", now=database_now())
 
     @rule(seconds=st.sampled_from([1, 6, 61, 400]))
     def let_time_pass(self, seconds: int) -> None:

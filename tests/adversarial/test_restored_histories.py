@@ -21,7 +21,7 @@ from psycopg import sql
 from idempotency import request_log
 from orders.clock import database_now
 from orders.models import Operation, Order, OrphanCharge
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.reconciliation.after_restore import close_merchants
 from orders.sandbox.client import SandboxControl
 from tests.databases import drop_database, take_over
@@ -103,7 +103,7 @@ class History:
         self.shop.let_time_pass(70)
         unknown = Operation.objects.filter(merchant=self.shop.id, status="indeterminate")
         for operation_id in unknown.values_list("id", flat=True):
-            reconcile.look_up(operation_id, actor="system:test", now=database_now())
+            look_up.look_up(operation_id, actor="system:test", now=database_now())
 
     def _headers(self) -> dict[str, str]:
         return {"Prefer": "respond-async"} if self.random.random() < 0.4 else {}

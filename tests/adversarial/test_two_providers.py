@@ -9,7 +9,7 @@ import pytest
 from django.conf import settings
 
 from orders.clock import database_now
-from orders.payments import reconcile
+from orders.payments import look_up
 from tests import proof
 from tests.shop import new_key, open_shop
 
@@ -47,7 +47,7 @@ def test_an_unknown_charge_blocks_the_other_provider(shop, fault, charged):
     unknown = shop.complete(checkout, new_key(), token)
     shop.provider(first).fault("error_before", kind="read", times=None)
     shop.let_time_pass(120)
-    reconcile.look_up(unknown.json()["id"], actor="system:test", now=database_now())
+    look_up.look_up(unknown.json()["id"], actor="system:test", now=database_now())
 
     response = pay(shop, checkout, second)
 

@@ -28,8 +28,9 @@ from idempotency import delivery
 from idempotency.models import IdempotencyRecord
 from orders.cards import authorize, postings, sync, system_writes
 from orders.models import Merchant, Operation
-from orders.payments import accept, keys, prepared_charges, reconcile, settle, submit
+from orders.payments import accept, look_up, prepared_charges, settle, submit
 from orders.payments.plans import Intent
+from orders.payments.retries import keys
 from orders.reconciliation import receive_event, resolve_operation, stored_events
 from tests.crashes.point_names import APPROVED, DEFERRED, POSTED, PREPARE
 
@@ -154,7 +155,7 @@ def install() -> None:
     if shift:
         time_machine.travel(datetime.now(UTC) + timedelta(seconds=shift)).start()
     settle.FIRST_LOOK = timedelta(seconds=0.5)
-    reconcile.LOOK_MARGIN = timedelta(seconds=1)
+    look_up.LOOK_MARGIN = timedelta(seconds=1)
     # The request's and the worker's way to the provider.
     _after(accept, "write", "web: accept not committed", "worker: accept not committed")
     # A guarded statement commits by itself, so its last uncommitted moment is before it.
@@ -184,9 +185,9 @@ def install() -> None:
     _after(stored_events, "store", "event: kept, not worked on")
     _after(receive_event, "apply_event", "event: settled, not marked")
     # The reconciler, and whoever else looks up.
-    _after(reconcile, "_begin", "look-up: begun, not asked")
-    _before(reconcile, "settle", "look-up: answered, not settled")
-    _after(reconcile, "look_up", "look-up: settled")
+    _after(look_up, "_begin", "look-up: begun, not asked")
+    _before(look_up, "settle", "look-up: answered, not settled")
+    _after(look_up, "look_up", "look-up: settled")
 
 
 SETTLERS = ("web", "worker", "event", "look-up")

@@ -19,7 +19,7 @@ from orders.core import access
 from orders.core.responses import RETRY_AFTER, done
 from orders.core.rules.checkout_rules import CheckoutNotReady, OutOfStock
 from orders.errors import Refusal
-from orders.payments.keys import RequestInProgress
+from orders.payments.retries.keys import RequestInProgress
 from orders.stores.quotes import Message
 
 ENDED = ("checkout_already_completed", "checkout_canceled", "checkout_expired")

@@ -29,7 +29,7 @@ from orders.api.protocols.platforms import refuse_if_disabled
 from orders.api.protocols.shops import shop_of
 from orders.api.public_url import public_url
 from orders.errors import Invalid, NotFound
-from orders.payments import keys
+from orders.payments.retries import keys
 
 READ_METHODS = ("GET", "HEAD")
 

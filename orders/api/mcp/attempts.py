@@ -18,7 +18,7 @@ from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
 from orders.api.mcp.advice import AdvisedError
 from orders.core.rules.checkout_rules import CheckoutInProgress
-from orders.payments import keys
+from orders.payments.retries import keys
 
 State = IdempotencyRecord.State
 

@@ -25,7 +25,7 @@ from orders.core import access
 from orders.core.rules.checkout_rules import AmountChanged
 from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession, Operation
-from orders.payments import keys
+from orders.payments.retries import keys
 
 ACCEPTED = 202
 

@@ -10,7 +10,7 @@ from django.core.management.base import BaseCommand
 from orders.cards.sync import sync_due
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.reconciliation.receive_event import take_up_due_events
 
 ACTOR = "system:reconcile"
@@ -28,7 +28,7 @@ class Command(BaseCommand):
     def handle(self, *args: Any, **options: Any) -> None:
         """Look each one up, and print its status."""
         count = 0
-        for operation_id, status in reconcile.look_up_what_is_due(actor=ACTOR, at_most=A_DAY):
+        for operation_id, status in look_up.look_up_what_is_due(actor=ACTOR, at_most=A_DAY):
             count += 1
             self.stdout.write(f"{count} {operation_id} {status}")
         unknown = Operation.objects.filter(IS_UNKNOWN).count()

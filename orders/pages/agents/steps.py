@@ -18,7 +18,7 @@ from orders.handlers.registry import label_of
 from orders.merchants.lookup import find_merchant
 from orders.models import AgentSettings, Merchant, Platform
 from orders.pages.agents.forms import PlatformForm, SettingsForm, text_field
-from orders.payments.keys import Change, respond_once
+from orders.payments.retries.keys import Change, respond_once
 from orders.people.forms.claims import earlier_request, is_intent
 from orders.people.forms.steps import Step, serve
 from orders.people.spending.steps import own_merchant

@@ -19,7 +19,7 @@ from orders.errors import NotFound
 from orders.models import Merchant, Product
 from orders.pages.store.forms import EntryForm
 from orders.pages.store.tabs import PERMISSION, SECTION, TABS
-from orders.payments.keys import Change, respond_once
+from orders.payments.retries.keys import Change, respond_once
 from orders.people.forms.claims import earlier_request, is_intent
 from orders.people.forms.step_forms import StepForm
 from orders.people.forms.steps import Button, Step, serve

@@ -15,8 +15,8 @@ from orders.core.audit_lines import Origin
 from orders.handlers.base import ALREADY_CAPTURED, Handler, ModificationRequest, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation, Order, ProviderEvent
-from orders.payments import balance
-from orders.payments.merchant_orders import follow_money
+from orders.payments.effects import balance
+from orders.payments.effects.merchant_orders import follow_money
 
 
 @dataclass(kw_only=True)

@@ -16,7 +16,7 @@ from orders.handlers.base import Handler, Outcome, ProviderUnreadable, Result
 from orders.handlers.issuing import ProviderAuthorization, issuer_for
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import CardAuthorization, Operation
-from orders.payments import reservations
+from orders.payments.effects import reservations
 from orders.payments.movements.base import Effect
 
 UNDECIDED = Outcome(

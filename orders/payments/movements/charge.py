@@ -14,10 +14,10 @@ from orders.handlers.base import ChargeRequest, Handler, Outcome
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import CheckoutSession, Operation, Order
-from orders.payments import balance, reservations
-from orders.payments.merchant_orders import follow_money
+from orders.payments.effects import balance, reservations
+from orders.payments.effects.merchant_orders import follow_money
+from orders.payments.effects.new_orders import create_order
 from orders.payments.movements.base import Effect, origin_of
-from orders.payments.new_orders import create_order
 from orders.payments.prepared_charges import prepare_and_charge
 
 

@@ -14,7 +14,7 @@ from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payouts import REFERENCE_DIGEST, PayoutRequest, provider_class, provider_for
 from orders.models import Operation, Payout
 from orders.models.payouts import reference_digest
-from orders.payments import reservations
+from orders.payments.effects import reservations
 from orders.payments.movements.base import Effect
 
 Status = Payout.Status

@@ -12,8 +12,8 @@ from orders.core.audit_lines import Origin
 from orders.handlers.base import AMOUNT_NOT_ALLOWED, BY_HAND, Handler, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import ExternalMovement, Operation, Order
-from orders.payments import balance
-from orders.payments.merchant_orders import follow_money
+from orders.payments.effects import balance
+from orders.payments.effects.merchant_orders import follow_money
 from orders.payments.movements.base import Effect, locked_order, modification, origin_of
 
 

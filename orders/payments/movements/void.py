@@ -10,8 +10,8 @@ from orders.core.api_objects.documents import operation_and_order_document
 from orders.handlers.base import Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation
-from orders.payments import balance
-from orders.payments.merchant_orders import follow_money
+from orders.payments.effects import balance
+from orders.payments.effects.merchant_orders import follow_money
 from orders.payments.movements.base import (
     Effect,
     captured_by_others,

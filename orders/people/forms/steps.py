@@ -20,7 +20,7 @@ from idempotency.responses import Answer, Claim
 from orders.core.pending import IS_WAITING
 from orders.errors import Invalid, Refusal
 from orders.models import Operation
-from orders.payments.keys import RequestInProgress
+from orders.payments.retries.keys import RequestInProgress
 from orders.people.forms.claims import claim_of, earlier_request, is_intent, new_intent
 from orders.people.forms.step_forms import StepForm
 from orders.people.forms.step_results import (

@@ -29,7 +29,7 @@ from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS, NOT_SETTLED
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, OrphanCharge
-from orders.payments.absences import NO_PROOF
+from orders.payments.outcomes.absences import NO_PROOF
 from orders.people.viewer import Viewer
 from orders.purchases.history_words import after_settlement, reason_of, why_refused
 

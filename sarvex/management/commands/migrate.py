@@ -19,7 +19,7 @@ from django_fsm import FSMFieldMixin
 from psycopg.errors import LockNotAvailable
 
 from audit.retention import store_retention
-from orders.payments import untimed
+from orders.payments.outcomes import untimed
 
 # Whoever wants a table waits behind a migration that waits for it. A little over a second, since
 # PostgreSQL needs that second to stop an autovacuum that is in the way.

@@ -5,9 +5,9 @@ import pytest
 from audit.models import MutationAttempt
 from orders.clock import database_now
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from tests.orders.admin.test_settling_by_hand import settle_page
-from tests.orders.payments.test_money_in_doubt import held
+from tests.orders.payments.outcomes.test_money_in_doubt import held
 from tests.orders.people.states import (
     concern_titles,
     findings,
@@ -39,7 +39,7 @@ class TestASubmittingOperation:
         assert concern_titles(acme) == ["An operation stuck in submitting"]
         path = f"/admin/orders/operation/{submitting['id']}/"
         assert f"{path}{action}/" in finance.see(path)
-        reference = reconcile.ask(Operation.objects.get(id=submitting["id"])).reference
+        reference = look_up.ask(Operation.objects.get(id=submitting["id"])).reference
 
         finance.do(f"{path}{action}/", verdict="succeeded", reference=reference, reason="Seen")
 
@@ -62,7 +62,7 @@ class TestAChargeAfterAStored500:
         stripe.fault("error_then_complete", account=acme.account, method="POST")
         operation = acme.complete(acme.checkout(), new_key()).json()
         acme.let_time_pass(63)
-        reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+        look_up.look_up(operation["id"], actor="system:test", now=database_now())
         return operation
 
     def test_is_released_only_with_an_audited_acknowledgement(self, acme, finance, operation):

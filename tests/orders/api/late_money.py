@@ -8,10 +8,10 @@ from idempotency.models import OutboxEvent
 from orders.clock import database_now
 from orders.core.events import ORDER_INTENT
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from orders.subscribers.guardian import guard_intention
-from tests.orders.payments.test_money_in_doubt import held
+from tests.orders.payments.outcomes.test_money_in_doubt import held
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.threads import Threads
@@ -21,7 +21,7 @@ def give_up(shop: Shop, key: str) -> None:
     """Let the operation be looked up so late that its absence counts."""
     operation = shop.operations(idempotency_key=key)[0]
     shop.let_time_pass(63)
-    reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+    look_up.look_up(operation["id"], actor="system:test", now=database_now())
     assert shop.operations(idempotency_key=key)[0]["error"]["code"] == "not_sent"
 
 

@@ -9,7 +9,7 @@ import time_machine
 from django.conf import settings
 
 from orders.clock import database_now
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.giving_up import giving_up
 from tests.orders.api.payments import charges
@@ -67,7 +67,7 @@ class TestAnUnknownOutcome:
         first = acme.complete(checkout, key, token)
         soon = acme.complete(checkout, key, token)
         acme.let_time_pass(seconds)
-        reconcile.look_up(first.json()["id"], actor="system:test", now=database_now())
+        look_up.look_up(first.json()["id"], actor="system:test", now=database_now())
         operation = acme.operations(idempotency_key=key)[0]
         key_now = acme.get(f"{{m}}/idempotency-keys/{key}").json()
 

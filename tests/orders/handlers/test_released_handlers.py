@@ -12,7 +12,7 @@ from django.utils.module_loading import import_string
 from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, OrphanCharge
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.possible_verdicts import impossible_verdicts
 from orders.reconciliation.read_balances import read_balance
@@ -147,7 +147,7 @@ class TestWithoutClockAccountAndBalance:
             shop.let_time_pass(3 * 86_400)
             assert why(send()) == "time_unknown"
         operation = Operation.objects.get(merchant=shop.id)
-        assert impossible_verdicts(operation, reconcile.ask(operation)) == {}
+        assert impossible_verdicts(operation, look_up.ask(operation)) == {}
 
     def test_a_half_created_payment_is_held_for_the_key_window(self, shop, stripe, monkeypatch):
         declined = Outcome(result=Result.DECLINED, code=NOT_CONFIRMED, message="Not attempted.")

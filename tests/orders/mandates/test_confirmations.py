@@ -232,7 +232,7 @@ class TestUse:
     def test_is_undone_when_the_request_fails(self, shop, monkeypatch):
         header = approved(shop, "create_mandate", body=TERMS)
         with monkeypatch.context() as patch:  # after the intent was written, before the commit
-            patch.setattr("orders.payments.keys.answered", lambda *_: 1 / 0)
+            patch.setattr("orders.payments.retries.keys.answered", lambda *_: 1 / 0)
             assert post_mandate(shop, headers=header, **TERMS).status == 500
 
         assert read_intent(shop, header[HEADER])["status"] == "approved"

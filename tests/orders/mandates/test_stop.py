@@ -11,9 +11,10 @@ from django.test import Client
 from orders.clock import database_now
 from orders.core import locks
 from orders.models import Merchant, Operation, Reservation
-from orders.payments import keyless, reconcile, submit
+from orders.payments import look_up, submit
+from orders.payments.retries import keyless
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
-from tests.orders.payments.test_hand_offs import PAYMENT
+from tests.orders.payments.outcomes.test_hand_offs import PAYMENT
 from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import at_once
@@ -74,7 +75,7 @@ class TestStop:
 
         assert listed(report)["already_submitted"] == [waiting["id"]]
         assert Operation.objects.get(id=waiting["id"]).next_look_at <= database_now()
-        reconcile.look_up(waiting["id"], actor="system:test", now=database_now())
+        look_up.look_up(waiting["id"], actor="system:test", now=database_now())
         assert retry().json()["decline_code"] == "mandate_stopped"
         assert spent_and_held(acme, mandate) == (0, 0)
 

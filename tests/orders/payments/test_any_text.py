@@ -15,7 +15,7 @@ from django.db import connection
 from orders import search_words
 from orders.handlers.stripe import StripeHandler
 from orders.models import CheckoutSession, Order
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.search.index_orders import write_terms
 from orders.search.unindexed import ORDERS
 from tests.shop import TEE, new_key
@@ -157,7 +157,7 @@ def test_a_purchase_stuck_before_the_upgrade_recovers_without_a_retry(acme, stri
     acme.let_time_pass(30 * 86_400)
     assert acme.operations()[0]["status"] == "submitting"
 
-    list(reconcile.look_up_what_is_due(actor="system:tests", at_most=timedelta(minutes=1)))
+    list(look_up.look_up_what_is_due(actor="system:tests", at_most=timedelta(minutes=1)))
 
     assert [order["buyer"] for order in acme.orders()] == [buyer]
     assert acme.complete(checkout, key, buyer=buyer).status == 200

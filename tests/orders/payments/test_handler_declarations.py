@@ -12,7 +12,7 @@ from orders.handlers.base import NOT_SETTLED, Outcome, ProviderUnreadable, Resul
 from orders.handlers.declarations import Capabilities, Proof
 from orders.handlers.stripe import StripeHandler
 from orders.models import Operation, ProviderEvent
-from orders.payments.provider_changes import sync_payment
+from orders.payments.sync.provider_changes import sync_payment
 from tests.orders.api.merchant_events import events_of
 from tests.shop import new_key
 from tests.threads import at_once

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop, new_key
 
@@ -23,7 +23,7 @@ class TestAnOperationOfUnknownOutcome:
         acme.let_time_pass(60)
 
         looked_at = dict(
-            reconcile.look_up_what_is_due(actor="system:test", at_most=timedelta(hours=1))
+            look_up.look_up_what_is_due(actor="system:test", at_most=timedelta(hours=1))
         )
 
         [operation] = acme.operations()

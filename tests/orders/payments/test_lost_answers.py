@@ -6,7 +6,7 @@ import pytest
 
 from orders.clock import database_now
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.restores import bought, lose_purchase, lose_refunds, purchase_of
 from tests.shop import Shop, new_key
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.usefixtures("alone")
 def status_after_looks(operation_id: str) -> str:
     """Have the guardian look twice, and return how the operation stands."""
     for _ in range(2):
-        reconcile.look_up(operation_id, actor="system:test", now=database_now())
+        look_up.look_up(operation_id, actor="system:test", now=database_now())
     return Operation.objects.get(id=operation_id).status
 
 

@@ -9,7 +9,7 @@ from django.conf import settings
 from django.db import OperationalError
 
 from orders.clock import database_now
-from orders.payments import reconcile, submit
+from orders.payments import look_up, submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.verbs import PATHS, ready, sent, state
 from tests.shop import Shop, new_key
@@ -122,7 +122,7 @@ class TestAVerb:
         soon = acme.ask(order_id, verb, key=key)
         other = acme.ask(order_id, verb)
         acme.let_time_pass(63)
-        reconcile.look_up(first.json()["id"], actor="system:test", now=database_now())
+        look_up.look_up(first.json()["id"], actor="system:test", now=database_now())
         given_up = acme.operations(idempotency_key=key)[0]
         done = acme.ask(order_id, verb, key=key)
 

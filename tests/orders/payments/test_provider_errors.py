@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 
 from orders.clock import database_now
-from orders.payments import reconcile
+from orders.payments import look_up as reconcile
 from tests.shop import new_key
 
 HOUR = 3600

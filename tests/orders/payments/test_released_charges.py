@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.payments.test_lost_keys import lost
+from tests.orders.payments.restore.test_lost_keys import lost
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of
 from tests.shop import Shop, new_key

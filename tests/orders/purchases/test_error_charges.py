@@ -15,7 +15,8 @@ from orders.core.error_charges import ErrorCharge
 from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import Operation
-from orders.payments import mismatches, reconcile
+from orders.payments import look_up as reconcile
+from orders.payments.outcomes import mismatches
 from orders.payments.settle import settle
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_settling_by_hand import FINDING, settle_page

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.clock import database_now
 from orders.models import Order
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_settling_by_hand import FINDING, mute, settle_page
 from tests.orders.purchases.histories import History
@@ -20,7 +20,7 @@ def test_through_an_orders_life(acme: Shop, stripe: SandboxControl) -> None:
     history.check()
     charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
     history.check()
-    reconcile.look_up(charge["id"], actor="system:test", now=database_now())
+    look_up.look_up(charge["id"], actor="system:test", now=database_now())
     history.check()
     order = Order.objects.get(checkout=checkout)
     for verb, body in (("capture", {}), ("ship", {"carrier": "DHL"}), ("refund", {"amount": 500})):

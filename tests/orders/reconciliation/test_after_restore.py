@@ -13,7 +13,8 @@ from django.utils import timezone
 from orders.clock import database_now
 from orders.models import Merchant
 from orders.models.orders import request_digits
-from orders.payments import lost_requests, reconcile
+from orders.payments import look_up
+from orders.payments.restore import lost_requests
 from orders.reconciliation.after_restore import close_merchants, compare_merchant
 from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
@@ -136,7 +137,7 @@ class TestAnOrderFromBeforeTheLostTime:
         requests.post(f"{stripe.base_url}{path}/cancel", auth=(acme.account, ""), timeout=PATIENCE)
         close_all()
         for operation in acme.operations(status="indeterminate"):
-            reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+            look_up.look_up(operation["id"], actor="system:test", now=database_now())
         after_restore()
 
         again = acme.complete(order["checkout_session_id"], new_key())

@@ -9,7 +9,7 @@ import pytest
 
 from orders.clock import database_now
 from orders.models import Operation, ProviderEvent
-from orders.payments import reconcile
+from orders.payments import look_up as reconcile
 from tests.orders.api.intents import make_intent
 from tests.orders.api.late_money import give_up
 from tests.orders.api.merchant_events import events_of, status_detail

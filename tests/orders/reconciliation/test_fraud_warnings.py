@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from orders.payments.provider_changes import sync_payment
+from orders.payments.sync.provider_changes import sync_payment
 from tests.orders.api.merchant_events import events_of
 from tests.orders.api.payments import lines, payment_of, stripe_client
 from tests.orders.reconciliation.test_reconcile_provider import reconciled

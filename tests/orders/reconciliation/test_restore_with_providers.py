@@ -13,7 +13,7 @@ from orders.handlers.registry import handler_for
 from orders.handlers.stripe import StripeHandler
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, ProviderCredential
-from orders.payments.accounts import account_of
+from orders.payments.outcomes.accounts import account_of
 from orders.reconciliation.after_restore import NotComparable, compare_merchant
 from tests.orders.merchants.test_set_provider import run, shop_without_provider
 from tests.restores import after_restore, bought, lose_purchase

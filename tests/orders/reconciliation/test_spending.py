@@ -20,7 +20,7 @@ from orders.models import (
     Payout,
     Reservation,
 )
-from orders.payments.reconcile import look_up
+from orders.payments.look_up import look_up
 from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.record_comparison import record_comparison

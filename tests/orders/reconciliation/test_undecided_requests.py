@@ -6,7 +6,7 @@ from idempotency.responses import Claim
 from orders.clock import database_now
 from orders.errors import Invalid
 from orders.models import Merchant, Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.reconciliation.possible_verdicts import (
     FAILED,
     SUCCEEDED,
@@ -23,7 +23,7 @@ def test_a_refund_that_awaits_its_webhook_cannot_be_marked_failed(stripe):
     shop.let_time_pass(3600)
     operation = Operation.objects.get(id=refund["id"])
 
-    verdicts = impossible_verdicts(operation, reconcile.ask(operation))
+    verdicts = impossible_verdicts(operation, look_up.ask(operation))
 
     assert "has accepted this request" in verdicts[FAILED]
 
@@ -34,11 +34,11 @@ def test_an_authentication_that_cannot_be_cancelled_is_left_to_staff_after_its_d
     charge = shop.complete(checkout, new_key(), shop.token("action_required")).json()
 
     def impossible():
-        reconcile.look_up(charge["id"], actor="system:tests", now=database_now())
+        look_up.look_up(charge["id"], actor="system:tests", now=database_now())
         operation = Operation.objects.get(id=charge["id"])
         assert operation.waiting_for == "buyer"
         assert may_still_complete(operation)
-        return set(impossible_verdicts(operation, reconcile.ask(operation)))
+        return set(impossible_verdicts(operation, look_up.ask(operation)))
 
     shop.let_time_pass(120)
     before = impossible()
@@ -56,7 +56,7 @@ def test_an_unknown_charge_is_not_cancelled_while_a_restore_is_being_checked(str
 
     def is_cancelled(restored_since):
         Merchant.objects.filter(id=shop.id).update(restored_since=restored_since)
-        reconcile.look_up(charge.json()["id"], actor="system:tests", now=database_now())
+        look_up.look_up(charge.json()["id"], actor="system:tests", now=database_now())
         return Operation.objects.get(id=charge.json()["id"]).cancel_requested_at is not None
 
     assert [is_cancelled(database_now()), is_cancelled(None)] == [False, True]

@@ -8,11 +8,11 @@ import pytest
 
 from orders.clock import database_now
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
 from tests.orders.api.intents import make_intent
-from tests.orders.payments.test_absences import NOTHING, lost
+from tests.orders.payments.outcomes.test_absences import NOTHING, lost
 from tests.restores import lose_purchase
 from tests.shop import Shop, new_key
 
@@ -30,7 +30,7 @@ class TestAnEventAboutAChargeThatTheProviderShowsNoTraceOf:
         charge.update(looking_until=None)
         stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
 
-        reconcile.look_up(charge.get().id, actor="system:test", now=database_now())
+        look_up.look_up(charge.get().id, actor="system:test", now=database_now())
 
         assert charge.get().error_code == "event_seen"
         assert acme.complete(checkout, new_key()).json()["code"] == "checkout_in_progress"

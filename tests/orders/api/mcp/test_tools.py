@@ -17,7 +17,7 @@ from orders.api import cart_inputs, inputs
 from orders.api.mcp import advice, schemas
 from orders.api.mcp.tools import TOOLS
 from orders.models import ApiKey, CheckoutSession, Product
-from orders.payments import keyless
+from orders.payments.retries import keyless
 from tests.mandates import new_mandate
 from tests.protocols.mcp import Mcp
 from tests.protocols.ucp import stock_shop

@@ -10,7 +10,7 @@ from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, Operation
-from orders.payments import reconcile
+from orders.payments import look_up as reconcile
 from tests.shop import new_key
 
 PAST_THE_WEBHOOK_DELAY = 15 * 60

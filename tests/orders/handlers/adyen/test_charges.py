@@ -10,7 +10,7 @@ import pytest
 
 from orders.handlers.base import ChargeRequest
 from orders.models import ProviderEvent
-from orders.payments import reconcile
+from orders.payments import look_up as reconcile
 from orders.reconciliation.possible_verdicts import impossible_verdicts
 from tests.orders.handlers.adyen.support import (
     PAST_THE_WEBHOOK_DELAY,

@@ -9,7 +9,7 @@ from orders.handlers.base import ChargeRequest
 from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.reconciliation.differences import Comparison
 from orders.reconciliation.reconcile_provider import reconcile_provider
 from tests.threads import at_once
@@ -50,7 +50,7 @@ def amounts_of(shop, order):
 def look_up_later(shop, seconds=3600):
     """Age the newest operation, look it up, and return it."""
     shop.let_time_pass(seconds)
-    reconcile.look_up(shop.operations()[0]["id"], actor="system:tests", now=database_now())
+    look_up.look_up(shop.operations()[0]["id"], actor="system:tests", now=database_now())
     return shop.operations()[0]
 
 

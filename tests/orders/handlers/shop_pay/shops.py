@@ -8,7 +8,7 @@ from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant
-from orders.payments.reconcile import look_up
+from orders.payments.look_up import look_up
 from tests.shop import new_key
 
 

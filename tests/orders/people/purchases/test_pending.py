@@ -8,7 +8,7 @@ from django.utils import timezone
 from orders.clock import database_now
 from orders.handlers.base import PROVIDER, Outcome, Result
 from orders.models import Operation
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.payments.settle import settle
 from tests.orders.people.purchases.test_purchase_page import answer, headline
 from tests.orders.people.states import (
@@ -60,7 +60,7 @@ class TestAHandOff:
         checkout, operation = hand_off(acme)
         Operation.objects.filter(id=operation["id"]).update(action_expires_at=database_now())
 
-        reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+        look_up.look_up(operation["id"], actor="system:test", now=database_now())
 
         assert purchase(acme, checkout)["status_message"].startswith(
             "Not paid: the buyer did not authenticate"

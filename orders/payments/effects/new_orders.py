@@ -14,7 +14,7 @@ from orders.core.audit_lines import Origin
 from orders.core.rules.transitions import step
 from orders.models import CheckoutSession, Operation, Order, StoreOrder
 from orders.models.orders import is_captured
-from orders.payments import stock
+from orders.payments.effects import stock
 
 
 def create_order(

@@ -13,11 +13,12 @@ from orders.core import audit_lines, events
 from orders.core.responses import answer_of
 from orders.handlers.base import BY_HAND, Outcome, ProviderPayment, Result
 from orders.models import CheckoutSession, Operation
-from orders.payments import mismatches, reservations
-from orders.payments.double_charges import update_charged_twice
+from orders.payments.effects import reservations
 from orders.payments.movements import SUBJECT_MOVEMENTS
 from orders.payments.movements.base import provider_origin
 from orders.payments.movements.charge import close_again, hold_stray
+from orders.payments.outcomes import mismatches
+from orders.payments.outcomes.double_charges import update_charged_twice
 
 log = structlog.get_logger(__name__)
 

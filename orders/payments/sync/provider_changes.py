@@ -29,15 +29,22 @@ from orders.handlers.base import (
 )
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order
-from orders.payments import balance, fraud_warnings, mismatches, reconcile, reservations
-from orders.payments.discrepancies import discrepancy
-from orders.payments.double_charges import update_charged_twice
-from orders.payments.external_movements import MOVED_NOTHING, apply_dispute_terms, apply_external
-from orders.payments.merchant_orders import follow_money
+from orders.payments import look_up
+from orders.payments.effects import balance, reservations
+from orders.payments.effects.merchant_orders import follow_money
 from orders.payments.movements.base import provider_origin
 from orders.payments.movements.charge import hold_stray
 from orders.payments.movements.refund import turn_back
+from orders.payments.outcomes import mismatches
+from orders.payments.outcomes.double_charges import update_charged_twice
 from orders.payments.settle import settle
+from orders.payments.sync import fraud_warnings
+from orders.payments.sync.discrepancies import discrepancy
+from orders.payments.sync.external_movements import (
+    MOVED_NOTHING,
+    apply_dispute_terms,
+    apply_external,
+)
 
 log = structlog.get_logger(__name__)
 
@@ -110,7 +117,7 @@ def _look_up_ours(order: Order, *, actor: str) -> None:
     """Settle what we have under way on the order, so that it is not taken for somebody else's."""
     unsettled = [Operation.Status.SUBMITTING, Operation.Status.INDETERMINATE]
     for operation_id in order.operations.filter(status__in=unsettled).values_list("id", flat=True):
-        reconcile.look_up(operation_id, actor=actor, now=database_now())
+        look_up.look_up(operation_id, actor=actor, now=database_now())
 
 
 @transaction.atomic(durable=True)

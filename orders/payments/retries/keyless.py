@@ -17,8 +17,9 @@ from orders.clock import database_now
 from orders.core.responses import answer_of
 from orders.models import Operation, OrphanCharge
 from orders.models.orders import request_digits
-from orders.payments import keys, reconcile
-from orders.payments.repeats import FIRST_REFUSAL
+from orders.payments import look_up
+from orders.payments.retries import keys
+from orders.payments.retries.replays import FIRST_REFUSAL
 
 State = IdempotencyRecord.State
 
@@ -125,8 +126,8 @@ def _looked_up(record: IdempotencyRecord, *, actor: str) -> Operation:
     """Return the operation of a try, asking the provider where nobody is sending it any more."""
     operations = Operation.objects.select_related("record")
     operation, now = operations.get(id=record.operation_id), database_now()
-    if record.state == State.UNRESOLVED or reconcile.sender_is_gone(operation, now=now):
-        reconcile.look_up(operation.id, actor=actor, now=now)
+    if record.state == State.UNRESOLVED or look_up.sender_is_gone(operation, now=now):
+        look_up.look_up(operation.id, actor=actor, now=now)
         operation = operations.get(id=record.operation_id)
     return operation
 

@@ -17,9 +17,9 @@ from orders.handlers.base import NOT_CONFIRMED, Handler, Outcome, Result
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import CLOCK_SLACK, LATEST_ARRIVAL, Span, joined
 from orders.models import Operation, ProviderEvent
-from orders.payments import untimed
-from orders.payments.accounts import account_of, known_account
 from orders.payments.movements import SUBJECT_MOVEMENTS
+from orders.payments.outcomes import untimed
+from orders.payments.outcomes.accounts import account_of, known_account
 
 NOT_SEEN_YET = "not_seen_yet"
 PROVIDER_ERROR = "provider_error"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.handlers.base import Outcome, Result
 from orders.models import ExternalMovement, Operation, OrphanCharge
-from orders.payments.lost_requests import digits_of
+from orders.payments.restore.lost_requests import digits_of
 
 PAID_FOR = Outcome(
     result=Result.NOT_SENT,

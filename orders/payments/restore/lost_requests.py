@@ -32,7 +32,7 @@ from orders.handlers.base import (
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation, Order, OrphanCharge
 from orders.models.orders import request_digits
-from orders.payments.hold_orphan import hold_orphan
+from orders.payments.restore.hold_orphan import hold_orphan
 
 log = structlog.get_logger(__name__)
 

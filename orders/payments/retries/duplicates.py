@@ -19,8 +19,9 @@ from orders.clock import database_now
 from orders.core.responses import answer_of, under_way
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import Operation
-from orders.payments import keys, reconcile
-from orders.payments.repeats import repeated_answer
+from orders.payments import look_up
+from orders.payments.retries import keys
+from orders.payments.retries.replays import repeated_answer
 
 log = structlog.get_logger(__name__)
 
@@ -86,11 +87,11 @@ def _of_operation(
     if operation.status == Operation.Status.ACCEPTED or is_for_a_person or patience is None:
         request_log.remember(claim, "in_progress", now=now)
         return answer_of(operation)
-    if key.state == State.UNRESOLVED or reconcile.sender_is_gone(operation, now=database_now()):
+    if key.state == State.UNRESOLVED or look_up.sender_is_gone(operation, now=database_now()):
         return _look_up(claim, key, now=now)
     if owned := wait_for_owner(claim, at_most=patience):
         return _of_owner(claim, owned, now=now)
-    answer = reconcile.look_up(key.operation_id, actor=claim.actor, now=database_now())
+    answer = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
     if answer.final:
         request_log.remember(claim, "waited", now=now)
         return answer
@@ -113,7 +114,7 @@ def _of_owner(claim: Claim, ended: Answer | ClaimedKey, *, now: datetime) -> Ans
 
 def _look_up(claim: Claim, key: ClaimedKey, *, now: datetime) -> Answer | None:
     """Ask the provider; None when it shows that nothing was sent, so that the caller may send."""
-    answer = reconcile.look_up(key.operation_id, actor=claim.actor, now=database_now())
+    answer = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
     operation = Operation.objects.select_related("record").get(id=key.operation_id)
     if operation.status == Operation.Status.FAILED and not answer.final:
         # Nothing was sent: the key is free, or another equal request has it by now.

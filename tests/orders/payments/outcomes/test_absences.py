@@ -11,8 +11,8 @@ from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.handlers.stripe.client import clock_at
 from orders.models import Merchant, Operation
-from orders.payments import reconcile
-from orders.payments.accounts import account_of
+from orders.payments import look_up
+from orders.payments.outcomes.accounts import account_of
 from orders.sandbox.client import SandboxControl
 from tests.databases import settable_clock
 from tests.orders.api.intents import make_intent
@@ -169,7 +169,7 @@ class TestWhileTheDatabasesClockIsSet:
             set_wrong(timedelta(minutes=-6))
             stripe.shift_clock(8 * 60)
             acme.let_time_pass(8 * 60)
-            found = reconcile.look_up(lost["id"], actor="system:test", now=database_now())
+            found = look_up.look_up(lost["id"], actor="system:test", now=database_now())
             other = acme.complete(checkout, new_key())
 
         assert (found.status, other.status) == (200, 409)

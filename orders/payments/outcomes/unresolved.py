@@ -12,9 +12,9 @@ from orders.core import audit_lines, events
 from orders.core.responses import under_way
 from orders.handlers.base import BUYER, NO_SUCH_ID, OTHER_PAYMENT, PROVIDER, REFUND_PENDING, Outcome
 from orders.models import Operation
-from orders.payments import hand_offs
 from orders.payments.movements import SUBJECT_MOVEMENTS
 from orders.payments.movements.charge import keep_findable
+from orders.payments.outcomes import hand_offs
 
 REFERENCE_TAKEN = "reference_taken"
 

@@ -9,7 +9,7 @@ import requests
 
 from orders.clock import database_now
 from orders.models import OrphanCharge
-from orders.payments import reconcile, submit
+from orders.payments import look_up, submit
 from orders.purchases.request_status import what_happened
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import charge_at
@@ -212,7 +212,7 @@ class TestAKeyThatTheProviderKnowsFromElsewhere:
         operation = acme.complete(checkout, key).json()
         let_days_pass(acme, stripe, 3)
 
-        reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+        look_up.look_up(operation["id"], actor="system:test", now=database_now())
 
         assert acme.operations(idempotency_key=key)[0]["status"] == "indeterminate"
         assert acme.complete(checkout, key).status == 409

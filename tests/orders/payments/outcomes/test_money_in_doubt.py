@@ -17,7 +17,7 @@ from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.stripe import StripeHandler
 from orders.models import Merchant
 from orders.models.operations import handler_key
-from orders.payments import reconcile
+from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.intents import make_intent
 from tests.patience import PATIENCE
@@ -45,7 +45,7 @@ class TestAChargeInFlight:
             checkout, sent, go = held(pool, acme, stripe, key, "before")
             operation = acme.operations(idempotency_key=key)[0]
             make_intent(stripe, acme, operation["id"], confirm=False)
-            reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+            look_up.look_up(operation["id"], actor="system:test", now=database_now())
             other = acme.complete(checkout, new_key())
             go()
             response = sent.result(PATIENCE)
@@ -61,7 +61,7 @@ class TestAChargeInFlight:
         with Threads(1) as pool:
             checkout, sent, go = held(pool, acme, stripe, key, "after")
             operation = acme.operations(idempotency_key=key)[0]
-            seen = reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+            seen = look_up.look_up(operation["id"], actor="system:test", now=database_now())
             go()
             response = sent.result(PATIENCE)
 
@@ -78,7 +78,7 @@ class TestAChargeInFlight:
             checkout, sent, go = held(pool, acme, stripe, key, "before")
             operation = acme.operations(idempotency_key=key)[0]
             acme.let_time_pass(63)
-            reconcile.look_up(operation["id"], actor="system:test", now=database_now())
+            look_up.look_up(operation["id"], actor="system:test", now=database_now())
             given_up = acme.operations(idempotency_key=key)[0]
             go()
             response = sent.result(PATIENCE)
@@ -100,7 +100,7 @@ class TestALookUp:
         stripe.fault("drop_before", account=acme.account, method="POST")
         first = acme.complete(checkout, key).json()
         acme.let_time_pass(63)
-        reconcile.look_up(first["id"], actor="system:test", now=database_now())
+        look_up.look_up(first["id"], actor="system:test", now=database_now())
         make_intent(stripe, acme, first["id"])
         stripe.shift_clock(900)
         acme.let_time_pass(900)
@@ -127,7 +127,7 @@ class TestALookUp:
             return Stopwatch(then.monotonic - 3600, then.wall - 3600)
 
         monkeypatch.setattr(Stopwatch, "now", an_hour_passes)
-        told = reconcile.look_up(operation, actor="system:test", now=database_now())
+        told = look_up.look_up(operation, actor="system:test", now=database_now())
 
         assert told.status == 200
 
@@ -141,12 +141,12 @@ class TestALookUp:
         acme.let_time_pass(63)
         stripe.shift_clock(61)
 
-        early = reconcile.look_up(operation, actor="system:test", now=database_now())
+        early = look_up.look_up(operation, actor="system:test", now=database_now())
         acme.let_time_pass(600)
         stripe.shift_clock(600)
         assert acme.complete(checkout, key).json()["error"]["code"] == "provider_error"
         acme.let_time_pass(86_400)
-        late = reconcile.look_up(operation, actor="system:test", now=database_now())
+        late = look_up.look_up(operation, actor="system:test", now=database_now())
 
         assert (early.status, late.status) == (202, 402)
         assert acme.complete(checkout, new_key()).status == 200
@@ -176,7 +176,7 @@ class TestAKeyUnderWhichTheProviderBroke:
         first = acme.complete(checkout, key)
         acme.let_time_pass(86_403)
         stripe.shift_clock(61)
-        reconcile.look_up(first.json()["id"], actor="system:test", now=database_now())
+        look_up.look_up(first.json()["id"], actor="system:test", now=database_now())
         if was_charged:
             make_intent(stripe, acme, first.json()["id"])
 
@@ -201,17 +201,17 @@ class TestAKeyUnderWhichTheProviderBroke:
         first = acme.complete(checkout, key).json()
         acme.let_time_pass(86_403)
         stripe.shift_clock(61)
-        reconcile.look_up(first["id"], actor="system:test", now=database_now())
+        look_up.look_up(first["id"], actor="system:test", now=database_now())
         questions = count(1)
 
-        read = reconcile.look_up_request_for
+        read = look_up.look_up_request_for
 
         def read_or_fail(*args: Any, **options: Any) -> LookUpRequest:
             if next(questions) == question:
                 raise OperationalError("the server closed the connection")
             return read(*args, **options)
 
-        monkeypatch.setattr(reconcile, "look_up_request_for", read_or_fail)
+        monkeypatch.setattr(look_up, "look_up_request_for", read_or_fail)
         response = acme.complete(checkout, key)
 
         assert response.status == 202

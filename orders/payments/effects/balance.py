@@ -26,8 +26,8 @@ from orders.models import (
     OrphanCharge,
 )
 from orders.models.orders import all_money_is_back, is_in_stock
-from orders.payments import stock
-from orders.payments.reservations import follow_order
+from orders.payments.effects import stock
+from orders.payments.effects.reservations import follow_order
 from orders.search.searchable_fields import shipping_search
 
 

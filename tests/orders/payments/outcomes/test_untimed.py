@@ -13,7 +13,8 @@ from orders.handlers.base import Outcome, Result
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation
 from orders.models.secrets import encrypt
-from orders.payments import reconcile, untimed
+from orders.payments import look_up
+from orders.payments.outcomes import untimed
 from orders.payments.settle import settle
 from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import why
@@ -134,7 +135,7 @@ def test_a_released_server_error_that_completed_later_is_found(
 def test_the_wider_search_is_open_ended_only_after_a_server_error(lose, fault):
     _, operation = lose(fault=fault)
 
-    (span,) = untimed.widen(reconcile.look_up_request_for(operation), operation).spans
+    (span,) = untimed.widen(look_up.look_up_request_for(operation), operation).spans
 
     latest = operation.submitted_at + timedelta(days=1, minutes=10)
     assert span.end == (None if fault == "error_before" else latest)

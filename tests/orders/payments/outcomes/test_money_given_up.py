@@ -19,7 +19,7 @@ from tests.orders.api.late_money import (
     strayed,
     take_back,
 )
-from tests.orders.payments.test_money_in_doubt import held
+from tests.orders.payments.outcomes.test_money_in_doubt import held
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads

@@ -15,7 +15,7 @@ from orders.core.audit_lines import Origin
 from orders.core.rules.order_rules import UNDER_WAY
 from orders.handlers.base import Reversal
 from orders.models import ExternalMovement, Operation, Order, ProviderEvent
-from orders.payments import balance
+from orders.payments.effects import balance
 
 log = structlog.get_logger(__name__)
 MOVED_NOTHING = (Operation.Status.FAILED, Operation.Status.CANCELLED)

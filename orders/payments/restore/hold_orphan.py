@@ -13,7 +13,7 @@ from idempotency.rows import write
 from orders.core import locks
 from orders.handlers.base import ProviderPayment
 from orders.models import CheckoutSession, Merchant, Operation, OrphanCharge
-from orders.payments.merchant_orders import follow_money
+from orders.payments.effects.merchant_orders import follow_money
 
 
 @transaction.atomic(durable=True)

@@ -23,7 +23,7 @@ from orders.core.rules.checkout_rules import BROKEN_BY
 from orders.core.rules.mandate_rules import MandateError
 from orders.errors import Refusal
 from orders.payments.plans import AskFirst
-from orders.payments.repeats import repeated_answer
+from orders.payments.retries.replays import repeated_answer
 
 STILL_IN_PROGRESS = (
     "The original request is still in progress. Retry with the same Idempotency-Key."

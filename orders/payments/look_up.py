@@ -26,8 +26,9 @@ from orders.handlers.calls import provider_call
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation
-from orders.payments import absences, hand_offs, lost_requests, mismatches, untimed
 from orders.payments.movements import MOVEMENTS
+from orders.payments.outcomes import absences, hand_offs, mismatches, untimed
+from orders.payments.restore import lost_requests
 from orders.payments.settle import pause_before_look, settle, settle_locked
 
 log = structlog.get_logger(__name__)

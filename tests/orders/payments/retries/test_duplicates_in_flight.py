@@ -10,7 +10,8 @@ from django.db import OperationalError, connection, connections
 from django.test.utils import CaptureQueriesContext
 
 from orders.api import capacity
-from orders.payments import accept, equal_requests, submit
+from orders.payments import accept, submit
+from orders.payments.retries import duplicates as equal_requests
 from tests.patience import PATIENCE, eventually
 from tests.shop import open_shop
 from tests.threads import Threads

@@ -20,7 +20,7 @@ from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
 from orders.models import Mandate, Operation
-from orders.payments import absences
+from orders.payments.outcomes import absences
 
 EXPIRED = "authentication_expired"
 MANDATE_STOPPED = "mandate_stopped"

@@ -1,0 +1,1 @@
+"""The effects of a payment on orders, balances, mandates and stock."""

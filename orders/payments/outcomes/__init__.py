@@ -1,0 +1,1 @@
+"""Outcomes that are pending, unknown, late or different from the request."""

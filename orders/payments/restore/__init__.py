@@ -1,0 +1,1 @@
+"""Find operations that the provider has and that a database restore has lost."""

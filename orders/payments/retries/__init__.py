@@ -1,0 +1,1 @@
+"""Idempotency keys: replay a response, wait for the original request, or look it up."""
