@@ -237,9 +237,9 @@ SARVEX_DEFAULT_MERCHANT = env.str("SARVEX_DEFAULT_MERCHANT", default="").strip()
 # --- Outbox -------------------------------------------------------------------------------------
 
 OUTBOX_SUBSCRIBERS = {
-    "serving.checkout.order_intent": ["orders.subscribers.guardian.guard_intention"],
+    "serving.checkout.order_intent": ["orders.subscribers.recovery.guard_intention"],
     "mail.due": ["orders.mails.automatic.write_due_mail"],
-    "mail.queued": ["orders.subscribers.postman.deliver_mail"],
+    "mail.queued": ["orders.subscribers.mailer.deliver_mail"],
 }
 # Left to the process that sends webhooks: a mail server that hangs must hold up no worker.
 OUTBOX_APART = ["mail.due", "mail.queued"] if SENDS_MAIL else []
@@ -349,7 +349,7 @@ AXES_ENABLE_ADMIN = False
 AXES_VERBOSE = False
 # Proxies in front, each of which appends to X-Forwarded-For; with 0 the header is not believed.
 SARVEX_PROXIES = whole("SARVEX_PROXIES", 0, least=0, most=10)
-AXES_CLIENT_IP_CALLABLE = "orders.people.sign_in.client_address.counted_address"
+AXES_CLIENT_IP_CALLABLE = "orders.base.client_address.counted_address"
 
 # The second factor is there for everybody who sets it up; staff can be required to.
 SARVEX_SECOND_FACTOR = env.str("SARVEX_SECOND_FACTOR", default="optional").strip().lower()

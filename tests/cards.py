@@ -13,7 +13,7 @@ from orders.clock import database_now
 from orders.models import Card, CardAuthorization
 from orders.reconciliation.resolve_operation import resolve_operation
 from orders.sandbox.client import SandboxControl
-from orders.subscribers.guardian import guard_intention
+from orders.subscribers.recovery import guard_intention
 from tests.mandates import new_mandate, spent_and_held
 from tests.shop import Shop, new_key
 

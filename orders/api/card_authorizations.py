@@ -16,13 +16,13 @@ from rest_framework.views import APIView
 from orders.api import card_schemas as schemas
 from orders.api.bodies import read_raw
 from orders.api.problems import request_id_of
+from orders.base.client_address import client_address
 from orders.cards.authorize import APPROVED, authorize
 from orders.errors import Invalid
 from orders.handlers.base import EventRequest, ForgedEvent
 from orders.handlers.issuing import UnreadableRequest, issuer_class, issuer_for
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, ProviderCredential
-from orders.people.sign_in.client_address import client_address
 
 log = structlog.get_logger(__name__)
 

@@ -16,12 +16,12 @@ from orders.api import schemas
 from orders.api.bodies import read_raw
 from orders.api.capacity import providers_event
 from orders.api.problems import request_id_of
+from orders.base.client_address import client_address
 from orders.core.api_objects.documents import ProviderEventReceivedDocument
 from orders.errors import Invalid, ServiceUnavailable
 from orders.handlers.base import EventRequest, ForgedEvent, ProviderUnreadable
 from orders.handlers.registry import handler_for, known_handlers
 from orders.models import Merchant
-from orders.people.sign_in.client_address import client_address
 from orders.reconciliation.receive_event import receive_events
 
 log = structlog.get_logger(__name__)

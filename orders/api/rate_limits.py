@@ -7,10 +7,10 @@ from math import ceil
 from django.conf import settings
 from django.http import HttpRequest
 
+from orders.base.client_address import counted_address
 from orders.core.access import Principal
 from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.errors import RateLimited
-from orders.people.sign_in.client_address import counted_address
 
 MINUTE = 60
 # A view may authenticate a request more than once. These keys of `META` keep the first verdicts.

@@ -17,7 +17,7 @@ from orders.merchants.merchants import (
     create_api_key,
 )
 from orders.models import ApiKey, Member
-from orders.pages.members import actor_of, for_managers, for_members
+from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
 from orders.people.forms.claims import new_intent
 from orders.people.times import Clock

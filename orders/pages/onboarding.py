@@ -12,7 +12,7 @@ from django.views.decorators.http import require_POST
 
 from orders.handlers.base import ProviderUnreadable
 from orders.models import Beneficiary, Member
-from orders.pages.members import for_managers, viewer_of
+from orders.pages.permissions import for_managers, viewer_of
 from orders.payouts.execute_mandate import BeneficiaryNotReady
 from orders.payouts.onboarding_links import ROUTE, create_onboarding_link, default_return_url
 from orders.payouts.recipients import ProviderUnavailable, refresh_beneficiary

@@ -10,6 +10,7 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
+from orders.base.client_address import counted_address
 from orders.mails.account_mails import can_mail_links
 from orders.merchants.password_reset import (
     RATE_WINDOW,
@@ -21,7 +22,6 @@ from orders.merchants.password_reset import (
 )
 from orders.pages.token_pages import password_form, token_page
 from orders.people.forms.email_field import EmailField
-from orders.people.sign_in.client_address import counted_address
 
 
 class ResetForm(forms.Form):

@@ -25,7 +25,7 @@ from orders.merchants.public_keys import (
 )
 from orders.models import ApiKey, ClientPublicKey, Member
 from orders.models.client_keys import public_keys_of
-from orders.pages.members import actor_of, for_managers, for_members
+from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
 from orders.people.forms.steps import Step
 from orders.people.times import Clock

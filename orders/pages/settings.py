@@ -20,7 +20,7 @@ from orders.handlers.registry import configured_handlers, label_of
 from orders.merchants.set_merchant import set_merchant
 from orders.merchants.users import hold_account, password_changed
 from orders.models import Member
-from orders.pages.members import actor_of, for_managers, for_members
+from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
 from orders.people.forms.email_field import EmailField
 from orders.people.forms.time_zones import time_zone_choices

@@ -22,7 +22,7 @@ from orders.merchants.team import (
     remove_member,
 )
 from orders.models import ApiKey, Member
-from orders.pages.members import for_managers, for_members, viewer_of
+from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.people.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
 from orders.people.forms.step_forms import StepForm
 from orders.people.forms.steps import Step

@@ -23,7 +23,7 @@ from orders.pages.agents.urls import AGENTS
 from orders.pages.evidence import evidence
 from orders.pages.invitation import invitation_page
 from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
-from orders.pages.members import for_viewers
+from orders.pages.permissions import for_viewers
 from orders.pages.setup import checklist
 from orders.pages.setup.provider_step import connect_provider
 from orders.pages.setup.store_step import connect_store

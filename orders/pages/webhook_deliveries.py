@@ -16,7 +16,7 @@ from orders.base.inline import Inline
 from orders.core.paging import page_of
 from orders.errors import Invalid, NotFound
 from orders.models import Member, WebhookAttempt, WebhookDelivery, WebhookEndpoint
-from orders.pages.members import for_members
+from orders.pages.permissions import for_members
 from orders.pages.rendering import page
 from orders.people.forms.webhook_states import (
     is_being_sent,

@@ -10,7 +10,7 @@ from django.views.decorators.http import require_http_methods, require_POST
 
 from orders.errors import Invalid
 from orders.models import Member, WebhookDelivery, WebhookEndpoint
-from orders.pages.members import actor_of, for_managers
+from orders.pages.permissions import actor_of, for_managers
 from orders.pages.rendering import page
 from orders.pages.webhooks import SHOWN_AGAIN_FOR, endpoint_of, secret_page
 from orders.people.times import Clock

@@ -16,7 +16,7 @@ from orders.core.events import FOR_MERCHANTS
 from orders.errors import Invalid, NotFound
 from orders.models import Member, WebhookEndpoint
 from orders.models.webhooks import new_endpoint_id
-from orders.pages.members import actor_of, for_managers, for_members
+from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.platform_webhooks import PlatformEndpointForm
 from orders.pages.rendering import page
 from orders.pages.webhook_deliveries import log_of

@@ -8,7 +8,7 @@ from django.views.decorators.http import require_safe
 
 from orders.base.id_formats import LONGEST
 from orders.models import Member
-from orders.pages.members import for_members, viewer_of
+from orders.pages.permissions import for_members, viewer_of
 from orders.pages.rendering import page
 from orders.people.purchases.customer_page import rows_of
 from orders.purchases.purchases import purchases_of

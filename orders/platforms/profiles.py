@@ -16,7 +16,7 @@ from orders.core.audit_lines import noted
 from orders.merchants.lookup import find_merchant
 from orders.models import PlatformProfile
 from orders.models.platforms import MAX_PROFILE_URL_LENGTH
-from orders.webhooks.address_guard import host_of
+from orders.outbound.address_guard import host_of
 
 MAX_FETCHED_PROFILES = 100  # per merchant, besides those of its registered platforms
 # How long past its expiry a profile is used while it cannot be fetched. It covers the time in

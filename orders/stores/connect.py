@@ -17,9 +17,9 @@ from orders.core.audit_lines import noted
 from orders.errors import Invalid
 from orders.models import Merchant, Store, StoreOrder
 from orders.models.secrets import encrypt
+from orders.outbound.address_guard import AddressRefused, checked_url, host_of, port_of
 from orders.stores.base import StoreError
 from orders.stores.registry import connector_class
-from orders.webhooks.address_guard import AddressRefused, checked_url, host_of, port_of
 
 CATALOGUE = "catalogue"
 MAX_LENGTH = 2000

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
-from random import SystemRandom
-
 from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Coalesce, Least, Now
@@ -22,16 +19,13 @@ from orders.stores import health
 from orders.stores.compare import differences, digest
 from orders.stores.leases import Lease
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
+from orders.stores.retry_schedule import AFTER_REJECTION, backoff
 
 State = StoreOrder.State
 
 ACTOR = "system:store"
-MAX_BACKOFF = 30  # seconds
-AFTER_REJECTION = timedelta(minutes=15)
 MAX_DETAIL = 1000
 WAITING = "The store did not confirm a write. Sarvex is checking for it before it tries again."
-
-_random = SystemRandom()
 
 
 @transaction.atomic(durable=True)
@@ -67,7 +61,7 @@ def record_copy(lease: Lease, snapshot: OrderSnapshot, stored: StoredOrder | Non
 def record_failure(lease: Lease, error: str) -> None:
     """End a sync that the store did not complete, and try again soon."""
     error = storable.text(error, most=MAX_DETAIL)
-    _postpone(lease, Now() + _backoff(lease), error)
+    _postpone(lease, Now() + backoff(lease.row.failures), error)
     # An order that keeps failing by itself must not pause a store that takes other orders.
     if not lease.row.failures or lease.row.store.is_failing:
         health.record_failure(lease.row.store, error)
@@ -75,7 +69,7 @@ def record_failure(lease: Lease, error: str) -> None:
 
 def record_waiting(lease: Lease) -> None:
     """Look again soon, and at the latest when the write may be repeated."""
-    _postpone(lease, Least(Now() + _backoff(lease), F("unconfirmed_until")), WAITING)
+    _postpone(lease, Least(Now() + backoff(lease.row.failures), F("unconfirmed_until")), WAITING)
     health.record_success(lease.row.store)
 
 
@@ -108,11 +102,6 @@ def _postpone(lease: Lease, due_at: object, detail: str) -> None:
         pending_since=Coalesce("pending_since", Now()),
         **({"state": State.PENDING, "detail": detail} if is_open else {}),
     )
-
-
-def _backoff(lease: Lease) -> timedelta:
-    longest = min(2 ** min(lease.row.failures, 10), MAX_BACKOFF)
-    return timedelta(seconds=longest * _random.uniform(0.5, 1))
 
 
 def verdict(snapshot: OrderSnapshot, stored: StoredOrder | None) -> tuple[str, str]:

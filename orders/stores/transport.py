@@ -10,8 +10,8 @@ from contextvars import ContextVar
 
 from django.conf import settings
 
+from orders.outbound.guarded_http import RequestFailed, Response, request
 from orders.stores.base import StoreUnavailable, WriteUnconfirmed
-from orders.webhooks.guarded_http import RequestFailed, Response, request
 
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 HEADERS = {"User-Agent": "Sarvex/1.0", "Accept": "application/json", "Connection": "close"}

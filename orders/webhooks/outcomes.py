@@ -17,7 +17,7 @@ from orders.core.audit_lines import noted
 from orders.mails.notices import webhook_disabled
 from orders.models import WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.claims import leased, release_backlog
-from orders.webhooks.pauses import next_pause, rest_of_endpoint
+from orders.webhooks.retry_schedule import next_pause, rest_of_endpoint
 
 log = structlog.get_logger(__name__)
 

@@ -10,7 +10,7 @@ from datetime import timedelta
 from django.utils import timezone
 
 from orders.models.webhooks import is_success
-from orders.webhooks.guarded_http import RequestFailed, request
+from orders.outbound.guarded_http import RequestFailed, request
 from orders.webhooks.retry_after import retry_after
 
 TIMEOUT = 15.0  # seconds, for the whole answer

@@ -20,7 +20,7 @@ from orders.errors import Invalid, NotFound
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.models.secrets import decrypt, encrypt
 from orders.models.webhooks import new_endpoint_id, new_webhook_secret
-from orders.webhooks.address_guard import AddressRefused, checked_url
+from orders.outbound.address_guard import AddressRefused, checked_url
 from orders.webhooks.claims import make_due
 
 MOST_ENDPOINTS = 16  # of one merchant, without those of its agents' platforms

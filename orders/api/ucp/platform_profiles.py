@@ -18,14 +18,14 @@ from orders.api.protocols.caches import ExpiringCache
 from orders.base import storable
 from orders.errors import ServiceUnavailable
 from orders.models import PlatformProfile
+from orders.outbound import guarded_http
+from orders.outbound.address_guard import AddressRefused
 from orders.platforms.profiles import (
     MAX_STALENESS,
     check_profile_url,
     store_fetched_profile,
     stored_profile,
 )
-from orders.webhooks import guarded_http
-from orders.webhooks.address_guard import AddressRefused
 
 log = structlog.get_logger(__name__)
 

@@ -8,7 +8,7 @@ from django.views.decorators.http import require_safe
 
 from orders.handlers.registry import label_of
 from orders.models import AgentSettings, ApiKey, Member, Merchant
-from orders.pages.members import for_managers
+from orders.pages.permissions import for_managers
 from orders.pages.rendering import page
 from orders.platforms.agent_settings import LINKS
 from orders.platforms.payment_settings import FIELDS, payment_settings_of

@@ -6,7 +6,7 @@ from django.urls import path
 
 from orders.pages.agents import steps
 from orders.pages.agents.overview import overview
-from orders.pages.members import for_viewers
+from orders.pages.permissions import for_viewers
 
 PLATFORM = "agents/platforms/<int:platform_id>"
 

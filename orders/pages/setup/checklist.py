@@ -18,7 +18,7 @@ from orders.merchants.providers import modes_of
 from orders.merchants.setup_progress import setup_progress
 from orders.merchants.trial_purchase import make_test_purchase, testable_handlers
 from orders.models import Member
-from orders.pages.members import for_managers, for_members, viewer_of
+from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.pages.rendering import page
 from orders.pages.setup.store_step import store_choices
 from orders.payments.retries.keys import RequestInProgress

@@ -12,10 +12,10 @@ import orjson
 from django.utils import timezone
 from standardwebhooks import Webhook
 
+from orders.outbound.guarded_http import Response
 from orders.stores import transport
 from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, WriteUnconfirmed
 from orders.stores.http.fields import Fields, Malformed
-from orders.webhooks.guarded_http import Response
 
 T = TypeVar("T")
 SECRET = re.compile(r"(?:whsec_)?((?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2,3})?)={0,2}")

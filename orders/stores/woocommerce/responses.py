@@ -10,9 +10,9 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import Any
 
+from orders.outbound.guarded_http import Response
 from orders.stores.base import StoreError, StoreUnavailable
 from orders.stores.woocommerce.values import plain_text
-from orders.webhooks.guarded_http import Response
 
 # PHP ends a notice with a newline or a tag.
 JSON_START = re.compile(r"(?:^|>)[ \t\ufeff]*([\[{])", re.MULTILINE)

@@ -10,7 +10,7 @@ from orders.core.events import ORDER_INTENT
 from orders.models import Operation
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
-from orders.subscribers.guardian import guard_intention
+from orders.subscribers.recovery import guard_intention
 from tests.orders.payments.outcomes.test_money_in_doubt import held
 from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key

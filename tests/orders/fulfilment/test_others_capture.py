@@ -11,7 +11,7 @@ from idempotency.models import OutboxEvent
 from orders.core.events import ORDER_INTENT
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
-from orders.subscribers.guardian import guard_intention
+from orders.subscribers.recovery import guard_intention
 from tests.orders.api.verbs import state
 from tests.shop import Shop, new_key
 

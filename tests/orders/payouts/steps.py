@@ -11,7 +11,7 @@ from orders.core.events import ORDER_INTENT
 from orders.models import Merchant
 from orders.payouts.reconcile import reconcile_payouts
 from orders.reconciliation.resolve_operation import resolve_operation
-from orders.subscribers.guardian import guard_intention
+from orders.subscribers.recovery import guard_intention
 from tests.databases import take_over
 from tests.payouts import connect
 from tests.shop import new_key

@@ -25,9 +25,9 @@ from orders.api.ucp.platform_profiles import (
     platform_profile,
 )
 from orders.models import PlatformProfile
+from orders.outbound import guarded_http
 from orders.platforms import profiles
 from orders.prune import prune
-from orders.webhooks import guarded_http
 from tests.orders.platforms.commands import audited, run
 from tests.threads import at_once
 

@@ -14,8 +14,8 @@ from django.utils import timezone
 
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.webhooks.claims import claim_due
-from orders.webhooks.pauses import AFTER_TRIES
 from orders.webhooks.publish import publish_events
+from orders.webhooks.retry_schedule import AFTER_TRIES
 from orders.webhooks.send import AT_ONCE, send
 from orders.webhooks.webhook_endpoints import delete_endpoint, enable_endpoint
 from tests.audit.rules import rows_read, sql

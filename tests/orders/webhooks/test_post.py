@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from django.utils import timezone
 
-from orders.webhooks import guarded_http
+from orders.outbound import guarded_http
 from orders.webhooks import post as posting
 from orders.webhooks.post import post
 from orders.webhooks.retry_after import retry_after

@@ -16,7 +16,7 @@ from standardwebhooks import Webhook
 from audit.models import MutationAttempt
 from idempotency.models import OutboxEvent
 from orders.models import Merchant, MerchantEvent, WebhookAttempt, WebhookDelivery, WebhookEndpoint
-from orders.webhooks import pauses
+from orders.webhooks import retry_schedule
 from orders.webhooks.claims import SHARE, claim_due
 from orders.webhooks.publish import publish_events
 from orders.webhooks.send import BATCH_DELAY, Sender
@@ -124,13 +124,15 @@ class TestAnEndpoint:
 @pytest.fixture
 def schedule(monkeypatch):
     """Return the retry schedule with a longer first pause, which real time cannot use up."""
-    monkeypatch.setattr(pauses, "AFTER_TRIES", [timedelta(minutes=4), *pauses.AFTER_TRIES[1:]])
-    return pauses.AFTER_TRIES
+    monkeypatch.setattr(
+        retry_schedule, "AFTER_TRIES", [timedelta(minutes=4), *retry_schedule.AFTER_TRIES[1:]]
+    )
+    return retry_schedule.AFTER_TRIES
 
 
 class TestAnEndpointThatFails:
     def test_is_first_retried_after_five_seconds(self) -> None:
-        first = [pauses.next_pause(tries=1, random=Random(seed)) for seed in range(100)]
+        first = [retry_schedule.next_pause(tries=1, random=Random(seed)) for seed in range(100)]
 
         assert all(4.75 <= pause.total_seconds() <= 5.25 for pause in first)
 

@@ -4,10 +4,10 @@ from functools import partial
 
 import pytest
 
+from orders.outbound import guarded_http
 from orders.stores.base import StoreUnavailable, WriteRejected, WriteUnconfirmed
 from orders.stores.records import Refund
 from orders.stores.woocommerce.responses import find_json
-from orders.webhooks import guarded_http
 from tests.orders.stores.woocommerce.proxy import proxy_for
 from tests.orders.stores.woocommerce.samples import HOUR, cart, connect, merchant_order, write_paid
 from tests.orders.webhooks.receivers import certificate_for

@@ -15,7 +15,7 @@ from urllib3.exceptions import ConnectTimeoutError, HTTPError, NewConnectionErro
 from urllib3.util import Url
 
 from orders.handlers.connections import POOLS, answer_within, failed_to_connect, socket_options
-from orders.webhooks.address_guard import (
+from orders.outbound.address_guard import (
     AddressRefused,
     addresses_of,
     checked_url,

@@ -7,7 +7,7 @@ import socket
 import pytest
 from django.conf import settings
 
-from orders.webhooks.address_guard import AddressRefused, checked_url, is_public
+from orders.outbound.address_guard import AddressRefused, checked_url, is_public
 from orders.webhooks.post import post
 
 

@@ -1,0 +1,1 @@
+"""HTTP requests to URLs that users supply: webhooks, stores and platform profiles."""
