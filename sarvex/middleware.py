@@ -37,7 +37,7 @@ from orders.api.problems import response_for
 from orders.errors import Refusal
 from orders.pages.errors import file_too_large
 from orders.pages.store.imports import MAX_MEGABYTES, MAX_UPLOAD_SIZE, UPLOAD_ROUTE
-from orders.people.purchases import shipment_forms
+from orders.ui.purchases import shipment_forms
 from sarvex.logging import log_request
 from sarvex.metrics.requests import count_request
 

@@ -321,7 +321,7 @@ TEMPLATES = [
 
 # --- People: sign-in, sessions, cookies, transport ----------------------------------------------
 
-PASSWORD_HASHERS = ["orders.people.sign_in.hashing.OneAtATime"]
+PASSWORD_HASHERS = ["orders.ui.sign_in.hashing.OneAtATime"]
 AUTH_PASSWORD_VALIDATORS = [
     {"NAME": "django.contrib.auth.password_validation.UserAttributeSimilarityValidator"},
     {"NAME": "django.contrib.auth.password_validation.MinimumLengthValidator"},
@@ -344,7 +344,7 @@ AXES_RESET_COOL_OFF_ON_FAILURE_DURING_LOCKOUT = False
 AXES_RESET_ON_SUCCESS = True
 # Only failures are kept, without what was typed, and only for as long as they count.
 AXES_DISABLE_ACCESS_LOG = True
-AXES_HANDLER = "orders.people.sign_in.lockout.CountingHandler"
+AXES_HANDLER = "orders.ui.sign_in.lockout.CountingHandler"
 AXES_ENABLE_ADMIN = False
 AXES_VERBOSE = False
 # Proxies in front, each of which appends to X-Forwarded-For; with 0 the header is not believed.

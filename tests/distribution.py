@@ -21,7 +21,7 @@ LONGEST = (
     "tests/metrics/",
     "tests/adversarial/",
     "tests/orders/payments/test_payment_migrations.py",
-    "tests/orders/people/",
+    "tests/orders/ui/",
     "tests/orders/admin/",
 )
 # Each group runs in one process, because it shares a slow fixture.

@@ -89,7 +89,7 @@ SYSTEM = (
     "tests/orders/pages/test_sign_in.py::TestEveryPage",
     "tests/orders/pages/test_states.py",
     "tests/orders/pages/test_webhooks.py",
-    "tests/orders/people/",
+    "tests/orders/ui/",
     # These are large tables and rare cases of features that also have fast tests.
     "tests/adversarial/test_two_providers.py",
     "tests/audit/test_legacy.py",

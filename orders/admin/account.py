@@ -9,7 +9,7 @@ from django.template.response import TemplateResponse
 from django.views.decorators.http import require_safe
 
 from orders.admin.site import BackOffice
-from orders.people.sign_in import second_factor
+from orders.ui.sign_in import second_factor
 
 # What can be done, in the order in which a person would say it.
 RIGHTS = [

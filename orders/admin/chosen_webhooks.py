@@ -13,7 +13,7 @@ from django.views.decorators.http import require_POST
 
 from orders.admin.lists import PER_PAGE, Looking
 from orders.admin.staff import viewer_of
-from orders.people.forms.webhook_steps import RedeliverWebhook
+from orders.ui.forms.webhook_steps import RedeliverWebhook
 from orders.webhooks.send_webhook import redeliver
 
 

@@ -11,9 +11,9 @@ from django.views.decorators.http import require_POST
 
 from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
-from orders.people.forms.claims import claim_of
 from orders.reports.export_list import note_export
 from orders.reports.give_evidence import give_evidence
+from orders.ui.forms.claims import claim_of
 
 
 def evidence_of(admin: Looking) -> Callable[..., HttpResponse]:

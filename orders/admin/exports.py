@@ -15,9 +15,9 @@ from django.views.decorators.http import require_POST
 from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
 from orders.models import Merchant, Operation
-from orders.people.exports import INCOMPLETE_SEARCH, send_file
 from orders.reports.exports import PLAIN
 from orders.reports.provider_operations import provider_operations
+from orders.ui.exports import INCOMPLETE_SEARCH, send_file
 
 Rows = Callable[..., Iterator[list[str]]]
 

@@ -18,8 +18,8 @@ from orders.admin.steps import RowStep, offers, step_paths
 from orders.anomalies.anomaly_kinds import KINDS, LIKELY_DUPLICATE
 from orders.anomalies.close_finding import close_finding
 from orders.models import Finding
-from orders.people.forms.fields import reason_field
-from orders.people.forms.step_forms import StepForm
+from orders.ui.forms.fields import reason_field
+from orders.ui.forms.step_forms import StepForm
 
 OPEN, CLOSED, ENDED = "open", "closed", "ended"
 

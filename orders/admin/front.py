@@ -34,9 +34,9 @@ from orders.anomalies.attention import (
 from orders.base.inline import planned_for_a_page
 from orders.handlers.registry import label_of
 from orders.models import RefundRequest, WebhookEndpoint
-from orders.people.merchant_choice import MerchantField, suggested_merchants
-from orders.people.purchases.purchase_tabs import tabs_of
 from orders.purchases.purchase_lists import PurchaseFilters
+from orders.ui.merchant_choice import MerchantField, suggested_merchants
+from orders.ui.purchases.purchase_tabs import tabs_of
 
 LATE_WORKER = "Check that a worker is running."
 

@@ -13,10 +13,10 @@ from orders.admin.steps import RowStep
 from orders.currencies import decimal_text, format_amount, is_currency
 from orders.merchants.end_access import end_access
 from orders.models import Member, Merchant
-from orders.people.forms.fields import AmountField
-from orders.people.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
-from orders.people.forms.step_forms import StepForm
 from orders.refunds.set_refund_limit import set_refund_limit
+from orders.ui.forms.fields import AmountField
+from orders.ui.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
+from orders.ui.forms.step_forms import StepForm
 
 
 class LimitForm(StepForm):

@@ -23,14 +23,14 @@ from orders.merchants.merchants import AlreadyThere
 from orders.merchants.onboard_merchant import onboard_merchant
 from orders.merchants.team_lock import active_managers
 from orders.models import Merchant
-from orders.people.forms.time_zones import time_zone_choices
-from orders.people.invitations import (
+from orders.ui.forms.time_zones import time_zone_choices
+from orders.ui.invitations import (
     InviteForm,
     issued_response,
     pending_invitations,
     update_invitation,
 )
-from orders.people.viewer import Viewer
+from orders.ui.viewer import Viewer
 
 CREATE, INVITE = "orders.add_merchant", "orders.add_invitation"
 MAX_ID_LENGTH = 63

@@ -26,8 +26,6 @@ from orders.models import Operation
 from orders.payments import look_up
 from orders.payments.cancel_operation import cancel_operation
 from orders.payments.outcomes.absences import NO_PROOF
-from orders.people.forms.fields import reason_field
-from orders.people.forms.step_forms import StepForm
 from orders.reconciliation.possible_verdicts import (
     FAILED,
     SUCCEEDED,
@@ -36,6 +34,8 @@ from orders.reconciliation.possible_verdicts import (
     may_still_complete,
 )
 from orders.reconciliation.resolve_operation import resolve_operation
+from orders.ui.forms.fields import reason_field
+from orders.ui.forms.step_forms import StepForm
 
 VERDICTS = {SUCCEEDED: "Succeeded", FAILED: "Failed"}
 WORDS = {

@@ -17,9 +17,9 @@ from orders.admin.evidence import evidence_of
 from orders.admin.lists import Filters, PurchaseList, day_field, merchant_field, one_of
 from orders.admin.showing import day_before, midnight
 from orders.models import Order
-from orders.people.forms.order_offers import ORDER_STEPS
 from orders.search.order_lists import filtered_orders
 from orders.search.unindexed import is_index_behind
+from orders.ui.forms.order_offers import ORDER_STEPS
 
 RENAMED_FILTERS = {"payment_status": "payment", "created_after": "since", "text": "q"}
 

@@ -15,8 +15,8 @@ from orders.admin.steps import RowStep, offers, step_paths
 from orders.checkouts.recover_charge import take_up_orphan
 from orders.models import OrphanCharge
 from orders.payments.orphans import release_orphan
-from orders.people.forms.fields import reason_field
-from orders.people.forms.step_forms import StepForm
+from orders.ui.forms.fields import reason_field
+from orders.ui.forms.step_forms import StepForm
 
 
 class OrphanStep(RowStep[OrphanCharge]):

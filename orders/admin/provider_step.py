@@ -13,9 +13,9 @@ from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
 from orders.admin.steps import RowStep
 from orders.models import Merchant
-from orders.people.forms.credentials_step import PERMISSION as PERMISSION
-from orders.people.forms.credentials_step import CredentialsStep
-from orders.people.forms.steps import serve
+from orders.ui.forms.credentials_step import PERMISSION as PERMISSION
+from orders.ui.forms.credentials_step import CredentialsStep
+from orders.ui.forms.steps import serve
 
 
 class SetProvider(CredentialsStep, RowStep[Merchant]):

@@ -15,8 +15,8 @@ from orders.core.wording import operation_name
 from orders.handlers.registry import label_of
 from orders.models import Operation
 from orders.payouts.repeat_payout import ROUTE, repeat_payout, why_not_repeatable
-from orders.people.forms.fields import reason_field
-from orders.people.forms.step_forms import StepForm
+from orders.ui.forms.fields import reason_field
+from orders.ui.forms.step_forms import StepForm
 
 
 class RepeatForm(StepForm):

@@ -11,10 +11,10 @@ from orders.admin.showing import buyer_of, moment, money, order_number, status_o
 from orders.admin.steps import RowStep
 from orders.currencies import format_amount
 from orders.models import Order, RefundRequest
-from orders.people.forms.fields import reason_field
-from orders.people.forms.step_forms import StepForm
 from orders.refunds.approve_refund import approve_refund
 from orders.refunds.refuse_refund import refuse_refund
+from orders.ui.forms.fields import reason_field
+from orders.ui.forms.step_forms import StepForm
 
 Status = RefundRequest.Status
 

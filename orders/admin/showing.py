@@ -15,7 +15,7 @@ from django.utils.safestring import SafeString
 from audit.models import MutationAttempt
 from orders.currencies import format_amount
 from orders.models import Operation, Order
-from orders.people.spending.links import PAGES
+from orders.ui.spending.links import PAGES
 
 NOTHING = "–"
 # Rows whose page is the one of their purchase.

@@ -9,10 +9,10 @@ from django.core.exceptions import ValidationError
 from django.http import HttpRequest, HttpResponseBase
 from django.shortcuts import redirect
 
-from orders.people.sign_in import second_factor
-from orders.people.sign_in.enrolment import Enrolment
-from orders.people.sign_in.password import SignInForm, SignInView
-from orders.people.sign_in.second_factor import SecondStep
+from orders.ui.sign_in import second_factor
+from orders.ui.sign_in.enrolment import Enrolment
+from orders.ui.sign_in.password import SignInForm, SignInView
+from orders.ui.sign_in.second_factor import SecondStep
 
 
 def is_staff(user: Any) -> bool:

@@ -26,12 +26,12 @@ from orders.admin.sign_in import (
 from orders.admin.staff import viewer_of
 from orders.errors import NotFound
 from orders.merchants.users import hold_account, password_changed
-from orders.people.email import own_email
-from orders.people.menu import Menu, MenuItem
-from orders.people.sign_in.password import SIGNED_OUT
-from orders.people.snapshots import from_one_snapshot
-from orders.people.urls import shared_paths
-from orders.people.viewer import SharedView
+from orders.ui.email import own_email
+from orders.ui.menu import Menu, MenuItem
+from orders.ui.sign_in.password import SIGNED_OUT
+from orders.ui.snapshots import from_one_snapshot
+from orders.ui.urls import shared_paths
+from orders.ui.viewer import SharedView
 
 Page = Callable[..., HttpResponseBase]
 # What stands in the menu itself; "More" has the rest.

@@ -7,7 +7,7 @@ from typing import Any
 
 from django.http import HttpRequest
 
-from orders.people.viewer import Viewer
+from orders.ui.viewer import Viewer
 
 
 def viewer_of(request: HttpRequest, frame_context: Mapping[str, Any] | None = None) -> Viewer:

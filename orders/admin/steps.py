@@ -12,8 +12,8 @@ from django.urls import URLPattern, path, reverse
 from orders.admin.lists import Looking
 from orders.admin.showing import page_of
 from orders.admin.staff import viewer_of
-from orders.people.forms.order_offers import Offer
-from orders.people.forms.steps import Row, Step, serve
+from orders.ui.forms.order_offers import Offer
+from orders.ui.forms.steps import Row, Step, serve
 
 Steps = Mapping[str, type[Step[Any]]]
 

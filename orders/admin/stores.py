@@ -13,7 +13,7 @@ from orders.admin.showing import code, merchant_link, moment, narrowed, state
 from orders.admin.webhooks import OF_MERCHANT
 from orders.base.inline import Inline
 from orders.models import Store, StoreOrder
-from orders.people.stores.sync_status import store_label, sync_status
+from orders.ui.stores.sync_status import store_label, sync_status
 
 NOT_SYNCED = "not_synced"
 

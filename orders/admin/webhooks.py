@@ -18,8 +18,8 @@ from orders.admin.showing import as_json, code, link_to, moment, narrowed, state
 from orders.admin.steps import offers, step_paths
 from orders.base.inline import Inline
 from orders.models import WebhookDelivery, WebhookEndpoint
-from orders.people.forms.webhook_states import WHY_DISABLED, Reason, audience_of, of_endpoint
-from orders.people.forms.webhook_steps import Disable, Enable, RedeliverSince, RedeliverWebhook
+from orders.ui.forms.webhook_states import WHY_DISABLED, Reason, audience_of, of_endpoint
+from orders.ui.forms.webhook_steps import Disable, Enable, RedeliverSince, RedeliverWebhook
 
 # How an endpoint is doing, by the columns that say so.
 STATES: dict[str, dict[str, Any]] = {

@@ -19,8 +19,8 @@ from orders.merchants.merchants import (
 from orders.models import ApiKey, Member
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
-from orders.people.forms.claims import new_intent
-from orders.people.times import Clock
+from orders.ui.forms.claims import new_intent
+from orders.ui.times import Clock
 
 # A form that is sent twice shows its key twice, within this time: a double click, no more.
 SHOWN_AGAIN_FOR = timedelta(minutes=1)

@@ -9,8 +9,8 @@ from django.views.decorators.http import require_safe
 from orders.core import access
 from orders.models import Member
 from orders.pages.permissions import for_members, principal_of
-from orders.people.snapshots import writes_on_get
 from orders.reports.give_evidence import give_evidence
+from orders.ui.snapshots import writes_on_get
 
 
 @require_safe

@@ -19,7 +19,7 @@ from orders.merchants.accept_invitation import (
 from orders.merchants.invitations import find_invitation
 from orders.models import Invitation
 from orders.pages.token_pages import password_form, token_page
-from orders.people.sign_in.second_factor import sign_in
+from orders.ui.sign_in.second_factor import sign_in
 
 ASK_AGAIN = "Ask the person who invited you to send a new one."
 # The status code, heading and advice for each reason that a link cannot be used.

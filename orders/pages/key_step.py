@@ -12,7 +12,7 @@ from orders.errors import Invalid
 from orders.merchants.mandate_requirement import NotAnAgent, set_mandate_requirement
 from orders.merchants.merchants import NoSuchKey, revoke_api_key
 from orders.models import ApiKey
-from orders.people.forms.steps import Step
+from orders.ui.forms.steps import Step
 
 NOT_AN_AGENT = "Only an active agent key can require a mandate."
 

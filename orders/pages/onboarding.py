@@ -16,9 +16,9 @@ from orders.pages.permissions import for_managers, viewer_of
 from orders.payouts.execute_mandate import BeneficiaryNotReady
 from orders.payouts.onboarding_links import ROUTE, create_onboarding_link, default_return_url
 from orders.payouts.recipients import ProviderUnavailable, refresh_beneficiary
-from orders.people.forms.claims import claim_of
-from orders.people.spending.lists import render
-from orders.people.spending.payout_pages import find_beneficiary
+from orders.ui.forms.claims import claim_of
+from orders.ui.spending.lists import render
+from orders.ui.spending.payout_pages import find_beneficiary
 
 
 @require_POST

@@ -21,7 +21,7 @@ from orders.merchants.password_reset import (
     user_for_token,
 )
 from orders.pages.token_pages import password_form, token_page
-from orders.people.forms.email_field import EmailField
+from orders.ui.forms.email_field import EmailField
 
 
 class ResetForm(forms.Form):

@@ -16,10 +16,10 @@ from orders.errors import NotFound
 from orders.models import ApiKey, Member
 from orders.pages import errors
 from orders.pages.rendering import frame_context, page
-from orders.people.sign_in import second_factor
-from orders.people.snapshots import from_one_snapshot
-from orders.people.spending.steps import WIDEN
-from orders.people.viewer import NO_COPY, SharedView, Viewer
+from orders.ui.sign_in import second_factor
+from orders.ui.snapshots import from_one_snapshot
+from orders.ui.spending.steps import WIDEN
+from orders.ui.viewer import NO_COPY, SharedView, Viewer
 
 View = Callable[..., HttpResponseBase]
 

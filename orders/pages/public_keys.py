@@ -27,9 +27,9 @@ from orders.models import ApiKey, ClientPublicKey, Member
 from orders.models.client_keys import public_keys_of
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
-from orders.people.forms.steps import Step
-from orders.people.times import Clock
-from orders.people.viewer import Viewer
+from orders.ui.forms.steps import Step
+from orders.ui.times import Clock
+from orders.ui.viewer import Viewer
 
 
 class PublicKeyForm(forms.Form):

@@ -9,8 +9,8 @@ from django.core.exceptions import PermissionDenied
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.urls import reverse
 
-from orders.people.forms.claims import earlier_request
-from orders.people.viewer import NO_COPY, Viewer
+from orders.ui.forms.claims import earlier_request
+from orders.ui.viewer import NO_COPY, Viewer
 
 
 def confirmation(

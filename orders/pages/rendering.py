@@ -13,9 +13,9 @@ from django.urls import reverse
 from orders.models import Member, Merchant, WebhookEndpoint
 from orders.models.webhooks import SET_UP_BY_MERCHANT
 from orders.pages.setup.notices import notices_context
-from orders.people.menu import Menu, MenuItem
-from orders.people.spending.approvals import pending
-from orders.people.viewer import NO_COPY
+from orders.ui.menu import Menu, MenuItem
+from orders.ui.spending.approvals import pending
+from orders.ui.viewer import NO_COPY
 
 # The menu: the name of each address, and its words. Pages below it name it as their section.
 MENU = {

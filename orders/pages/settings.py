@@ -22,8 +22,8 @@ from orders.merchants.users import hold_account, password_changed
 from orders.models import Member
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
-from orders.people.forms.email_field import EmailField
-from orders.people.forms.time_zones import time_zone_choices
+from orders.ui.forms.email_field import EmailField
+from orders.ui.forms.time_zones import time_zone_choices
 
 
 class TimeZoneForm(forms.Form):

@@ -9,10 +9,10 @@ from django.contrib.auth.views import LogoutView
 from django.http import HttpRequest, HttpResponse, HttpResponseBase
 from django.shortcuts import redirect
 
-from orders.people.sign_in import second_factor
-from orders.people.sign_in.enrolment import Enrolment
-from orders.people.sign_in.password import SIGNED_OUT, SignInView
-from orders.people.sign_in.second_factor import SecondStep
+from orders.ui.sign_in import second_factor
+from orders.ui.sign_in.enrolment import Enrolment
+from orders.ui.sign_in.password import SIGNED_OUT, SignInView
+from orders.ui.sign_in.second_factor import SecondStep
 
 
 class SignIn(SignInView):

@@ -23,16 +23,16 @@ from orders.merchants.team import (
 )
 from orders.models import ApiKey, Member
 from orders.pages.permissions import for_managers, for_members, viewer_of
-from orders.people.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
-from orders.people.forms.step_forms import StepForm
-from orders.people.forms.steps import Step
-from orders.people.invitations import (
+from orders.ui.forms.remove_member import REMOVAL_EFFECTS, EndAccessForm, removal_message
+from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.steps import Step
+from orders.ui.invitations import (
     InviteForm,
     issued_response,
     pending_invitations,
     update_invitation,
 )
-from orders.people.viewer import Viewer
+from orders.ui.viewer import Viewer
 
 
 def _role_field() -> forms.ChoiceField:

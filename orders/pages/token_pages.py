@@ -14,7 +14,7 @@ from django.contrib.auth.models import User
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import render
 
-from orders.people.viewer import NO_COPY
+from orders.ui.viewer import NO_COPY
 
 # With `no-referrer`, browsers send `Origin: null`, which fails the CSRF check.
 REFERRER_POLICY = "strict-origin"

@@ -30,13 +30,13 @@ from orders.pages.setup.store_step import connect_store
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
 from orders.pages.store.urls import STORE
 from orders.pages.what_happened import asked
-from orders.people.email import own_email
-from orders.people.forms.claims import INTENT
-from orders.people.forms.steps import StepView
-from orders.people.forms.webhook_steps import Delete, RedeliverSince
-from orders.people.spending.approvals import approval_page
-from orders.people.urls import shared_paths
-from orders.people.viewer import Viewer
+from orders.ui.email import own_email
+from orders.ui.forms.claims import INTENT
+from orders.ui.forms.steps import StepView
+from orders.ui.forms.webhook_steps import Delete, RedeliverSince
+from orders.ui.spending.approvals import approval_page
+from orders.ui.urls import shared_paths
+from orders.ui.viewer import Viewer
 
 
 class KeyPrefix(StringConverter):

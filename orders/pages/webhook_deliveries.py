@@ -18,14 +18,14 @@ from orders.errors import Invalid, NotFound
 from orders.models import Member, WebhookAttempt, WebhookDelivery, WebhookEndpoint
 from orders.pages.permissions import for_members
 from orders.pages.rendering import page
-from orders.people.forms.webhook_states import (
+from orders.ui.forms.webhook_states import (
     is_being_sent,
     next_try,
     of_delivery,
     response_of,
     time_taken,
 )
-from orders.people.times import Clock
+from orders.ui.times import Clock
 
 AT_ONCE = 25
 UNDELIVERED = "undelivered"

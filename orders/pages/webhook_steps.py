@@ -13,7 +13,7 @@ from orders.models import Member, WebhookDelivery, WebhookEndpoint
 from orders.pages.permissions import actor_of, for_managers
 from orders.pages.rendering import page
 from orders.pages.webhooks import SHOWN_AGAIN_FOR, endpoint_of, secret_page
-from orders.people.times import Clock
+from orders.ui.times import Clock
 from orders.webhooks.send_now import send_now
 from orders.webhooks.send_webhook import (
     redeliver,

@@ -20,7 +20,7 @@ from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.platform_webhooks import PlatformEndpointForm
 from orders.pages.rendering import page
 from orders.pages.webhook_deliveries import log_of
-from orders.people.forms.webhook_states import (
+from orders.ui.forms.webhook_states import (
     EVENT_TYPES,
     WHAT_TO_DO,
     WHY_DISABLED,
@@ -28,7 +28,7 @@ from orders.people.forms.webhook_states import (
     audience_of,
     of_endpoint,
 )
-from orders.people.times import Clock
+from orders.ui.times import Clock
 from orders.webhooks.platform_endpoints import register
 from orders.webhooks.webhook_endpoints import create_endpoint
 

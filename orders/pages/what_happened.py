@@ -10,9 +10,9 @@ from orders.base.id_formats import LONGEST
 from orders.models import Member
 from orders.pages.permissions import for_members, viewer_of
 from orders.pages.rendering import page
-from orders.people.purchases.customer_page import rows_of
 from orders.purchases.purchases import purchases_of
 from orders.purchases.request_status import what_happened
+from orders.ui.purchases.customer_page import rows_of
 
 
 @require_safe

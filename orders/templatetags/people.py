@@ -9,11 +9,11 @@ from django import template
 
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
-from orders.people.forms.order_offers import edit_shipping_url
-from orders.people.spending import labels, links
-from orders.people.stores.sync_status import store_label
-from orders.people.viewer import Viewer
 from orders.purchases.history_words import actor_name
+from orders.ui.forms.order_offers import edit_shipping_url
+from orders.ui.spending import labels, links
+from orders.ui.stores.sync_status import store_label
+from orders.ui.viewer import Viewer
 
 register = template.Library()
 

@@ -10,8 +10,8 @@ from playwright.sync_api import ViewportSize
 
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
-from tests.orders.people.faces import FACES, Face
-from tests.orders.people.purchases.test_comments import address
+from tests.orders.ui.faces import FACES, Face
+from tests.orders.ui.purchases.test_comments import address
 from tests.shop import Shop
 
 

@@ -9,7 +9,7 @@ from playwright.sync_api import ViewportSize
 
 from tests.journeys.browser import WIDTHS
 from tests.journeys.conftest import Visit
-from tests.orders.people.faces import FACES, Face
+from tests.orders.ui.faces import FACES, Face
 from tests.shop import Shop
 
 

@@ -1,8 +1,8 @@
 """Partial capture, fraud warnings, hand-offs and early releases in a real browser."""
 
 from tests.orders.admin.test_settling_by_hand import settle_page
-from tests.orders.people.purchases.test_fraud_warnings import warn
-from tests.orders.people.states import hand_off
+from tests.orders.ui.purchases.test_fraud_warnings import warn
+from tests.orders.ui.states import hand_off
 from tests.people import member_of, staff_of
 from tests.shop import new_key
 

@@ -8,7 +8,7 @@ from tests.cards import IssuedCard, issuing_of, new_card, run_outbox
 from tests.confirmations import new_intent
 from tests.journeys.browser import WIDTHS
 from tests.mandates import new_mandate, purchase, read_mandate
-from tests.orders.people.spending.pages import ASYNC, priced
+from tests.orders.ui.spending.pages import ASYNC, priced
 from tests.payouts import connect, execute
 from tests.people import member_of, staff_of
 from tests.shop import open_shop

@@ -6,7 +6,7 @@ from orders.models import StoreOrder
 from orders.stores.sender import sync_due
 from tests.http_store import http_store  # noqa: F401
 from tests.journeys.browser import WIDTHS
-from tests.orders.people.spending.pages import ASYNC
+from tests.orders.ui.spending.pages import ASYNC
 from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
 from tests.stores import items, open_cart

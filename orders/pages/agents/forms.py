@@ -7,8 +7,8 @@ from typing import Any
 from django import forms
 
 from orders.models import Platform
-from orders.people.forms.step_forms import StepForm
 from orders.platforms.registration import ANONYMOUS_WARNING
+from orders.ui.forms.step_forms import StepForm
 
 VERBATIM = {"autocomplete": "off", "autocapitalize": "off", "spellcheck": "false"}
 

@@ -19,13 +19,13 @@ from orders.merchants.lookup import find_merchant
 from orders.models import AgentSettings, Merchant, Platform
 from orders.pages.agents.forms import PlatformForm, SettingsForm, text_field
 from orders.payments.retries.keys import Change, respond_once
-from orders.people.forms.claims import earlier_request, is_intent
-from orders.people.forms.steps import Step, serve
-from orders.people.spending.steps import own_merchant
-from orders.people.viewer import Viewer
 from orders.platforms.agent_settings import LINKS, flat_values, set_agent_settings
 from orders.platforms.payment_settings import FIELDS
 from orders.platforms.registration import remove_platform, set_platform
+from orders.ui.forms.claims import earlier_request, is_intent
+from orders.ui.forms.steps import Step, serve
+from orders.ui.spending.steps import own_merchant
+from orders.ui.viewer import Viewer
 
 APPLIES = "The change applies within 5 seconds."
 

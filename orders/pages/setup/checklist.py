@@ -22,7 +22,7 @@ from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.pages.rendering import page
 from orders.pages.setup.store_step import store_choices
 from orders.payments.retries.keys import RequestInProgress
-from orders.people.forms.claims import claim_of, is_intent, new_intent
+from orders.ui.forms.claims import claim_of, is_intent, new_intent
 
 SECTION = "setup"
 

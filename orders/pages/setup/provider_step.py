@@ -7,10 +7,10 @@ from django.urls import reverse
 from django.views.decorators.debug import sensitive_post_parameters, sensitive_variables
 
 from orders.pages.setup.checklist import SECTION
-from orders.people.forms.credentials_step import CredentialsStep
-from orders.people.forms.steps import serve
-from orders.people.spending.steps import own_merchant
-from orders.people.viewer import Viewer
+from orders.ui.forms.credentials_step import CredentialsStep
+from orders.ui.forms.steps import serve
+from orders.ui.spending.steps import own_merchant
+from orders.ui.viewer import Viewer
 
 
 class ConnectProvider(CredentialsStep):

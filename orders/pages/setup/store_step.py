@@ -14,14 +14,14 @@ from django.views.decorators.debug import sensitive_post_parameters, sensitive_v
 from idempotency.responses import Claim
 from orders.models import Merchant
 from orders.pages.store.tabs import SECTION
-from orders.people.forms.credentials_step import RETYPE
-from orders.people.forms.step_forms import StepForm
-from orders.people.forms.steps import Step, serve
-from orders.people.spending.steps import own_merchant
-from orders.people.viewer import Viewer
 from orders.stores.connect import CATALOGUE, option_names, set_store, store_kinds
 from orders.stores.registry import connector_class
 from orders.stores.transport import time_limit
+from orders.ui.forms.credentials_step import RETYPE
+from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.steps import Step, serve
+from orders.ui.spending.steps import own_merchant
+from orders.ui.viewer import Viewer
 
 PERMISSION = "orders.change_store"
 CHECK_TIMEOUT = 60  # seconds, for all requests of the check

@@ -20,12 +20,6 @@ from orders.models import Merchant, Product
 from orders.pages.store.forms import EntryForm
 from orders.pages.store.tabs import PERMISSION, SECTION, TABS
 from orders.payments.retries.keys import Change, respond_once
-from orders.people.forms.claims import earlier_request, is_intent
-from orders.people.forms.step_forms import StepForm
-from orders.people.forms.steps import Button, Step, serve
-from orders.people.spending.lists import PAGE_SIZE, find
-from orders.people.spending.steps import own_merchant
-from orders.people.viewer import Viewer
 from orders.stores.catalogue.entries import (
     Entry,
     create_entry,
@@ -33,6 +27,12 @@ from orders.stores.catalogue.entries import (
     entry_type,
     update_entry,
 )
+from orders.ui.forms.claims import earlier_request, is_intent
+from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.steps import Button, Step, serve
+from orders.ui.spending.lists import PAGE_SIZE, find
+from orders.ui.spending.steps import own_merchant
+from orders.ui.viewer import Viewer
 
 
 @dataclass(frozen=True)

@@ -12,10 +12,10 @@ from django import forms
 from django.utils import timezone
 
 from orders.currencies import decimal_text, format_amount, row_of
-from orders.people.forms.fields import AmountField
-from orders.people.forms.step_forms import StepForm
-from orders.people.spending.mandate_form import TIME_FORMAT, TimeField
 from orders.stores.catalogue.entries import Entry
+from orders.ui.forms.fields import AmountField
+from orders.ui.forms.step_forms import StepForm
+from orders.ui.spending.mandate_form import TIME_FORMAT, TimeField
 
 COUNT = re.compile(r"-?([0-9]{1,15}|[0-9]{1,3}([.,'\s][0-9]{3}){1,4})")
 # One separator before three digits: thousands to some people, decimals to others.

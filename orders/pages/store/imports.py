@@ -17,11 +17,11 @@ from django.views.decorators.http import require_http_methods
 from orders.errors import NotFound
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
-from orders.people.forms.steps import UNPROCESSABLE
-from orders.people.spending.steps import own_merchant
-from orders.people.viewer import Viewer
 from orders.stores.catalogue.importer import KEEP_IMPORTS, apply_import, save_import
 from orders.stores.catalogue.preview import MAX_FILE_SIZE, preview_import
+from orders.ui.forms.steps import UNPROCESSABLE
+from orders.ui.spending.steps import own_merchant
+from orders.ui.viewer import Viewer
 
 UPLOAD_ROUTE = "store/products/import"
 MAX_UPLOAD_SIZE = MAX_FILE_SIZE + 64 * 1024  # with the rest of the form

@@ -9,10 +9,10 @@ from django.views.decorators.http import require_safe
 from orders.models import StockHold
 from orders.pages.store.imports import current_imports
 from orders.pages.store.tabs import render_tab
-from orders.people.spending.lists import paginate
-from orders.people.spending.steps import own_merchant
-from orders.people.viewer import Viewer
 from orders.stores.catalogue.storefront import search_products
+from orders.ui.spending.lists import paginate
+from orders.ui.spending.steps import own_merchant
+from orders.ui.viewer import Viewer
 
 
 @require_safe

@@ -12,10 +12,10 @@ from orders.anomalies.anomaly_kinds import EXTRA_COPIES, NEGATIVE_STOCK
 from orders.models import StoreOrder
 from orders.pages.setup.store_step import store_choices
 from orders.pages.store.tabs import render_tab
-from orders.people.spending.lists import paginate
-from orders.people.spending.steps import own_merchant
-from orders.people.stores.sync_status import PROBLEMS, store_orders, sync_status
-from orders.people.viewer import Viewer
+from orders.ui.spending.lists import paginate
+from orders.ui.spending.steps import own_merchant
+from orders.ui.stores.sync_status import PROBLEMS, store_orders, sync_status
+from orders.ui.viewer import Viewer
 
 LABELS = {name: state.word for name, (state, _) in PROBLEMS.items()} | {"pending": "Waiting"}
 # Problems that no order's sync state shows.

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.http import HttpRequest, HttpResponse
 
-from orders.people.viewer import Viewer
+from orders.ui.viewer import Viewer
 
 SECTION = "store"
 PERMISSION = "orders.change_product"  # covers the whole catalogue

@@ -9,8 +9,8 @@ from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.pages.store import forms, imports, lists
 from orders.pages.store.entry_steps import EntryPages
 from orders.pages.store.overview import overview
-from orders.people.spending.urls import Route
-from orders.people.viewer import SharedView
+from orders.ui.spending.urls import Route
+from orders.ui.viewer import SharedView
 
 
 class ProductId(StringConverter):

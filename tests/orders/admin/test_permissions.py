@@ -15,8 +15,8 @@ from django.urls import URLPattern, URLResolver
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.admin.office import back_office
 from orders.models import ApiKey, Member, Merchant, RefundRequest, StoreOrder
-from orders.people.spending.urls import SPENDING
 from orders.sandbox.client import SandboxControl
+from orders.ui.spending.urls import SPENDING
 from tests.cards import new_card
 from tests.mandates import read_mandate
 from tests.orders.admin.conftest import order_of

@@ -8,7 +8,7 @@ from orders.models import Operation
 from orders.payments import look_up
 from tests.orders.admin.test_settling_by_hand import settle_page
 from tests.orders.payments.outcomes.test_money_in_doubt import held
-from tests.orders.people.states import (
+from tests.orders.ui.states import (
     concern_titles,
     findings,
     is_listed,

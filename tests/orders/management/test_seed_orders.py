@@ -27,7 +27,6 @@ from orders.core.money import money_position
 from orders.core.purchase_status.flags import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Operation, Order
-from orders.people.purchases.purchase_tabs import tabs_of
 from orders.purchases.purchase_lists import (
     OLDEST_FIRST,
     PurchaseFilters,
@@ -41,6 +40,7 @@ from orders.purchases.work_queues import QUEUES
 from orders.reports.period_totals import period_totals
 from orders.search.order_lists import NEWEST_FIRST, counted, filtered_orders
 from orders.search.search import search
+from orders.ui.purchases.purchase_tabs import tabs_of
 from tests.shop import Shop, open_shop
 
 LARGE = [

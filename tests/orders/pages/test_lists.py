@@ -14,8 +14,8 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from orders.models import Merchant
-from orders.people.purchases.purchase_list import AT_ONCE
-from orders.people.times import Clock
+from orders.ui.purchases.purchase_list import AT_ONCE
+from orders.ui.times import Clock
 from tests.orders.models.rows import a_checkout, an_order
 from tests.people import member_of
 from tests.shop import Shop, open_shop

@@ -33,9 +33,9 @@ from orders.models import (
 from orders.pages import urls
 from orders.pages.agents.urls import AGENTS
 from orders.pages.store.urls import STORE
-from orders.people.sign_in.hashing import PRIORITY
-from orders.people.spending.urls import SPENDING
 from orders.sandbox.client import SandboxControl
+from orders.ui.sign_in.hashing import PRIORITY
+from orders.ui.spending.urls import SPENDING
 from tests.orders.models.webhooks import a_delivery, a_merchant_event, a_stream
 from tests.people import member_of
 from tests.shop import Shop
@@ -360,7 +360,7 @@ class TestAnError:
         def fails(*_: Any, **__: Any) -> None:
             raise error
 
-        monkeypatch.setattr("orders.people.totals.reconcile", fails)
+        monkeypatch.setattr("orders.ui.totals.reconcile", fails)
         manager.raise_request_exception = False
         response = manager.get("/orders/totals")
         assert response.status_code == status

@@ -1,4 +1,4 @@
-"""Steps of a merchant's people; what both web faces share is tried in `tests/orders/people`."""
+"""Steps of a merchant's people; what both web faces share is tried in `tests/orders/ui`."""
 
 from __future__ import annotations
 

@@ -21,8 +21,8 @@ from orders.payments.settle import settle
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.test_settling_by_hand import FINDING, settle_page
 from tests.orders.api.late_money import strayed
-from tests.orders.people.purchases.test_purchase_page import answer, headline
 from tests.orders.purchases.histories import History
+from tests.orders.ui.purchases.test_purchase_page import answer, headline
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 

@@ -16,8 +16,8 @@ from orders.models import Order
 from orders.purchases.charged_twice import Answer, was_charged_twice
 from orders.purchases.purchases import purchases_of
 from orders.sandbox.client import SandboxControl
-from tests.orders.people.purchases.test_purchase_page import answer, headline
 from tests.orders.purchases.histories import History
+from tests.orders.ui.purchases.test_purchase_page import answer, headline
 from tests.people import member_of
 from tests.shop import TEE, Shop
 

@@ -7,7 +7,7 @@ import pytest
 from orders.core.refund_failures import explain
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
-from tests.orders.people.states import purchase
+from tests.orders.ui.states import purchase
 from tests.people import member_of
 from tests.shop import Shop
 

@@ -19,7 +19,7 @@ from orders.sandbox.client import SandboxControl
 from orders.tasks import read_balances
 from tests.orders.api.payments import payment_of
 from tests.orders.models.rows import a_merchant
-from tests.orders.people.test_exports import lines, taken
+from tests.orders.ui.test_exports import lines, taken
 from tests.patience import PATIENCE
 from tests.shop import Shop, open_shop
 

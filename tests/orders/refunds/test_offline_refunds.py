@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from orders.models import OfflineRefund
 from orders.sandbox.client import SandboxControl
-from tests.orders.people.purchases.test_refunds_owed import assert_owes, fail, refund
-from tests.orders.people.states import is_listed, purchase
-from tests.orders.people.test_exports import lines
-from tests.orders.people.test_totals import FIGURE
+from tests.orders.ui.purchases.test_refunds_owed import assert_owes, fail, refund
+from tests.orders.ui.states import is_listed, purchase
+from tests.orders.ui.test_exports import lines
+from tests.orders.ui.test_totals import FIGURE
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 

@@ -12,7 +12,7 @@ from orders.reports.exports import operation_rows
 from orders.reports.sales_tax import tax_shares
 from tests.orders.api.payments import payment_of, stripe_client
 from tests.orders.models.rows import an_operation
-from tests.orders.people.test_exports import lines, taken
+from tests.orders.ui.test_exports import lines, taken
 from tests.people import staff_of
 from tests.shop import open_shop
 

@@ -11,10 +11,10 @@ from orders.mails.receipts import receipt
 from orders.models import Order
 from orders.search.named_orders import orders_by_name
 from orders.stores.sender import sync_due
-from tests.orders.people import test_exports
 from tests.orders.reconciliation.test_stores import connect
 from tests.orders.reports import test_evidence
 from tests.orders.search.test_search import found
+from tests.orders.ui import test_exports
 from tests.shop import new_key
 from tests.stores import items, open_cart
 

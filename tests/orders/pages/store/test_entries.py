@@ -10,7 +10,7 @@ import pytest
 from audit.models import MutationAttempt
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from tests.orders.pages.store.rows import BASE, connect_store, entries, form_of, submit
-from tests.orders.people.spending.pages import ASYNC, text
+from tests.orders.ui.spending.pages import ASYNC, text
 from tests.people import member_of
 from tests.shop import new_key, open_shop
 from tests.stores import add_product, open_cart

@@ -11,7 +11,7 @@ from django.utils import timezone
 from orders.models import Product, ProductImport
 from orders.pages.store import imports
 from tests.orders.pages.store.rows import BASE
-from tests.orders.people.spending.pages import section, text
+from tests.orders.ui.spending.pages import section, text
 from tests.people import member_of
 from tests.stores import add_product
 

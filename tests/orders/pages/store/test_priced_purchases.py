@@ -4,7 +4,7 @@ import pytest
 
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from tests.cards import run_outbox
-from tests.orders.people.spending.pages import ASYNC, section, text
+from tests.orders.ui.spending.pages import ASYNC, section, text
 from tests.shop import new_key
 from tests.stores import add_product, change_cart, items, open_cart
 

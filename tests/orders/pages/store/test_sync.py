@@ -9,8 +9,8 @@ from django.utils import timezone
 
 from audit.models import MutationAttempt
 from orders.models import Merchant, Store, StoreOrder
-from orders.people.stores.sync_status import sync_status
 from orders.stores.sender import sync_due
+from orders.ui.stores.sync_status import sync_status
 from tests.orders.models.findings import a_finding
 from tests.orders.pages.store.rows import (
     BASE,
@@ -20,7 +20,7 @@ from tests.orders.pages.store.rows import (
     store_order,
     submit,
 )
-from tests.orders.people.spending.pages import section, text
+from tests.orders.ui.spending.pages import section, text
 from tests.people import member_of, staff_of
 from tests.stores import add_product
 

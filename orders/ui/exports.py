@@ -1,0 +1,286 @@
+"""Exports: a list as a file for a spreadsheet, from either web face.
+
+Who takes what away stands in the audit log before the first row is sent.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from typing import Any, NamedTuple
+from zoneinfo import ZoneInfo
+
+from django import forms
+from django.core.exceptions import PermissionDenied
+from django.core.validators import MaxValueValidator, MinValueValidator
+from django.http import HttpRequest, HttpResponseBase, StreamingHttpResponse
+from django.utils import timezone
+from django.views.decorators.http import require_http_methods
+
+from audit.queries import attempts_between
+from idempotency.fingerprints import fingerprint
+from idempotency.responses import Claim
+from orders.models import Merchant, Operation, Order
+from orders.reconciliation.read_balances import read_balance
+from orders.reports.export_list import note_export
+from orders.reports.exports import (
+    Spelling,
+    csv_lines,
+    mutation_rows,
+    operation_rows,
+    order_rows,
+)
+from orders.reports.money_movements import (
+    is_reported,
+    known_until,
+    movement_rows,
+    movements,
+    reading_errors,
+    unreported_providers,
+)
+from orders.reports.provider_operations import provider_operations
+from orders.reports.totals import start_of_day
+from orders.ui.merchant_choice import MerchantField, suggested_merchants
+from orders.ui.viewer import NO_COPY, Viewer
+
+MONTHS = 24  # that are offered by name
+# Days that a file may begin and end with.
+EARLIEST, LATEST = date(2000, 1, 1), date(2999, 12, 31)
+COMMA = "comma"
+# For how long a file waits for the provider's newest movements; then it says what is missing.
+ASK_FOR = timedelta(seconds=10)
+# The last row of a file of search results, while the index is behind.
+INCOMPLETE_SEARCH = (
+    "Not complete: some purchases are still being indexed, so matches may be missing. Export"
+    " again later."
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Wanted:
+    """What a file is to hold: rows of these merchants from `begin` to before `end`."""
+
+    merchant: Merchant | None
+    merchant_ids: list[str]
+    begin: datetime
+    end: datetime
+    spelling: Spelling
+
+    def within(self, name: str) -> dict[str, Any]:
+        """Return the conditions for rows whose time is in the column `name`."""
+        return {
+            "merchant__in": self.merchant_ids,
+            f"{name}__gte": self.begin,
+            f"{name}__lt": self.end,
+        }
+
+
+class File(NamedTuple):
+    """A file that can be exported; `permission` is what staff need to see its rows."""
+
+    words: str
+    permission: str
+    rows: Callable[[Wanted], Iterator[list[str]]]
+
+
+def _movements(wanted: Wanted) -> Iterator[list[str]]:
+    until = min(wanted.end, timezone.now())
+    if wanted.merchant is not None and not _is_known(wanted, until):
+        read_balance(wanted.merchant, at_most=ASK_FOR)
+    known = known_until(wanted.merchant_ids) or wanted.begin
+    return movement_rows(
+        movements(wanted.merchant_ids, begin=wanted.begin, end=wanted.end),
+        spelling=wanted.spelling,
+        complete_until=known if known < until and is_reported(wanted.merchant_ids) else None,
+        unreported=unreported_providers(wanted.merchant_ids),
+    )
+
+
+def _is_known(wanted: Wanted, until: datetime) -> bool:
+    known = known_until(wanted.merchant_ids)
+    return known is not None and known >= until
+
+
+def _orders(wanted: Wanted) -> Iterator[list[str]]:
+    rows = Order.objects.filter(**wanted.within("created_at"))
+    return order_rows(rows, spelling=wanted.spelling)
+
+
+def _operations(wanted: Wanted) -> Iterator[list[str]]:
+    rows = Operation.objects.filter(**wanted.within("created_at"))
+    external = provider_operations(**wanted.within("at"))
+    return operation_rows(rows, spelling=wanted.spelling, external=external)
+
+
+def _audit_log(wanted: Wanted) -> Iterator[list[str]]:
+    rows = attempts_between(wanted.merchant_ids, begin=wanted.begin, end=wanted.end)
+    return mutation_rows(rows, spelling=wanted.spelling)
+
+
+FILES = {
+    "money-movements": File("Money movements", "orders.view_order", _movements),
+    "orders": File("Orders", "orders.view_order", _orders),
+    "operations": File(
+        "Charges, refunds, payouts and other operations", "orders.view_operation", _operations
+    ),
+    "audit-log": File("Audit log", "audit.view_mutationattempt", _audit_log),
+}
+
+
+def date_field(label: str) -> forms.DateField:
+    bounds = [MinValueValidator(EARLIEST), MaxValueValidator(LATEST)]
+    widget = forms.DateInput({"type": "date"})
+    return forms.DateField(label=label, required=False, widget=widget, validators=bounds)
+
+
+class ExportForm(forms.Form):
+    """Which file, of which days, and how its numbers are written."""
+
+    file = forms.ChoiceField(label="File")
+    period = forms.ChoiceField(label="Period", required=False)
+    numbers = forms.ChoiceField(
+        label="Number format",
+        choices=[("point", "1234.56"), (COMMA, "1234,56")],
+        help_text="Choose the format that your spreadsheet uses.",
+    )
+    since = date_field("Start date")
+    until = date_field("End date")
+
+    def __init__(self, given: Any, *, viewer: Viewer, today: date) -> None:
+        super().__init__(given, initial={"period": _months(today)[1][0]})
+        fields: dict[str, Any] = self.fields
+        fields["file"].choices = [(name, FILES[name].words) for name in files_for(viewer)]
+        fields["period"].choices = _months(today)
+        if viewer.merchant is None:
+            help_text = "Leave empty to export all merchants, with dates in UTC."
+            fields["merchant"] = MerchantField(required=False, help_text=help_text)
+
+    def clean(self) -> dict[str, Any]:
+        """Refuse days of which one is missing, or that are the wrong way round."""
+        data = self.cleaned_data
+        since, until = data.get("since"), data.get("until")
+        if since and until and until < since:
+            self.add_error("until", "The end date is before the start date.")
+        missing = "until" if since else "since"
+        if (since or until) and not (since and until) and missing not in self.errors:
+            self.add_error(missing, "Enter both dates.")
+        if not (since or until or data.get("period") or self.errors):
+            self.add_error("period", "Choose a period.")
+        return data
+
+    def days(self) -> tuple[date, date]:
+        """Return the first and the last day: those that are given, or else the month's."""
+        data = self.cleaned_data
+        if data["since"]:
+            return data["since"], data["until"]
+        first = date.fromisoformat(f"{data['period']}-01")
+        return first, _next_month(first) - timedelta(days=1)
+
+
+def files_for(viewer: Viewer) -> list[str]:
+    """Return the names of the files that somebody may take; a merchant's people may all its own."""
+    return [name for name, file in FILES.items() if viewer.merchant or viewer.may(file.permission)]
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+def exports(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
+    """Show what can be exported, and send what is asked for."""
+    if not viewer.may("orders.export_lists"):
+        raise PermissionDenied("orders.export_lists")
+    is_sent = request.method == "POST"
+    today = timezone.now().astimezone(viewer.clock.zone).date()
+    form = ExportForm(request.POST if is_sent else None, viewer=viewer, today=today)
+    if is_sent and form.is_valid():
+        return _send(request, viewer, form)
+    merchant_ids = None if viewer.is_staff else viewer.merchant_ids
+    context = {
+        "form": form,
+        "merchants": suggested_merchants(viewer),
+        "known_until": viewer.clock.brief(known) if (known := known_until(merchant_ids)) else None,
+        "reading_errors": reading_errors(merchant_ids),
+        "is_reported": is_reported(merchant_ids),
+        "unreported": unreported_providers(merchant_ids),
+    }
+    status = 400 if is_sent else 200
+    return viewer.page(request, "people/exports.html", context, section="exports", status=status)
+
+
+def _send(request: HttpRequest, viewer: Viewer, form: ExportForm) -> HttpResponseBase:
+    data = form.cleaned_data
+    merchant = viewer.merchant or data["merchant"]
+    zone = ZoneInfo(merchant.time_zone) if merchant else viewer.clock.zone
+    first, last = form.days()
+    spelling = Spelling(zone=zone, has_decimal_comma=data["numbers"] == COMMA)
+    wanted = Wanted(
+        merchant=merchant,
+        merchant_ids=[merchant.id] if merchant else viewer.merchant_ids,
+        begin=start_of_day(first, zone),
+        end=start_of_day(last + timedelta(days=1), zone),
+        spelling=spelling,
+    )
+    merchant_id = merchant.id if merchant else ""
+    filters = {"merchant": merchant_id, "since": f"{first}", "until": f"{last}"}
+    return send_file(
+        request,
+        FILES[data["file"]].rows(wanted),
+        actor=viewer.actor,
+        name=data["file"],
+        label="-".join(filter(None, [data["file"], merchant_id, f"{first}", f"{last}"])),
+        merchant_id=merchant_id,
+        filters={name: value for name, value in filters.items() if value},
+        spelling=spelling,
+    )
+
+
+def send_file(
+    request: HttpRequest,
+    rows: Iterator[list[str]],
+    *,
+    actor: str,
+    name: str,
+    label: str,
+    merchant_id: str,
+    filters: Mapping[str, str],
+    spelling: Spelling,
+    is_search_incomplete: bool = False,
+) -> StreamingHttpResponse:
+    """Note who takes away which rows, and send them; `label` is the file's name before `.csv`."""
+    claim = Claim(
+        merchant=merchant_id,
+        key="",
+        actor=actor,
+        fingerprint=fingerprint(
+            method="POST", route="export_list", path={"subject": name}, actor=actor, body={}
+        ),
+        route="export_list",
+        subject=name,
+        request_id=getattr(request, "request_id", ""),
+        traceparent=getattr(request, "traceparent", ""),
+    )
+    note_export(name=name, filters=dict(filters), claim=claim, now=timezone.now())
+    return StreamingHttpResponse(
+        csv_lines(rows, separator=spelling.separator),
+        content_type="text/csv; charset=utf-8",
+        headers={
+            "Content-Disposition": f'attachment; filename="{label}.csv"',
+            "Cache-Control": NO_COPY,
+            "X-Content-Type-Options": "nosniff",
+            **({"Search-Incomplete": "true"} if is_search_incomplete else {}),
+        },
+    )
+
+
+def _months(today: date) -> list[tuple[str, str]]:
+    """Return this month and those before it, by name."""
+    months: list[tuple[str, str]] = []
+    first = today.replace(day=1)
+    for _ in range(MONTHS):
+        so_far = " so far" if not months else ""
+        months.append((f"{first:%Y-%m}", f"{first:%B %Y}{so_far}"))
+        first = (first - timedelta(days=1)).replace(day=1)
+    return months
+
+
+def _next_month(first: date) -> date:
+    return (first + timedelta(days=31)).replace(day=1)

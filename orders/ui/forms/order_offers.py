@@ -1,0 +1,68 @@
+"""What the page of a purchase offers to do, and who may do what its viewer may not."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from django.utils.text import get_text_list
+
+from orders.models import Order
+from orders.ui.forms.order_steps import Capture, Confirm, OrderStep, Ship, Void
+from orders.ui.forms.receipt_step import SendReceipt
+from orders.ui.forms.refund_step import Refund
+from orders.ui.forms.shipping_step import EditShipping
+from orders.ui.viewer import Viewer
+
+# The likeliest first.
+OFFERED: list[type[OrderStep]] = [Capture, Confirm, Ship, Refund, Void, SendReceipt]
+# Editing shipping is a plain link after the buttons.
+ORDER_STEPS: list[type[OrderStep]] = [*OFFERED, EditShipping]
+
+# What brings an order to its buyer.
+LEADS_ON = {"capture", "confirm", "ship"}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Offer:
+    """Something that can be done to an order now.
+
+    Without an `address` the viewer may not do it, and `words` are a sentence that says who can.
+    `is_main` is what comes next for the order; `is_grave` gives money back.
+    """
+
+    words: str
+    address: str = ""
+    is_main: bool = False
+    is_grave: bool = False
+
+
+def steps_for(viewer: Viewer, order: Order) -> list[Offer]:
+    """Return what can be done to the order now, the likeliest first, as the viewer may do it."""
+    possible = [step for kind in OFFERED if not (step := kind(viewer, order)).obstacles()]
+    allowed = [step for step in possible if step.may()]
+    leading = [step for step in allowed if step.verb in LEADS_ON and not order.fraud_warning]
+    main = next((step for step in leading if not step.warning()), None)
+    offers = [
+        Offer(
+            words=step.title,
+            address=viewer.address(step.verb, order_id=order.id),
+            is_main=step is main,
+            is_grave=step.is_grave,
+        )
+        for step in allowed
+    ]
+    others: dict[str, list[str]] = {}
+    for step in possible:
+        if not step.may():
+            others.setdefault(step.who, []).append(step.phrase or step.verb)
+    return offers + [
+        Offer(words=f"{who} can {get_text_list(verbs, 'or')} this.")
+        for who, verbs in others.items()
+    ]
+
+
+def edit_shipping_url(viewer: Viewer, order: Order | None) -> str:
+    """Return the URL of the Edit shipping form, or "" if the viewer cannot use it."""
+    if order is None or not EditShipping(viewer, order).is_offered():
+        return ""
+    return viewer.address(EditShipping.verb, order_id=order.id)

@@ -1,0 +1,41 @@
+"""The carrier and tracking number fields of the forms that ship and correct an order."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+
+from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
+from orders.ui.forms.step_forms import StepForm
+
+
+def _text_field(label: str, most: int) -> forms.CharField:
+    """Without `maxlength`, with which a browser silently cuts what is pasted."""
+    field = forms.CharField(label=label, required=False, max_length=most)
+    del field.widget.attrs["maxlength"]
+    return field
+
+
+class ParcelForm(StepForm):
+    carrier = _text_field("Carrier", 100)
+    tracking_number = _text_field("Tracking number", 200)
+    tracking_is_correct = forms.BooleanField(label="The tracking number is correct")
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        typed = self.data.get("tracking_number", "").strip()
+        warning = tracking_warning(typed) if typed != self.step.row.tracking_number else ""
+        self.fields["tracking_is_correct"].error_messages = {"required": warning}
+        self.ask_only_if("tracking_is_correct", is_asked=bool(warning))
+
+    def clean_tracking_number(self) -> str:
+        number: str = self.cleaned_data["tracking_number"]
+        if message := tracking_error(number):
+            raise forms.ValidationError(message)
+        return number
+
+    def clean(self) -> dict[str, Any]:
+        """The confirmation is no part of the request's fingerprint."""
+        self.cleaned_data.pop("tracking_is_correct", None)
+        return self.cleaned_data

@@ -1,0 +1,55 @@
+"""Send the buyer a receipt, or send it again."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.utils import timezone
+
+from idempotency.responses import Answer, Claim
+from orders.mails.history import receipts_of, title
+from orders.mails.send_receipt import send_receipt, why_no_receipt
+from orders.ui.forms.email_field import EmailField
+from orders.ui.forms.order_steps import OrderStep
+from orders.ui.forms.step_forms import StepForm
+
+NO_SUPPORT_EMAIL = "Replies do not reach the shop until a support email is set in Settings."
+
+
+class ReceiptForm(StepForm):
+    """Where the receipt goes."""
+
+    recipient = EmailField(label="Send to")
+
+
+class SendReceipt(OrderStep):
+    """Mail what was bought and paid."""
+
+    verb, route, permission = "receipt", "send_receipt", "orders.send_receipt"
+    phrase = "send a receipt for"
+    title, button_words = "Send receipt", "Send receipt"
+    form_class = ReceiptForm
+
+    def obstacles(self) -> list[str]:
+        """Say that there is no mail server, or that nothing was paid."""
+        why = why_no_receipt(self.row)
+        return [why] if why else []
+
+    def initial(self) -> dict[str, Any]:
+        """Begin with the buyer's own address."""
+        return {"recipient": self.row.buyer.get("email", "")}
+
+    def sentences(self) -> list[str]:
+        """Say what it has, and what was sent before."""
+        before = [f"{title(mail)}." for mail in receipts_of(self.row.checkout_id)]
+        email = self.row.merchant.support_email
+        replies = f"Replies go to {email}." if email else NO_SUPPORT_EMAIL
+        return [f"The receipt lists the items, shipping, tax and refunds. {replies}", *before]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return send_receipt(recipient=form_data["recipient"], claim=claim, now=timezone.now())
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        """Say where it will be seen whether it was sent."""
+        recipient = form_data["recipient"]
+        return f"The receipt is on its way to {recipient}. The history shows when it is sent."

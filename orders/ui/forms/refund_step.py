@@ -1,0 +1,189 @@
+"""Refunding an order: at once, or by asking finance where a person may not do it alone."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from django import forms
+from django.utils import timezone
+
+from idempotency.responses import Answer, Claim
+from orders.core.pending import amounts_unfunded
+from orders.core.purchase_status.warnings import top_up
+from orders.core.refunds_owed import amounts_owed
+from orders.core.wording import provider_name
+from orders.currencies import (
+    AmountUnreadable,
+    decimal_text,
+    format_amount,
+    read_amount,
+)
+from orders.refunds.refund_by_person import AboveLimit, left_within_limit, refund_by_person
+from orders.refunds.refund_request_rules import Seen
+from orders.refunds.request_refund import request_refund
+from orders.ui.forms.fields import SeenAmount, amount_on_button
+from orders.ui.forms.order_steps import OrderStep
+from orders.ui.forms.step_forms import AmountForm, StepForm
+from orders.ui.forms.steps import Button
+
+WITHOUT_LIMIT = "orders.refund_order_without_limit"
+REFUND, ASK = "Refund", "Ask finance to refund"
+
+
+class RefundForm(AmountForm):
+    """How much goes back, why, and what had gone back when the form was shown."""
+
+    reason = forms.CharField(
+        max_length=500,
+        widget=forms.TextInput({"autocomplete": "off"}),
+        help_text="Shown in the order's history. The payment provider may also see it.",
+    )
+    seen_refunded = SeenAmount()
+    seen_pending = SeenAmount()
+    seen_offline = SeenAmount()
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        if self.is_bound and "seen_offline" not in self.data:  # a form of an earlier release
+            del self.fields["seen_offline"]
+        if not self.step.viewer.is_staff:
+            self.fields["reason"].required = False
+            self.fields["reason"].label = "Reason (optional)"
+
+
+class Refund(OrderStep):
+    """Send captured money back, all that is left or a part of it."""
+
+    verb, route, permission = "refund", "refund_order", "orders.refund_order"
+    form_class = RefundForm
+
+    @property
+    def title(self) -> str:
+        """What the viewer can do: refund, or ask for it."""
+        return REFUND if self.alone else ASK
+
+    @property
+    def is_grave(self) -> bool:
+        """Whether money can go back at once."""
+        return self.alone > 0
+
+    @property
+    def alone(self) -> int:
+        """How much the viewer can refund without a second person, in minor units."""
+        refundable = self.row.amount_refundable
+        if self.viewer.may(WITHOUT_LIMIT):
+            return refundable
+        return min(left_within_limit(self.row), refundable)
+
+    def initial(self) -> dict[str, Any]:
+        """Fill in what failed refunds owe, or else all that is left, and keep what was seen."""
+        refundable = self.row.amount_refundable
+        amount = min(amounts_owed([self.row.id])[self.row.id], refundable) or refundable
+        return {
+            "amount": decimal_text(amount, self.row.currency),
+            "seen_refunded": self.row.amount_refunded,
+            "seen_pending": self.row.amount_refund_pending,
+            "seen_offline": self.row.amount_refunded_offline,
+        }
+
+    def notice(self) -> str:
+        """Warn against repeating a refund that was paid another way."""
+        if not self.row.amount_refunded_offline:
+            return super().notice()
+        money = format_amount(self.row.amount_refunded_offline, self.row.currency)
+        return (
+            f"The buyer was already paid {money} another way, in place of a failed refund. A refund"
+            f" made here is in addition to that. {super().notice()}"
+        ).strip()
+
+    def facts(self) -> list[tuple[str, Any]]:
+        """Return also what can be refunded."""
+        left = format_amount(self.row.amount_refundable, self.row.currency)
+        return [*super().facts(), ("Refundable", left)]
+
+    def sentences(self) -> list[str]:
+        """Say what follows, and what the viewer may do alone."""
+        if self.viewer.may(WITHOUT_LIMIT):
+            return ["The refund goes to the original payment method. It cannot be undone."]
+        if not self.alone:
+            return ["Finance must approve this refund before it is sent."]
+        alone = format_amount(self.alone, self.row.currency)
+        return [
+            f"You can refund up to {alone} yourself. A larger refund needs approval from finance."
+        ]
+
+    def button(self, form: StepForm) -> Button:
+        """Return words with the amount as it stands in the form.
+
+        What can be read in two ways, such as 12.345, is spelt out: the person is asked once more.
+        """
+        typed, currency = str(form["amount"].value() or "").strip(), self.row.currency
+        shown, pattern = amount_on_button(typed, currency), f"{{}} {currency.upper()}"
+        limit = self.alone
+        if self.viewer.may(WITHOUT_LIMIT) or limit in (0, self.row.amount_refundable):
+            verb = REFUND if limit or self.viewer.may(WITHOUT_LIMIT) else ASK
+            return Button(words=f"{verb} {shown}", field="amount", pattern=f"{verb} {pattern}")
+        verb = REFUND
+        with suppress(AmountUnreadable):
+            verb = ASK if read_amount(typed, currency) > limit else REFUND
+        return Button(
+            words=f"{verb} {shown}",
+            field="amount",
+            pattern=f"{REFUND} {pattern}",
+            limit=decimal_text(limit, currency),
+            pattern_above=f"{ASK} {pattern}",
+            any_amount=f"Refund, or ask finance if above {format_amount(limit, currency)}",
+            is_ambiguous=shown != pattern.format(typed),
+        )
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
+        """Refund it, or ask for it where a second person is needed."""
+        seen = Seen(
+            refunded=form_data["seen_refunded"],
+            pending=form_data["seen_pending"],
+            offline=form_data.get("seen_offline", 0),
+        )
+        try:
+            return refund_by_person(
+                claim=claim,
+                amount=form_data["amount"],
+                reason=form_data["reason"],
+                seen=seen,
+                limited=not self.viewer.may(WITHOUT_LIMIT),
+                now=timezone.now(),
+            )
+        except AboveLimit:
+            request_refund(
+                claim=claim,
+                amount=form_data["amount"],
+                reason=form_data["reason"],
+                seen=seen,
+                now=timezone.now(),
+            )
+        return (
+            f"You have asked finance to refund {self.money(form_data)}. The refund is sent after"
+            " they approve it."
+        )
+
+    def money(self, form_data: dict[str, Any]) -> str:
+        """Return how much is refunded."""
+        return format_amount(form_data["amount"], self.row.currency)
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        """Say what went back, and when the buyer sees it."""
+        return f"{self.money(form_data)} refunded. Banks take 5 to 10 days to show it."
+
+    def on_its_way(self, form_data: dict[str, Any]) -> str:
+        """Say that the refund waits for the bank, or for the merchant's balance."""
+        if unfunded := amounts_unfunded([self.row.id])[self.row.id]:
+            money = format_amount(unfunded, self.row.currency)
+            return top_up(provider_name(self.row.payment_handler), money)
+        return f"The refund of {self.money(form_data)} is on its way; banks take 5 to 10 days."
+
+    def unknown(self, form_data: dict[str, Any]) -> str:
+        """Say that the money may have gone back."""
+        return (
+            f"{self.money(form_data)} may have been refunded; it is being checked. Do not refund it"
+            " again."
+        )

@@ -1,0 +1,37 @@
+"""The form and messages for removing a member, shared by the Team page and the back office."""
+
+from __future__ import annotations
+
+from django import forms
+
+from orders.merchants.end_access import EndedAccess
+from orders.models import Member
+from orders.ui.forms.step_forms import StepForm
+
+REMOVAL_EFFECTS = (
+    "They are signed out immediately and cannot sign in again. Their pending invitations and the"
+    " API keys they created are revoked. To restore access, send a new invitation."
+)
+
+
+class EndAccessForm(StepForm):
+    """Whether the API keys that the person has seen are still needed."""
+
+    keep_keys = forms.BooleanField(
+        label="Keep the API keys that this person created",
+        required=False,
+        help_text="Choose this if a server still uses one. They have seen these keys, so replace"
+        " them soon.",
+    )
+
+
+def removal_message(member: Member, ended: EndedAccess) -> str:
+    """Say who was removed and what happened to their API keys."""
+    message = f"{member.user.username} was removed and signed out."
+    if ended.revoked:
+        message += f" Revoked API keys: {', '.join(ended.revoked)}."
+    if ended.kept:
+        message += f" They have seen these API keys, which still work: {', '.join(ended.kept)}."
+    if ended.of_unknown_origin:
+        message += f" API keys with no recorded creator: {', '.join(ended.of_unknown_origin)}."
+    return message

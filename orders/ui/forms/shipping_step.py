@@ -1,0 +1,98 @@
+"""The form that corrects an order's carrier, tracking number or shipping address."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.utils import timezone
+
+from idempotency.responses import Answer, Claim
+from orders.fulfilment.update_shipping import (
+    PARCEL_FIELDS,
+    shipping_obstacles,
+    shipping_version,
+    update_shipping,
+)
+from orders.models import Order, StoreOrder
+from orders.ui.forms.order_steps import OrderStep
+from orders.ui.forms.parcel_form import ParcelForm
+
+ADDRESS_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country", "phone")
+UPDATE_THE_STORE = "Sarvex does not change the store's copy of this order. Correct it there too."
+
+
+class ShippingForm(ParcelForm):
+    name = forms.CharField(label="Recipient name", required=False, max_length=200)
+    line1 = forms.CharField(label="Address line 1", required=False, max_length=200)
+    line2 = forms.CharField(label="Address line 2", required=False, max_length=200)
+    city = forms.CharField(label="City", required=False, max_length=100)
+    state = forms.CharField(label="State or county", required=False, max_length=100)
+    postal_code = forms.CharField(label="Postal code", required=False, max_length=20)
+    country = forms.RegexField(
+        r"^[A-Za-z]{2}\Z",
+        label="Country",
+        required=False,
+        strip=True,
+        help_text="A two-letter code, such as US or GB.",
+        error_messages={"invalid": "Enter a two-letter country code, such as US or GB."},
+    )
+    phone = forms.CharField(label="Phone", required=False, max_length=40)
+    version = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        for name in PARCEL_FIELDS:
+            self.ask_only_if(name, is_asked=self.step.row.status == Order.Status.SHIPPED)
+
+    def clean_country(self) -> str:
+        return str(self.cleaned_data["country"]).upper()
+
+    def clean(self) -> dict[str, Any]:
+        """An address can be added or changed, but not removed."""
+        values = super().clean()
+        if self.step.row.shipping_address or any(values.get(name) for name in ADDRESS_FIELDS):
+            for name in ("line1", "country"):
+                if values.get(name) == "":
+                    self.add_error(name, "This field is required.")
+        return values
+
+
+class EditShipping(OrderStep):
+    verb, route, permission = "shipping", "update_shipping", "orders.ship_order"
+    title, button_words = "Edit shipping", "Save"
+    form_class = ShippingForm
+
+    def obstacles(self) -> list[str]:
+        return shipping_obstacles(self.row)
+
+    def initial(self) -> dict[str, Any]:
+        order = self.row
+        parcel = {name: getattr(order, name) for name in PARCEL_FIELDS}
+        return {**(order.shipping_address or {}), **parcel, "version": shipping_version(order)}
+
+    def facts(self) -> list[tuple[str, Any]]:
+        return [*self.identity(), *self.shipping_facts()]
+
+    def notice(self) -> str:
+        """A store's copy is written once, with the address of that moment."""
+        return UPDATE_THE_STORE if StoreOrder.objects.filter(order=self.row).exists() else ""
+
+    def sentences(self) -> list[str]:
+        if self.row.status == Order.Status.SHIPPED:
+            return ["This corrects the order's record. It does not redirect the parcel."]
+        return ["The total, tax and shipping cost stay the same."]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        changes = {name: form_data[name] for name in PARCEL_FIELDS}
+        address = {name: form_data[name] for name in ADDRESS_FIELDS if form_data[name]}
+        # The form trims its fields, which is no change to the address.
+        stored = (self.row.shipping_address or {}).items()
+        if address != {name: value.strip() for name, value in stored if value.strip()}:
+            changes["shipping_address"] = address
+        return update_shipping(
+            claim=claim, changes=changes, expected_version=form_data["version"], now=timezone.now()
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"Shipping details saved. {self.notice()}".strip()

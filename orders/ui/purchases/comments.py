@@ -1,0 +1,157 @@
+"""Comments on a purchase: a part of its page, and a page of their own."""
+
+from __future__ import annotations
+
+import secrets
+from datetime import datetime, time
+from typing import Any
+
+from django import forms
+from django.core.exceptions import PermissionDenied, ValidationError
+from django.core.validators import RegexValidator
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.utils import timezone
+from django.views.decorators.http import require_http_methods, require_POST
+
+from orders.base.actor_names import PEOPLE
+from orders.errors import NotFound
+from orders.models import CheckoutSession
+from orders.purchases.comment import comment, follow_up
+from orders.purchases.comments import comments_on
+from orders.ui.viewer import Viewer
+
+COMMENT = "orders.add_comment"
+IS_COMMENT_ID = RegexValidator(
+    r"\Acom_[0-9a-f]{32}\Z", "This form is invalid. Reload the page and try again."
+)
+
+
+class CommentForm(forms.Form):
+    """A comment, and the day on which somebody is to look again."""
+
+    comment_id = forms.CharField(widget=forms.HiddenInput, validators=[IS_COMMENT_ID])
+    text = forms.CharField(
+        label="Comment", max_length=2000, widget=forms.Textarea(attrs={"rows": 3})
+    )
+    follow_up = forms.DateField(
+        label="Follow up on",
+        required=False,
+        widget=forms.DateInput(attrs={"type": "date"}),
+        help_text="Optional. The date on which to review this again.",
+    )
+
+    def __init__(self, *args: Any, viewer: Viewer, **named: Any) -> None:
+        super().__init__(*args, **named)
+        self._zone = viewer.clock.zone
+
+    def clean_follow_up(self) -> datetime | None:
+        """Return when the day begins where the person is."""
+        day = self.cleaned_data["follow_up"]
+        if day is None:
+            return None
+        if day < timezone.localdate(timezone=self._zone):
+            raise ValidationError("Choose today or a later date.")
+        return datetime.combine(day, time(), tzinfo=self._zone)
+
+
+def comments_context(
+    viewer: Viewer, checkout: CheckoutSession, *, form: CommentForm | None = None
+) -> dict[str, Any]:
+    """Return what `people/comments.html` shows, for a page that includes it."""
+    if form is None and viewer.may(COMMENT):
+        initial = {"comment_id": f"com_{secrets.token_hex(16)}"}
+        form = CommentForm(viewer=viewer, initial=initial)
+    zone = viewer.clock.zone
+    return {
+        "comment_form": form,
+        "comments_address": viewer.address("comments", checkout_id=checkout.id),
+        "comments": [
+            {
+                "text": one.text,
+                "author": person_of(one.author),
+                "at": viewer.clock.brief(one.created_at),
+                "follow_up_on": one.follow_up_at and one.follow_up_at.astimezone(zone).date(),
+                "followed_up_by": person_of(one.followed_up_by),
+                "done_address": viewer.address(
+                    "follow-up", checkout_id=checkout.id, comment_id=one.id
+                )
+                if one.is_to_follow_up and viewer.may(COMMENT)
+                else "",
+            }
+            for one in comments_on(checkout.id, is_by_staff=viewer.is_staff)
+        ],
+    }
+
+
+def person_of(actor: str) -> str:
+    """Return the name by which people know somebody: `merchant:anna@pages` is anna."""
+    return actor.partition(":")[2].removesuffix(PEOPLE)
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+def comments(request: HttpRequest, viewer: Viewer, checkout_id: str) -> HttpResponse:
+    """Show a purchase's comments; POST adds one."""
+    checkout = _checkout(viewer, checkout_id)
+    if request.method != "POST":
+        return _page(request, viewer, checkout)
+    _refuse_viewers(viewer)
+    form = CommentForm(request.POST, viewer=viewer)
+    if not form.is_valid():
+        return _page(request, viewer, checkout, form=form)
+    comment(
+        comment_id=form.cleaned_data["comment_id"],
+        checkout=checkout,
+        text=form.cleaned_data["text"],
+        follow_up_at=form.cleaned_data["follow_up"],
+        is_by_staff=viewer.is_staff,
+        actor=viewer.actor,
+        now=timezone.now(),
+    )
+    return redirect(f"{viewer.address('purchase', purchase_id=checkout.id)}#comments")
+
+
+@require_POST
+def followed_up(
+    request: HttpRequest, viewer: Viewer, checkout_id: str, comment_id: str
+) -> HttpResponse:
+    """Say that a comment was followed up."""
+    checkout = _checkout(viewer, checkout_id)
+    _refuse_viewers(viewer)
+    follow_up(
+        comment_id=comment_id,
+        checkout=checkout,
+        is_by_staff=viewer.is_staff,
+        actor=viewer.actor,
+        now=timezone.now(),
+    )
+    return redirect(f"{viewer.address('purchase', purchase_id=checkout.id)}#comments")
+
+
+def _checkout(viewer: Viewer, checkout_id: str) -> CheckoutSession:
+    checkout = viewer.checkouts().filter(id=checkout_id).first()
+    if checkout is None:
+        raise NotFound("No such purchase.")
+    return checkout
+
+
+def _refuse_viewers(viewer: Viewer) -> None:
+    if not viewer.may(COMMENT):
+        raise PermissionDenied(COMMENT)
+
+
+def _page(
+    request: HttpRequest,
+    viewer: Viewer,
+    checkout: CheckoutSession,
+    *,
+    form: CommentForm | None = None,
+) -> HttpResponse:
+    context = {
+        "purchase_address": viewer.address("purchase", purchase_id=checkout.id),
+        **comments_context(viewer, checkout, form=form),
+    }
+    status = 422 if form else 200
+    return viewer.page(
+        request, "people/comments_page.html", context, section="orders", status=status
+    )

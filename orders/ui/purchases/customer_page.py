@@ -1,0 +1,108 @@
+"""All purchases of one customer at a merchant.
+
+A purchase leads here, so that no e-mail address stands in a URL.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable
+from typing import Any
+
+from django.http import HttpRequest, HttpResponse
+from django.views.decorators.http import require_safe
+
+from orders.core.money import money_position
+from orders.core.purchase_status.flags import IN_DOUBT
+from orders.core.purchase_status.labels import DECLINED
+from orders.currencies import format_amount
+from orders.purchases.purchases import Purchase, purchases_of
+from orders.search.lookups import MOST, checkouts_of_buyer
+from orders.ui.purchases.purchase_named import purchase_named
+from orders.ui.viewer import Viewer
+
+SUMS = {
+    "Authorised": "authorised",
+    "Captured": "captured",
+    "Refunded": "refunded",
+    "Refund pending": "held_by_open_refunds",
+    "Refund delayed": "unfunded",
+    "Refund being checked": "held_by_unknown_refunds",
+    "Disputed": "disputed",
+}
+
+
+@require_safe
+def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResponse:
+    """Show what the buyer of a purchase has bought, was refused and got back at its merchant."""
+    purchase = purchase_named(viewer, purchase_id)
+    purchases = [purchase, *of_customer(viewer, purchase)]
+    purchases.sort(key=lambda each: (each.checkout.created_at, each.checkout.id), reverse=True)
+    context = {
+        "title": purchase.buyer_name or "Customer",
+        "purchase": purchase,
+        "rows": rows_of(purchases, viewer),
+        "sums": _sums(purchases),
+        "is_nothing_taken": all(each.state.is_nothing_taken for each in purchases),
+        "doubts": [each.state for each in purchases if each.state.code in IN_DOUBT],
+        "refused": sum(each.state.word == DECLINED for each in purchases),
+        "purchase_address": viewer.address("purchase", purchase_id=purchase.id),
+        "are_all": len(purchases) < MOST,
+        "most": MOST,
+    }
+    return viewer.page(request, "people/customer.html", context, section="orders")
+
+
+def of_customer(
+    viewer: Viewer, purchase: Purchase, *, first: Collection[str] = (), at_most: int = MOST
+) -> list[Purchase]:
+    """Return the other purchases of a purchase's buyer at its merchant, newest first.
+
+    Those of the checkouts that are named as `first` come before them.
+    """
+    email = purchase.buyer.get("email")
+    if not email:
+        return []
+    merchants = [purchase.checkout.merchant_id]
+    others = [
+        checkout
+        for checkout in checkouts_of_buyer(str(email), merchants=merchants)
+        if checkout.id != purchase.checkout.id
+    ]
+    others.sort(key=lambda checkout: checkout.id not in first)
+    return purchases_of(others[:at_most], zone=viewer.clock.zone)
+
+
+def rows_of(purchases: Iterable[Purchase], viewer: Viewer) -> list[dict[str, Any]]:
+    """Return purchases as lines of a list."""
+    return [
+        {
+            "purchase": purchase,
+            "address": viewer.address("purchase", purchase_id=purchase.id),
+            "at": viewer.clock.brief(purchase.checkout.created_at),
+            "goods": ", ".join(str(item.get("name", "")) for item in purchase.checkout.line_items),
+            "money": format_amount(purchase.checkout.amount_total, purchase.checkout.currency),
+        }
+        for purchase in purchases
+    ]
+
+
+def _sums(purchases: Iterable[Purchase]) -> list[tuple[str, list[tuple[str, str]]]]:
+    """Return what was captured and what went back, for each currency by itself."""
+    sums: dict[str, Counter[str]] = defaultdict(Counter)
+    for purchase in purchases:
+        if purchase.order is not None:
+            money = money_position(purchase.order)
+            sums[money.currency].update({words: getattr(money, SUMS[words]) for words in SUMS})
+            sums[money.currency]["Refund pending"] -= money.unfunded
+    return [
+        (
+            currency.upper(),
+            [
+                (words, format_amount(amounts[words], currency))
+                for words in SUMS
+                if amounts[words] or words == "Captured"
+            ],
+        )
+        for currency, amounts in sorted(sums.items())
+    ]

@@ -1,0 +1,309 @@
+"""Each movement of a purchase's money, as a row of its page: payments, refunds and disputes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any, NamedTuple
+
+from django.urls import reverse
+
+from orders.core.dashboards import dashboard_name
+from orders.core.error_charges import error_charge_of
+from orders.core.operation_messages import (
+    MAY_COMPLETE_LATE,
+    RELEASED_UNCONFIRMED,
+    failure_cause,
+    is_released_unconfirmed,
+    payment_method_name,
+    pending_message,
+    private_error,
+    public_error,
+)
+from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN
+from orders.core.purchase_status.warnings import top_up
+from orders.core.refund_failures import failure_reason
+from orders.core.wording import provider_name
+from orders.currencies import format_amount
+from orders.handlers.base import AMOUNT_MISMATCH, INSUFFICIENT_FUNDS, NOT_SETTLED
+from orders.handlers.registry import handler_for, known_handlers
+from orders.models import CheckoutSession, ExternalMovement, Merchant, Operation, OrphanCharge
+from orders.payments.outcomes.absences import NO_PROOF
+from orders.purchases.history_words import after_settlement, reason_of, why_refused
+from orders.ui.viewer import Viewer
+
+Status, Type = Operation.Status, Operation.Type
+Kind, Elsewhere = ExternalMovement.Kind, ExternalMovement.Status
+BEING_CHECKED_CHARGE = "It may have been taken. The buyer is not charged again."
+BEING_CHECKED = "The outcome is unknown. Sarvex does not send it again."
+
+
+class MovementState(NamedTuple):
+    """A word, and the tone and mark that say the same to the eye."""
+
+    word: str
+    tone: str  # good, warn, bad, busy or idle
+    mark: str  # check, half, ring, cross, back or dot
+
+
+DONE = {
+    Type.CHARGE: MovementState("Paid", "good", "check"),
+    Type.CAPTURE: MovementState("Captured", "good", "check"),
+    Type.REFUND: MovementState("Refunded", "idle", "back"),
+    Type.VOID: MovementState("Voided", "idle", "cross"),
+}
+NOT_DONE = {
+    Status.ACCEPTED: MovementState("Not sent yet", "busy", "ring"),
+    Status.SUBMITTING: MovementState("In progress", "busy", "half"),
+    Status.INDETERMINATE: MovementState("Being checked", "warn", "dot"),
+    Status.CANCELLED: MovementState("Cancelled", "idle", "cross"),
+    Status.FAILED: MovementState("Declined", "bad", "cross"),
+}
+NOT_SENT = MovementState("Not sent", "idle", "cross")
+AUTHORISED = MovementState("Authorised", "warn", "ring")
+RELEASED = MovementState("Released", "idle", "cross")
+MOVED_AFTER_ALL = MovementState("Completed late", "bad", "dot")
+WITHOUT_ORDER = MovementState("Paid, no order", "bad", "dot")
+ON_ITS_WAY = MovementState("Pending", "warn", "back")
+DELAYED = MovementState("Delayed", "bad", "back")
+WAITING = MovementState("Waiting", "busy", "half")
+FAILED = MovementState("Failed", "bad", "cross")
+UNCONFIRMED = MovementState("Unconfirmed", "warn", "dot")
+PARTLY_CAPTURED = MovementState("Partially captured", "good", "half")
+CAPTURE_FAILED = MovementState("Capture failed", "bad", "cross")
+EXPIRED = MovementState("Expired", "idle", "cross")
+UNDER_REVIEW = MovementState("Under review", "warn", "dot")
+REFUND_FAILED = MovementState("Refund failed", "bad", "back")
+DETAILS = {
+    UNCONFIRMED: RELEASED_UNCONFIRMED,
+    EXPIRED: "The authorisation expired before it was captured.",
+}
+ELSEWHERE = {
+    (Kind.REFUND, Elsewhere.PENDING): ON_ITS_WAY,
+    (Kind.REFUND, Elsewhere.SUCCEEDED): DONE[Type.REFUND],
+    (Kind.REFUND, Elsewhere.FAILED): REFUND_FAILED,
+    (Kind.DISPUTE, Elsewhere.INQUIRY): MovementState("Inquiry", "warn", "dot"),
+    (Kind.DISPUTE, Elsewhere.OPEN): MovementState("Disputed", "bad", "dot"),
+    (Kind.DISPUTE, Elsewhere.WON): MovementState("Won", "good", "check"),
+    (Kind.DISPUTE, Elsewhere.LOST): MovementState("Lost", "bad", "cross"),
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Movement:
+    """Money that moved, was to move, or is disputed.
+
+    `card` is what it was paid with, `reference` the provider's id of it, and `trace_reference` by
+    what the buyer's bank finds a refund. `payment` is the provider's id of the payment that it
+    belongs to. `id` is the operation's, where it was made here.
+    """
+
+    at: datetime
+    noun: str
+    money: str
+    state: MovementState
+    detail: str
+    reference: str
+    trace_reference: str
+    handler: str
+    payment: str
+    card: str = ""
+    id: str = ""
+    answer_due_at: datetime | None = None
+
+
+def movements_of(checkout: CheckoutSession) -> list[Movement]:
+    """Return all movements of a purchase's money, the newest first."""
+    operations = checkout.operations.select_related("order").order_by("id")
+    elsewhere = ExternalMovement.objects.filter(order__checkout=checkout).select_related("order")
+    lost = OrphanCharge.without_order().filter(
+        merchant=checkout.merchant_id, checkout_session_id=checkout.id
+    )
+    rows = [
+        *(_of_operation(operation) for operation in operations),
+        *(_second_payment(operation) for operation in operations if _was_paid_twice(operation)),
+        *(_made_elsewhere(movement) for movement in elsewhere if movement.operation_id is None),
+        *(lost_payment(charge) for charge in lost),
+    ]
+    return sorted(rows, key=lambda row: row.at, reverse=True)
+
+
+def movement_rows(
+    movements: Iterable[Movement], viewer: Viewer, merchant: Merchant
+) -> list[dict[str, Any]]:
+    """Return movements as the page shows them, each with its page at the provider."""
+    movements = list(movements)
+    used = {movement.handler for movement in movements}.intersection(known_handlers())
+    handlers = {name: handler_for(name, merchant) for name in used}
+    return [
+        {
+            "movement": movement,
+            "at": viewer.clock.brief(movement.at),
+            "url": handlers[movement.handler].provider_url(movement.payment)
+            if movement.payment and movement.handler in handlers
+            else "",
+            "provider": provider_name(movement.handler),
+            "dashboard": dashboard_name(movement.handler),
+            "answer_due": movement.answer_due_at and viewer.clock.brief(movement.answer_due_at),
+            # Where staff look it up, or settle it by hand.
+            "operation_address": reverse("admin:orders_operation_change", args=[movement.id])
+            if viewer.is_staff and movement.id
+            else "",
+        }
+        for movement in movements
+    ]
+
+
+def _of_operation(operation: Operation) -> Movement:
+    state, order = _state_of(operation), operation.order
+    in_error = operation.status != Status.SUCCEEDED and error_charge_of(operation)
+    return Movement(
+        at=operation.submitted_at or operation.created_at,
+        noun="Payment" if operation.type == Type.CHARGE else operation.type.capitalize(),
+        money=in_error.money if in_error else format_amount(operation.amount, operation.currency),
+        state=state,
+        detail=f"{in_error.summary}." if in_error else _detail_of(operation, state),
+        reference=operation.reference
+        if _was_paid_twice(operation)
+        else operation.contradicted_by or operation.reference,
+        trace_reference=operation.trace_reference,
+        handler=operation.handler,
+        payment=order.payment_reference if order else operation.reference,
+        card=card_of(operation.payment_method),
+        id=operation.id,
+    )
+
+
+def _was_paid_twice(operation: Operation) -> bool:
+    is_paid = operation.type == Type.CHARGE and operation.status == Status.SUCCEEDED
+    return is_paid and bool(operation.contradicted_by)
+
+
+def _second_payment(charge: Operation) -> Movement:
+    return replace(
+        _of_operation(charge),
+        state=DONE[Type.REFUND] if charge.contradiction_ended_at else WITHOUT_ORDER,
+        detail=f"{provider_name(charge.handler)} made a second payment for the same request.",
+        reference=charge.contradicted_by,
+        payment=charge.contradicted_by,
+        card="",
+    )
+
+
+def _state_of(operation: Operation) -> MovementState:
+    if operation.status != Status.SUCCEEDED:
+        return unsuccessful_state(operation)
+    if operation.reversed_at is not None:
+        return REFUND_FAILED
+    if operation.type == Type.CHARGE and operation.released_at is not None:
+        return EXPIRED if operation.reversal_reason == Operation.EXPIRED else RELEASED
+    order = operation.order
+    if operation.type in (Type.CHARGE, Type.CAPTURE) and order and order.capture_failed:
+        return CAPTURE_FAILED
+    if operation.type == Type.CHARGE and order and order.payment_status == order.Payment.AUTHORIZED:
+        return AUTHORISED
+    if operation.type == Type.CHARGE and order and 0 < order.amount_captured < operation.amount:
+        return PARTLY_CAPTURED
+    return DONE[Type(operation.type)]
+
+
+def unsuccessful_state(operation: Operation) -> MovementState:
+    """Return the state of an operation that has not succeeded."""
+    if charge := error_charge_of(operation):
+        return MovementState(charge.label, "idle" if charge.is_returned else "bad", "back")
+    if operation.contradicted_by:
+        return MOVED_AFTER_ALL
+    if operation.is_waiting and operation.type == Type.REFUND:
+        return DELAYED if operation.pending_reason == INSUFFICIENT_FUNDS else ON_ITS_WAY
+    if operation.is_waiting:
+        return WAITING
+    if is_released_unconfirmed(operation):
+        return UNCONFIRMED
+    if operation.status == Status.FAILED and failure_cause(operation):
+        return FAILED
+    if operation.type == Type.REFUND and operation.decline_code:
+        return REFUND_FAILED
+    return NOT_SENT if operation.error_code == "not_sent" else NOT_DONE[operation.status]
+
+
+def _detail_of(operation: Operation, state: MovementState) -> str:
+    is_charge = operation.type == Type.CHARGE
+    if operation.status == Status.INDETERMINATE and operation.error_code == NO_PROOF:
+        return (
+            f"{provider_name(operation.handler)} shows no record of it, which proves nothing there."
+            " Sarvex staff must check it at the provider. It is not sent again."
+        )
+    if state in (ON_ITS_WAY, DELAYED):
+        return " ".join(filter(None, [_refund_timing(operation), reason_of(operation)]))
+    if state is WAITING:
+        return f"{pending_message(operation.waiting_for).capitalize()}."
+    if state in DETAILS:
+        return DETAILS[state]
+    if state is MOVED_AFTER_ALL:
+        return f"{provider_name(operation.handler)} completed it after Sarvex had closed it."
+    if state is NOT_SENT and operation.pending_reason == NOT_SETTLED:
+        return after_settlement(operation.handler)
+    if state is REFUND_FAILED:
+        return failure_reason(operation)
+    if state == NOT_DONE[Status.INDETERMINATE] and operation.error_code != AMOUNT_MISMATCH:
+        detail = BEING_CHECKED_CHARGE if is_charge else BEING_CHECKED
+        return f"{MAY_COMPLETE_LATE} {detail}" if operation.may_complete_late else detail
+    if operation.status == Status.FAILED and is_charge:
+        code = f"Decline code: {operation.decline_code}." if operation.decline_code else ""
+        reason = why_refused(public_error(operation))
+        return f"{reason} {NO_MONEY_TAKEN} {private_error(operation) or code}".strip()
+    return operation.error_message or reason_of(operation)
+
+
+def _refund_timing(refund: Operation | ExternalMovement) -> str:
+    if refund.pending_reason != INSUFFICIENT_FUNDS:
+        return BANKS_TAKE
+    return top_up(provider_name(refund.handler), format_amount(refund.amount, refund.currency))
+
+
+def _made_elsewhere(movement: ExternalMovement) -> Movement:
+    state = ELSEWHERE[Kind(movement.kind), Elsewhere(movement.status)]
+    reason = movement.reason.replace("_", " ")
+    if movement.kind == Kind.REFUND:
+        detail = f"Made in the {dashboard_name(movement.handler)}."
+        if state is REFUND_FAILED:
+            detail = f"{detail} {failure_reason(movement)}"
+        if state is ON_ITS_WAY:
+            detail = f"{detail} {_refund_timing(movement)}"
+            state = DELAYED if movement.pending_reason == INSUFFICIENT_FUNDS else state
+    else:
+        detail = f"Reason: {reason}." if reason else ""
+        state = UNDER_REVIEW if movement.is_undecided and movement.is_under_review else state
+    return Movement(
+        at=movement.created_at,
+        noun=movement.kind.capitalize(),
+        money=format_amount(movement.amount, movement.currency),
+        state=state,
+        detail=detail,
+        reference=movement.reference,
+        trace_reference=movement.trace_reference,
+        handler=movement.handler,
+        payment=movement.order.payment_reference,
+        answer_due_at=movement.response_due_at,
+    )
+
+
+def lost_payment(charge: OrphanCharge) -> Movement:
+    """Return a payment that the provider has, and of which the database has lost the records."""
+    return Movement(
+        at=charge.made_at,
+        noun="Payment",
+        money=format_amount(charge.amount, charge.currency),
+        state=RELEASED if charge.released_at else WITHOUT_ORDER,
+        detail=f"{provider_name(charge.handler)} has this payment, but Sarvex has no record of it.",
+        reference=charge.reference,
+        trace_reference="",
+        handler=charge.handler,
+        payment=charge.reference,
+    )
+
+
+def card_of(payment_method: dict[str, Any]) -> str:
+    """Return what was paid with, as it stands on the buyer's card: "Visa •••• 4242, Apple Pay"."""
+    return payment_method_name(payment_method)

@@ -1,0 +1,88 @@
+"""The list of purchases as a CSV file."""
+
+from __future__ import annotations
+
+import heapq
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import chain, islice
+from typing import Any
+
+from django.core.exceptions import PermissionDenied
+from django.db.models import Q, QuerySet
+from django.http import HttpRequest, HttpResponseBase, HttpResponseNotAllowed
+from django.utils import timezone
+
+from orders.base.inline import planned_for_a_page
+from orders.models import Order
+from orders.purchases.purchase_lists import listed_purchase, orders_that_meet, purchase_queries
+from orders.reports.csv_columns import ORDER_COLUMNS, SHORT_ORDER_COLUMNS
+from orders.reports.exports import AT_ONCE, Spelling, portions, purchase_cells
+from orders.search.order_lists import NEWEST_FIRST, shown_with_payment, shown_with_status
+from orders.search.unindexed import is_index_behind
+from orders.ui.exports import INCOMPLETE_SEARCH, send_file
+from orders.ui.purchases.purchase_filters import PurchaseFilterForm
+from orders.ui.viewer import Viewer
+
+FIRST_RELEASE_FILTERS = {"q", "status", "payment", "since", "until", "least", "most"}
+
+
+def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
+    """Stream the purchases that the list shows for the same query string, newest first.
+
+    On merchants' pages, GET sends the shorter file of version 0.1.0. With no filter newer than
+    that version, it has only orders, as it had then.
+    """
+    methods = ["POST"] if viewer.is_staff else ["GET", "HEAD", "POST"]
+    if request.method not in methods:
+        return HttpResponseNotAllowed(methods)
+    if not viewer.may("orders.export_lists"):
+        raise PermissionDenied("orders.export_lists")
+    form = PurchaseFilterForm(request.GET, viewer=viewer)
+    if not form.is_valid():
+        context = {"form": form}
+        return viewer.page(request, "people/purchases.html", context, section="orders", status=400)
+    filters, is_short = form.purchase_filters(), request.method != "POST"
+    if is_short:
+        filters = replace(filters, orders=_stored_statuses(form) & form.status_condition())
+    has_only_orders = is_short and form.given.keys() <= FIRST_RELEASE_FILTERS
+    # Asked first: the indexer may catch up while the rows are read.
+    is_incomplete = bool(filters.text) and is_index_behind(filters.merchants)
+    with planned_for_a_page():
+        queries = [orders_that_meet(filters)] if has_only_orders else purchase_queries(filters)
+    merchant_id = form.shop.id if form.shop else ""
+    spelling = Spelling(zone=form.time_zone)
+    today = timezone.now().astimezone(spelling.zone)
+    lines = _lines(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, spelling)
+    if is_incomplete and not is_short:  # programs read the short file, and expect only orders
+        lines = chain(lines, [[INCOMPLETE_SEARCH]])
+    return send_file(
+        request,
+        lines,
+        actor=viewer.actor,
+        name="orders",
+        label="-".join(filter(None, ["orders", merchant_id, f"{today:%Y-%m-%d}"])),
+        merchant_id=merchant_id,
+        filters=form.given,
+        spelling=spelling,
+        is_search_incomplete=is_incomplete,
+    )
+
+
+def _lines(
+    queries: list[QuerySet[Any]], columns: dict[str, str], spelling: Spelling
+) -> Iterator[list[str]]:
+    yield list(columns)
+    streams = [chain.from_iterable(portions(rows, NEWEST_FIRST)) for rows in queries]
+    rows = heapq.merge(*streams, key=lambda row: (row.created_at, row.id), reverse=True)
+    while batch := [listed_purchase(row) for row in islice(rows, AT_ONCE)]:
+        yield from purchase_cells(batch, columns=columns, spelling=spelling)
+
+
+def _stored_statuses(form: PurchaseFilterForm) -> Q:
+    """Match `status` and `payment` against the file's columns. The list omits disputed orders."""
+    status, payment = form.cleaned_data["status"], form.cleaned_data["payment"]
+    by_status = Q(status=status) if status in Order.Status.values else shown_with_status(status)
+    if payment in Order.Payment.values:
+        return by_status & Q(payment_status=payment)
+    return by_status & shown_with_payment(payment)

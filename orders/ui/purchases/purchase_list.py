@@ -1,0 +1,90 @@
+"""The list of purchases: work queues as tabs, filters in the address, fifty a page."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.core.exceptions import BadRequest
+from django.http import HttpRequest, HttpResponse
+from django.views.decorators.http import require_safe
+
+from orders.base.inline import planned_for_a_page
+from orders.core.paging import decoded, encoded, own_cursors_only
+from orders.errors import Invalid
+from orders.models import SavedView
+from orders.purchases.purchase_lists import (
+    OLDEST_FIRST,
+    ListedPurchase,
+    PurchaseFilters,
+    purchases_page,
+)
+from orders.search.order_lists import NEWEST_FIRST, Count
+from orders.search.unindexed import is_index_behind
+from orders.ui.purchases.purchase_filters import PurchaseFilterForm
+from orders.ui.purchases.purchase_rows import purchase_rows
+from orders.ui.purchases.purchase_tabs import tabs_of
+from orders.ui.viewer import Viewer
+
+AT_ONCE = 50
+
+
+@require_safe
+def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    """Show one page of the purchases that meet the filters."""
+    form = PurchaseFilterForm(request.GET, viewer=viewer)
+    context: dict[str, Any] = {
+        "form": form,
+        "views": SavedView.objects.filter(owner=viewer.actor).order_by("name"),
+        "may_ship": viewer.may("orders.ship_order"),
+        "may_export": viewer.may("orders.export_lists"),
+    }
+    if not form.is_valid():
+        return viewer.page(request, "people/purchases.html", context, section="orders")
+    filters = form.purchase_filters()
+    context["is_index_behind"] = bool(filters.text) and is_index_behind(filters.merchants)
+    with planned_for_a_page():
+        shown, links, count = _page_beside(filters, request)
+        rows = purchase_rows(shown, viewer)
+        tabs = tabs_of(filters, merchant=form.given.get("merchant", ""))
+    context |= {
+        "tabs": tabs,
+        "count": count,
+        "rows": rows,
+        "can_tick": context["may_ship"] and any(row.order_id for row in rows),
+        "links": {name: form.query_with(**{name: cursor}) for name, cursor in links.items()},
+        "is_first": not (request.GET.get("after") or request.GET.get("before")),
+        "queue": filters.queue,
+        "chips": form.chips,
+    }
+    return viewer.page(request, "people/purchases.html", context, section="orders")
+
+
+def _page_beside(
+    filters: PurchaseFilters, request: HttpRequest
+) -> tuple[list[ListedPurchase], dict[str, str], Count]:
+    """Return the requested page, the cursors of the pages beside it, and the list's count.
+
+    Raises:
+        BadRequest: the cursor is not one of ours.
+    """
+    after, before = request.GET.get("after", ""), request.GET.get("before", "")
+    # What waits is worked through from its oldest on.
+    order, reverse = NEWEST_FIRST, OLDEST_FIRST
+    if filters.queue:
+        order, reverse = reverse, order
+    try:
+        with own_cursors_only():
+            cursor = before or after
+            place = decoded(cursor).decode().split(" ") if cursor else []
+        page = purchases_page(
+            filters, order=reverse if before else order, size=AT_ONCE, after=place
+        )
+    except Invalid as error:
+        raise BadRequest("not a cursor of this list") from error
+    places = {"before": page.begin, "after": page.end}
+    if before:
+        places = {"before": page.end, "after": page.begin}
+    if not cursor:
+        places["before"] = []
+    links = {name: encoded(" ".join(place).encode()) for name, place in places.items() if place}
+    return page.purchases[::-1] if before else page.purchases, links, page.count

@@ -1,0 +1,254 @@
+"""One purchase, one page: its state, its money, its buyer and all that happened, on both faces."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from django.http import HttpRequest, HttpResponse
+from django.urls import reverse
+from django.views.decorators.http import require_safe
+
+from orders.anomalies.likely_duplicates import intended_repeats_of
+from orders.core.line_items import line_subtotal
+from orders.core.money import MoneyPosition, money_position
+from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.states import PurchaseState
+from orders.core.wording import address_lines
+from orders.currencies import format_amount
+from orders.errors import NotFound
+from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundRequest
+from orders.purchases.charged_twice import Answer, was_charged_twice
+from orders.purchases.purchase_facts import full_state_of
+from orders.purchases.purchases import Purchase, purchases_of
+from orders.stores.quotes import Quote
+from orders.ui.forms.offline_refund_step import PaidAnotherWay
+from orders.ui.forms.order_offers import Offer, steps_for
+from orders.ui.purchases.comments import comments_context
+from orders.ui.purchases.customer_page import of_customer, rows_of
+from orders.ui.purchases.lost_purchase import lost_payments, lost_purchase
+from orders.ui.purchases.movements import movement_rows, movements_of
+from orders.ui.purchases.purchase_history import Entry, history_of
+from orders.ui.purchases.purchase_named import purchase_named, title_of
+from orders.ui.purchases.repeats import repeat_of
+from orders.ui.stores.sync_card import sync_context
+from orders.ui.viewer import Viewer
+
+# The states in which the next step brings the order to its buyer.
+LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.INQUIRY}
+MAX_ALIKE = 10
+MOST_OTHERS = 4  # purchases of the same buyer; the customer's page has them all
+
+
+@require_safe
+def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResponse:
+    """Show a purchase, by the id of its checkout or of its order."""
+    try:
+        found = purchase_named(viewer, purchase_id)
+    except NotFound:
+        if payments := lost_payments(viewer, purchase_id):
+            return lost_purchase(request, viewer, payments)
+        raise
+    if found.order is not None:
+        found = replace(found, state=full_state_of(found.order, zone=viewer.clock.zone))
+    answer = was_charged_twice(found)
+    history = history_of(found.checkout, viewer)
+    request_entry = _platform_request(found, history["messages_between"])
+    context = {
+        "purchase": found,
+        "title": title_of(found),
+        "total": format_amount(found.checkout.amount_total, found.checkout.currency),
+        "created": viewer.clock.exact((found.order or found.checkout).created_at),
+        "offers": _offers(viewer, found.order, found.state)
+        if found.order
+        else _settling(viewer, found.checkout),
+        "is_nothing_taken": found.state.is_nothing_taken or not found.checkout.amount_total,
+        "money": _money(money_position(found.order), found.order.amount_refunded_offline)
+        if found.order and not found.order.is_free
+        else [],
+        "movements": movement_rows(movements_of(found.checkout), viewer, found.checkout.merchant),
+        "answer": answer,
+        "others": _others(found, answer, viewer),
+        "goods": _goods(found.checkout),
+        "sums": _sums(found.checkout),
+        "address": address_lines((found.order or found.checkout).shipping_address),
+        "metadata": _metadata(found.order or found.checkout),
+        "names": _names(found, request_entry),
+        "platform": request_entry.platform if request_entry else "",
+        "mandates": _mandates(found.checkout),
+        "awaits_stock": _awaits_catalogue_stock(found),
+        **sync_context(viewer, found.order),
+        "list_address": viewer.address("purchases"),
+        "customer_address": viewer.address("customer", purchase_id=found.id),
+        **_evidence(found, viewer),
+        **comments_context(viewer, found.checkout),
+        **history,
+    }
+    return viewer.page(request, "people/purchase.html", context, section="orders")
+
+
+def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
+    """Return what can be done now; staff first decide a refund that waits for a second person.
+
+    None of it stands out where the order's state asks for something else first.
+    """
+    offers = steps_for(viewer, order)
+    if state.code not in LEADS_ON or state.is_likely_duplicate:
+        offers = [replace(offer, is_main=False) for offer in offers]
+    if state.code == Sign.REFUND_FAILED and (closing := PaidAnotherWay(viewer, order)).is_offered():
+        address = viewer.address(closing.verb, order_id=order.id)
+        offers.insert(0, Offer(words=closing.title, address=address))
+    waiting = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
+    if waiting is None or not viewer.is_staff:
+        return offers
+    may_approve = viewer.may("orders.decide_refundrequest") and waiting.asked_by != viewer.actor
+    words, step = (
+        ("Approve refund", "approve") if may_approve else ("View refund request", "change")
+    )
+    address = reverse(f"admin:orders_refundrequest_{step}", args=[waiting.id])
+    decide = Offer(words=words, address=address, is_main=True)
+    return [decide, *(replace(offer, is_main=False) for offer in offers)]
+
+
+def _settling(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
+    """Return where staff settle a payment whose records here were lost."""
+    if not viewer.is_staff:
+        return []
+    return [
+        Offer(
+            words="Create order or release payment",
+            address=reverse("admin:orders_orphancharge_change", args=[charge.id]),
+            is_main=True,
+        )
+        for charge in OrphanCharge.held().filter(checkout_session_id=checkout.id)[:1]
+    ]
+
+
+def _money(at: MoneyPosition, offline: int) -> list[tuple[str, str, str]]:
+    """Return where the money is, as (words, amount, what to know of it)."""
+    settling = "Sarvex is checking whether it was captured or voided."
+    elsewhere = at.refunded_externally and format_amount(at.refunded_externally, at.currency)
+    lines = [
+        ("Authorised", at.authorised, settling if at.is_settling else "Not captured yet"),
+        ("Captured", at.captured, ""),
+        ("Released", at.released, "Authorised, not captured"),
+        (
+            "Refunded",
+            at.refunded,
+            f"{elsewhere} of it at the payment provider" if elsewhere else "",
+        ),
+        ("Paid another way", offline, "Outside Sarvex, for a failed refund"),
+        ("Refund pending", at.held_by_open_refunds - at.unfunded, "Usually 5 to 10 days"),
+        ("Refund delayed", at.unfunded, "Until your balance covers it"),
+        ("Refund being checked", at.held_by_unknown_refunds, ""),
+        ("Disputed", at.disputed, "Withdrawn by the buyer's bank"),
+    ]
+    shown = [
+        (words, format_amount(amount, at.currency), note)
+        for words, amount, note in lines
+        if amount or (words == "Captured" and not at.authorised)
+    ]
+    return [*shown, ("Refundable", format_amount(at.refundable, at.currency), "")]
+
+
+def _goods(checkout: CheckoutSession) -> list[dict[str, Any]]:
+    currency = checkout.currency
+    return [
+        {
+            "name": item.get("name", ""),
+            "sku": item.get("sku", ""),
+            "quantity": item["quantity"],
+            "each": format_amount(item["unit_amount"], currency),
+            "sum": format_amount(line_subtotal(item), currency),
+        }
+        for item in checkout.line_items
+    ]
+
+
+def _sums(checkout: CheckoutSession) -> list[tuple[str, str, str]]:
+    """Return what was added to the goods' prices, as (label, amount, the buyer's choice)."""
+    option = codes = ""
+    if checkout.pricing:
+        quote = Quote.load(checkout.pricing["quote"])
+        names = {rate.id: rate.name for rate in quote.shipping_options}
+        option = names.get(quote.shipping_option, quote.shipping_option)
+        codes = ", ".join(discount.code for discount in quote.discounts)
+    extras = [
+        ("Shipping", checkout.shipping_amount, option),
+        ("Tax", checkout.tax_amount, ""),
+        ("Discount", -checkout.discount_amount, codes),
+    ]
+    return [
+        (label, format_amount(amount, checkout.currency), choice)
+        for label, amount, choice in extras
+        if amount or choice
+    ]
+
+
+def _awaits_catalogue_stock(purchase: Purchase) -> bool:
+    checkout, order = purchase.checkout, purchase.order
+    if order is None or checkout.pricing is None or checkout.pricing_store_id is not None:
+        return False
+    return order.status == Order.Status.CREATED and not order.stock_available
+
+
+def _metadata(bought: Order | CheckoutSession) -> list[tuple[str, Any]]:
+    """Return what the merchant's shop has added, without what the title says."""
+    return [(name, value) for name, value in bought.metadata.items() if name != "merchant_order_id"]
+
+
+def _platform_request(purchase: Purchase, newest_first: list[Entry]) -> Entry | None:
+    """Return the request that placed the order or, without one, the latest from a platform."""
+    if purchase.order is None:
+        return next((entry for entry in newest_first if entry.platform), None)
+    key = purchase.order.idempotency_key
+    return next((entry for entry in reversed(newest_first) if entry.reference == key), None)
+
+
+def _names(purchase: Purchase, request: Entry | None) -> list[tuple[str, str]]:
+    """Return the ids by which programs know a purchase."""
+    checkout, order = purchase.checkout, purchase.order
+    earlier = checkout.orders.exclude(id=order.id).order_by("created_at") if order else []
+    sent_key = request.sent_key if request else ""
+    names = [
+        ("Order number", purchase.number),
+        ("Order", order.id if order else ""),
+        *(("Earlier order", other.id) for other in earlier),
+        ("Checkout", checkout.id),
+        ("Idempotency key", (sent_key or order.idempotency_key) if order else ""),
+    ]
+    return [(name, text) for name, text in names if text]
+
+
+def _mandates(checkout: CheckoutSession) -> list[Mandate]:
+    """Return the mandates of the purchase's payment attempts."""
+    attempts = checkout.operations.filter(mandate__isnull=False)
+    return list(Mandate.objects.filter(id__in=attempts.values("mandate")).order_by("id"))
+
+
+def _others(purchase: Purchase, answer: Answer, viewer: Viewer) -> list[dict[str, Any]]:
+    """Return the customer's other purchases, those that look like this one first."""
+    alike = {order.checkout_id for order in answer.similar}
+    nearest = [order.checkout for order in answer.similar[:MAX_ALIKE]]
+    others = purchases_of(nearest, zone=viewer.clock.zone) if nearest else []
+    if len(others) < MOST_OTHERS:
+        of_email = of_customer(viewer, purchase, first=alike, at_most=MOST_OTHERS)
+        others += [other for other in of_email if other.checkout.id not in alike]
+    rows = rows_of(others[: max(MOST_OTHERS, len(nearest))], viewer)
+    intended = intended_repeats_of(purchase.checkout.id) if alike else {}
+    for row in rows:
+        other_id = row["purchase"].checkout.id
+        if other_id in alike:
+            row["repeat"] = repeat_of(viewer, purchase.checkout.id, other_id, intended)
+    return rows
+
+
+def _evidence(purchase: Purchase, viewer: Viewer) -> dict[str, str]:
+    """Return where the evidence for a dispute is taken away, by who may do that."""
+    if purchase.order is None or not viewer.may("orders.export_lists"):
+        return {}
+    if viewer.is_staff:
+        address = reverse("admin:orders_order_evidence", args=[purchase.order.id])
+        return {"evidence_address": address, "evidence_method": "post"}
+    address = reverse("pages:evidence", kwargs={"order_id": purchase.order.id})
+    return {"evidence_address": address, "evidence_method": "get"}

@@ -1,0 +1,127 @@
+"""A purchase as one line of a list."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from django.utils.safestring import SafeString
+
+from orders.core.purchase_status.flags import PurchaseFacts, Sign
+from orders.core.purchase_status.states import PurchaseState, state_of
+from orders.currencies import format_amount
+from orders.models import CheckoutSession, Order
+from orders.purchases.purchase_facts import facts_of_checkouts, facts_of_orders
+from orders.purchases.purchase_lists import ListedPurchase
+from orders.ui.viewer import Viewer
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PurchaseRow:
+    """What a list shows of a purchase. `order_id` is empty where there is nothing to ship."""
+
+    name: str
+    address: str
+    at: SafeString
+    merchant: str
+    buyer: str
+    goods: str
+    state: PurchaseState
+    note: str
+    money: str
+    refunded: str
+    order_id: str
+
+
+def purchase_rows(purchases: Sequence[ListedPurchase], viewer: Viewer) -> list[PurchaseRow]:
+    """Return the lines of a list, in its order."""
+    orders = [purchase.order for purchase in purchases if purchase.order]
+    facts = {
+        **facts_of_orders(orders),
+        **facts_of_checkouts(each.checkout for each in purchases if each.order is None),
+    }
+    return [
+        _row(purchase, facts[purchase.order.id if purchase.order else purchase.checkout.id], viewer)
+        for purchase in purchases
+    ]
+
+
+def name_of(order: Order | None, checkout: CheckoutSession) -> str:
+    """Return what people call a purchase: by the merchant's own number, or the end of our id."""
+    own = (order.merchant_order_id if order else None) or checkout.merchant_order_id
+    return own or f"…{(order or checkout).id[-8:]}"
+
+
+def goods_of(line_items: list[dict[str, object]]) -> str:
+    """Return what was bought, in a few words."""
+    first, *others = line_items or [{}]
+    goods = str(first.get("name", ""))
+    return f"{goods} + {len(others)}" if others else goods
+
+
+def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> PurchaseRow:
+    order, checkout = purchase.order, purchase.checkout
+    source = order or checkout
+    state = state_of(facts, zone=viewer.clock.zone)
+    back = facts.amount_refunded
+    is_part = 0 < back < facts.amount_captured
+    return PurchaseRow(
+        name=name_of(order, checkout),
+        address=address_of(purchase, viewer),
+        at=viewer.clock.brief(purchase.at),
+        merchant=source.merchant_id,
+        buyer=source.buyer.get("name") or source.buyer.get("email") or "",
+        goods=goods_of(source.line_items),
+        state=state,
+        note=_top_up(facts)
+        or _deadline(facts, state, viewer)
+        or _captured_in_part(facts)
+        or _hidden_status(order, state),
+        money=format_amount(source.amount_total, source.currency),
+        refunded=format_amount(back, source.currency) if is_part else "",
+        order_id=order.id if order and state.code == Sign.TO_SHIP else "",
+    )
+
+
+def address_of(purchase: ListedPurchase, viewer: Viewer) -> str:
+    """Return where the purchase's page is."""
+    purchase_id = purchase.order.id if purchase.order else purchase.checkout.id
+    return viewer.address("purchase", purchase_id=purchase_id)
+
+
+def _top_up(facts: PurchaseFacts) -> str:
+    return f"Top up your {facts.provider} balance" if facts.amount_unfunded else ""
+
+
+def _captured_in_part(facts: PurchaseFacts) -> str:
+    if not 0 < facts.amount_captured < facts.amount_total:
+        return ""
+    return f"{format_amount(facts.amount_captured, facts.currency)} captured"
+
+
+def _hidden_status(order: Order | None, state: PurchaseState) -> str:
+    """Return the fulfilment or payment status that the displayed status does not tell."""
+    if order is None:
+        return ""
+    if order.status == Order.Status.SHIPPED:
+        return "" if state.code == Sign.SHIPPED else "Shipped"
+    is_partly_refunded = order.payment_status == Order.Payment.PARTIALLY_REFUNDED
+    return "Partially refunded" if is_partly_refunded else ""
+
+
+def _deadline(facts: PurchaseFacts, state: PurchaseState, viewer: Viewer) -> str:
+    """Return until when something must be done about it, if there is such a day."""
+    if state.code == Sign.WAITING_FOR_BUYER and facts.action_expires_at:
+        return f"until {facts.action_expires_at.astimezone(viewer.clock.zone):%H:%M}"
+    days: dict[str, tuple[str, datetime | None]] = {
+        Sign.AUTHORISED: ("capture by", facts.capture_due_at),
+        Sign.FRAUD_WARNING: ("capture by", facts.capture_due_at),
+        Sign.DISPUTED: ("respond by", facts.answer_due_at),
+        Sign.INQUIRY: ("respond by", facts.answer_due_at),
+    }
+    words, due_at = days.get(state.code, ("", None))
+    if due_at is None:
+        return ""
+    day = due_at.astimezone(viewer.clock.zone)
+    return f"{words} {day.day} {day:%b}"

@@ -1,0 +1,136 @@
+"""The one search of both web faces: whatever the customer says leads to the purchase."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from urllib.parse import urlencode
+
+from django.db.models import Model
+from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
+from django.urls import NoReverseMatch, reverse
+from django.utils.safestring import SafeString
+from django.views.decorators.http import require_safe
+
+from idempotency.models import IdempotencyRecord
+from orders.base.id_formats import LONGEST
+from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.states import PurchaseState
+from orders.currencies import format_amount
+from orders.models import CheckoutSession
+from orders.purchases.purchases import Purchase, purchases_of
+from orders.search.search import SearchResult, search
+from orders.ui.spending.search_rows import spending_rows
+from orders.ui.viewer import Viewer
+
+AT_ONCE, MORE, MOST = 50, 200, 1_000
+# Of these nobody knows yet where the money is, so they come first.
+IN_DOUBT = {Sign.CHARGED_TWICE, Sign.CHARGED_WITHOUT_ORDER, Sign.BEING_CHECKED}
+# What staff call the rows that are no purchases.
+WORDS = {
+    "idempotency record": "Idempotency key",
+    "external movement": "External refund or dispute",
+    "mutation attempt": "Audit log entry",
+    "outbox event": "Event",
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Row:
+    """One purchase in a result."""
+
+    number: str
+    address: str
+    at: SafeString
+    merchant: str
+    buyer: str
+    recipient: str  # only where it is somebody else
+    goods: str
+    total: str
+    state: PurchaseState
+
+
+@require_safe
+def search_page(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    """Show the purchases that a text finds; an id of one leads straight to it."""
+    text = request.GET.get("q", "").strip()[:LONGEST]
+    most = _most(request)
+    merchants = None if viewer.is_staff else viewer.merchant_ids
+    result = search(text, merchants=merchants, time_zone=str(viewer.clock.zone), limit=most)
+    rows = _rows(viewer, result.purchases)
+    spending = spending_rows(viewer, result.spending)
+    others = _others(result) if viewer.is_staff else {}
+    if result.is_exact and not (result.merchants or spending):
+        return HttpResponseRedirect(rows[0].address)
+    if not rows and len(spending) == 1 and (spending[0].id == result.text or not others):
+        return HttpResponseRedirect(spending[0].address)
+    if not (rows or spending) and len(others) == 1:
+        return HttpResponseRedirect(next(iter(others.values())))
+    context = {
+        "text": text,
+        "result": result,
+        "rows": rows,
+        "spending": spending,
+        "others": others,
+        "is_cut": result.count.number > len(rows),
+        "more": urlencode({"q": text, "most": most + MORE}) if most < MOST else "",
+    }
+    return viewer.page(request, "people/search.html", context, section="search")
+
+
+def _most(request: HttpRequest) -> int:
+    """Return how many purchases are to be shown."""
+    text = request.GET.get("most", "")
+    return min(max(int(text), AT_ONCE), MOST) if re.fullmatch("[0-9]{1,5}", text) else AT_ONCE
+
+
+def _rows(viewer: Viewer, checkouts: list[CheckoutSession]) -> list[Row]:
+    """Return what is shown of each purchase, those in doubt first."""
+    rows = [_row(viewer, purchase) for purchase in purchases_of(checkouts, zone=viewer.clock.zone)]
+    return sorted(rows, key=lambda row: row.state.code not in IN_DOUBT)
+
+
+def _row(viewer: Viewer, purchase: Purchase) -> Row:
+    bought = purchase.order or purchase.checkout
+    first, *further = bought.line_items or [{}]
+    goods = first.get("name") or first.get("sku") or ""
+    recipient = (bought.shipping_address or {}).get("name", "")
+    return Row(
+        number=purchase.number or purchase.id,
+        address=viewer.address("purchase", purchase_id=purchase.id),
+        at=viewer.clock.brief(bought.created_at),
+        merchant=bought.merchant_id,
+        buyer=purchase.buyer_name,
+        recipient="" if recipient == purchase.buyer_name else recipient,
+        goods=f"{goods} and {len(further)} more" if further else goods,
+        total=format_amount(bought.amount_total, bought.currency),
+        state=purchase.state,
+    )
+
+
+def _others(result: SearchResult) -> dict[str, str]:
+    """Return the addresses of what else has the text as its id, by what it is."""
+    named = result.named
+    rows: list[Model] = [*result.merchants, *named.keys, *named.operations]
+    rows += [*named.movements, *named.others]
+    addresses = {f"{_kind(row)} {_name(row)}": _office_address(row) for row in rows}
+    return {words: address for words, address in addresses.items() if address}
+
+
+def _name(row: Model) -> str:
+    if isinstance(row, IdempotencyRecord) and row.sent_key:
+        return f"{row.sent_key} ({row.platform}), stored as {row}"
+    return str(row)
+
+
+def _kind(row: Model) -> str:
+    name = str(row._meta.verbose_name)
+    return WORDS.get(name, name[:1].upper() + name[1:])
+
+
+def _office_address(row: Model) -> str:
+    """Return the address of a row's page in the back office, or "" where it has none."""
+    try:
+        return reverse(f"admin:{row._meta.app_label}_{row._meta.model_name}_change", args=[row.pk])
+    except NoReverseMatch:
+        return ""

@@ -1,0 +1,122 @@
+"""The forms of batch shipping: pasted rows, an uploaded file, and the choice of columns."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.utils.text import Truncator
+
+from orders.base import storable
+from orders.base.spreadsheet import UnreadableFile, column_letter, decode
+from orders.ui.purchases.shipment_columns import Columns
+from orders.ui.purchases.shipment_lines import ShipmentTable, read_table
+
+MAX_MEGABYTES = 2
+MAX_SIZE = MAX_MEGABYTES * 2**20
+MAX_REQUEST_SIZE = 4 * MAX_SIZE  # percent-encoding triples a text
+TOO_LARGE = f"The limit is {MAX_MEGABYTES} MB. Remove the unused columns, or split the rows."
+NO_COLUMN = "none"
+
+
+def _table(text: str) -> ShipmentTable:
+    try:
+        return read_table(text)
+    except UnreadableFile as error:
+        raise forms.ValidationError(str(error.problem)) from error
+
+
+class LinesForm(forms.Form):
+    lines = forms.CharField(
+        label="Order, tracking number, carrier",
+        strip=False,
+        widget=forms.Textarea(attrs={"rows": 10, "spellcheck": "false"}),
+        help_text="One order per row, copied from a spreadsheet or separated by commas. With"
+        " headings, the columns can be in any order. Tracking number and carrier are optional.",
+        error_messages={"required": "Enter at least one order."},
+    )
+
+    def clean_lines(self) -> ShipmentTable:
+        text = self.cleaned_data["lines"]
+        if not text.strip():
+            raise forms.ValidationError(self.fields["lines"].error_messages["required"])
+        if len(text) > MAX_SIZE:
+            raise forms.ValidationError(TOO_LARGE)
+        return _table(text)
+
+
+class FileForm(forms.Form):
+    file = forms.FileField(
+        label="CSV file",
+        widget=forms.FileInput({"accept": ".csv,.tsv,.txt,text/csv"}),
+        help_text="An export from your carrier or shipping software, or a Sarvex orders export.",
+        error_messages={"required": "Choose a file.", "empty": "The file is empty."},
+    )
+
+    def clean_file(self) -> str:
+        """Return the text of a file that has readable rows."""
+        file = self.cleaned_data["file"]
+        if file.size > MAX_SIZE:
+            raise forms.ValidationError(TOO_LARGE)
+        try:
+            text = storable.text(decode(file.read())[0])
+        except UnreadableFile as error:
+            raise forms.ValidationError(str(error.problem)) from error
+        _table(text)
+        return text
+
+
+class ColumnsForm(forms.Form):
+    """Nothing is preselected unless a heading names it."""
+
+    order = forms.ChoiceField(label="Order number")
+    tracking_number = forms.ChoiceField(label="Tracking number")
+    carrier = forms.ChoiceField(label="Carrier")
+    has_headings = forms.BooleanField(label="The first row contains headings", required=False)
+
+    def __init__(
+        self,
+        data: Any = None,
+        *,
+        table: ShipmentTable,
+        known: dict[str, int | None] | None = None,
+    ) -> None:
+        initial = {
+            name: NO_COLUMN if index is None else str(index)
+            for name, index in (known or {}).items()
+        }
+        super().__init__(data, initial=initial, prefix="column")
+        self.table = table
+        choices = [(str(index), self._label(index)) for index in range(table.width)]
+        for name, field in self.fields.items():
+            if isinstance(field, forms.ChoiceField):
+                optional = [] if name == "order" else [(NO_COLUMN, "None")]
+                field.choices = [("", "Choose a column"), *choices, *optional]
+                field.error_messages["required"] = "Choose a column."
+        if table.headings or len(table.rows) == 1:
+            del self.fields["has_headings"]
+
+    def clean(self) -> dict[str, Any]:
+        values = self.cleaned_data
+        chosen = [value for value in values.values() if str(value).isdecimal()]
+        if len(chosen) != len(set(chosen)):
+            raise forms.ValidationError("Choose a different column for each field.")
+        if values.get("has_headings"):
+            self.table = self.table.with_first_row_as_headings()
+        return values
+
+    def columns(self) -> Columns:
+        def position(name: str) -> int | None:
+            return None if self.cleaned_data[name] == NO_COLUMN else int(self.cleaned_data[name])
+
+        return Columns(
+            order=int(self.cleaned_data["order"]),
+            tracking_number=position("tracking_number"),
+            carrier=position("carrier"),
+        )
+
+    def _label(self, index: int) -> str:
+        heading = self.table.headings[index] if self.table.headings else ""
+        example = next(filter(None, self.table.values(index)), "empty")
+        name = heading[:30] or f"Column {column_letter(index)}"
+        return f"{name}: {Truncator(example[:100]).chars(30)}"

@@ -1,0 +1,163 @@
+"""Read the rows of a shipment: pasted text or a CSV file, with or without headings."""
+
+from __future__ import annotations
+
+import csv
+import re
+from dataclasses import dataclass, replace
+
+from orders.base import storable
+from orders.base.spreadsheet import DELIMITERS, UNDECODABLE, Row, UnreadableFile, read_sheet
+from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
+from orders.ui.purchases.shipment_columns import (
+    Columns,
+    FindOrders,
+    columns_by_heading,
+    columns_by_position,
+    known_headings,
+    may_be_tracking_number,
+)
+
+MOST_LINES, MAX_COLUMNS = 500, 300
+LONGEST_CARRIER, LONGEST_TRACKING_NUMBER, LONGEST_LINE = 100, 200, 500
+# Exports write '0123 or ="0123" to keep a spreadsheet from reading a number.
+_KEPT_AS_TEXT = re.compile(r"""(?:="(.*)"|'(.*?)'?)""", re.DOTALL)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class WrittenLine:
+    """One row. `number` is the one that a spreadsheet shows, and `error` keeps it from shipping."""
+
+    text: str
+    order: str
+    tracking_number: str
+    carrier: str
+    number: int = 0
+    error: str = ""
+
+    @property
+    def warning(self) -> str:
+        """Why the user should check the tracking number."""
+        if self.tracking_number and not may_be_tracking_number(self.tracking_number):
+            return "This does not look like a tracking number."
+        return tracking_warning(self.tracking_number)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ShipmentTable:
+    """The rows that are not blank. `headings` is empty if there are none."""
+
+    headings: list[str]
+    rows: list[Row]
+
+    @property
+    def width(self) -> int:
+        return len(self.headings) or max(len(cells) for _, cells in self.rows)
+
+    def values(self, index: int) -> list[str]:
+        return [_cell(cells, index) for _, cells in self.rows]
+
+    def with_first_row_as_headings(self) -> ShipmentTable:
+        (_, headings), *rows = self.rows
+        return replace(self, headings=headings + [""] * (self.width - len(headings)), rows=rows)
+
+    def columns(self, find_orders: FindOrders) -> Columns:
+        """Raises `UnclearColumns`."""
+        values = [self.values(index) for index in range(self.width)]
+        if self.headings:
+            return columns_by_heading(self.headings, values, find_orders)
+        return columns_by_position(values)
+
+    def lines(self, columns: Columns) -> list[WrittenLine]:
+        return [self._line(number, cells, columns) for number, cells in self.rows]
+
+    def _line(self, number: int, cells: list[str], columns: Columns) -> WrittenLine:
+        order, carrier = _cell(cells, columns.order), _cell(cells, columns.carrier)
+        tracking_number = _cell(cells, columns.tracking_number)
+        error = (
+            _cell_error("order number", order, LONGEST_LINE)
+            or _cell_error("tracking number", tracking_number, LONGEST_TRACKING_NUMBER)
+            or _cell_error("carrier", carrier, LONGEST_CARRIER)
+            or tracking_error(tracking_number)
+        )
+        if any(cells[self.width :]):
+            error = "It has more cells than there are headings. Put quotes around text with commas."
+        return WrittenLine(
+            number=number,
+            text=order[:LONGEST_LINE],
+            order=order[:LONGEST_LINE].removeprefix("…"),
+            tracking_number=tracking_number,
+            carrier=carrier,
+            error=error,
+        )
+
+
+def read_table(text: str) -> ShipmentTable:
+    """Split text into headings and rows. Titles above the headings are dropped.
+
+    Raises:
+        UnreadableFile: also without rows, or with too many.
+    """
+    text = storable.text(text)
+    # Cells copied from a spreadsheet are separated by tabs, and their commas are not quoted.
+    first_line = text.lstrip("\r\n").partition("\n")[0]
+    delimiters = "\t" if "\t" in first_line.strip() else DELIMITERS
+    sheet = read_sheet(text.encode(), score=_heading_score, delimiters=delimiters)
+    first = sheet.header[1]
+    if _heading_score(first) or (known_headings(first) and not re.search(r"\d", "".join(first))):
+        table = ShipmentTable(headings=first, rows=sheet.rows)
+    else:
+        rows = [(number, _split_again(cells)) for number, cells in (sheet.header, *sheet.rows)]
+        table = ShipmentTable(headings=[], rows=rows)
+    if not table.rows:
+        raise UnreadableFile("There are no rows below the headings.")
+    if len(table.rows) > MOST_LINES:
+        count = len(table.rows)
+        raise UnreadableFile(f"There are {count:,} rows. Ship at most {MOST_LINES} at a time.")
+    if table.width > MAX_COLUMNS:
+        raise UnreadableFile(f"There are more than {MAX_COLUMNS} columns. Remove the unused ones.")
+    return table
+
+
+def written_lines(text: str) -> list[WrittenLine]:
+    """Read rows by their headings, or as order, tracking number and carrier, without a question.
+
+    Raises:
+        UnreadableFile, UnclearColumns
+    """
+    if not text.strip():
+        return []
+    table = read_table(text)
+    return table.lines(table.columns(lambda names: {}) if table.headings else Columns())
+
+
+def _heading_score(cells: list[str]) -> int:
+    """One match is not enough: a data row may have a cell such as "Courier"."""
+    count = known_headings(cells[:MAX_COLUMNS])
+    return count if count > 1 and not any(re.search(r"\d{4}", cell) for cell in cells) else 0
+
+
+def _split_again(cells: list[str]) -> list[str]:
+    """Typed rows may each use another delimiter."""
+    delimiter = next((each for each in "\t;," if each in cells[0]), None)
+    if len(cells) > 1 or delimiter is None or "\n" in cells[0]:
+        return cells
+    reader = csv.reader(cells, delimiter=delimiter, skipinitialspace=True)
+    return [cell.strip() for cell in next(reader)]
+
+
+def _cell(cells: list[str], index: int | None) -> str:
+    cell = cells[index] if index is not None and index < len(cells) else ""
+    cell = cell.replace("\xa0", " ")
+    match = _KEPT_AS_TEXT.fullmatch(cell)
+    return (match[1] or match[2] or "") if match else cell
+
+
+def _cell_error(label: str, cell: str, most: int) -> str:
+    if len(cell) > most:
+        return f"The {label} is too long: {len(cell):,} characters, and the limit is {most}."
+    if "\n" in cell:
+        return f"The {label} has a line break. Check the row's quotation marks."
+    if UNDECODABLE in cell:
+        return f'The {label} has unreadable characters. Save the file as "CSV UTF-8".'
+    return ""

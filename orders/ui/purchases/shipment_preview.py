@@ -1,0 +1,118 @@
+"""Decide which rows of a shipment are ready, which need a decision, and which are skipped."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Collection, Iterable
+
+from django.db import transaction
+
+from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.base.spreadsheet_damage import damage
+from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.states import PurchaseState
+from orders.core.purchase_status.warnings import duplicate_warning
+from orders.models import Order, ShipmentBatch, ShipmentLine
+from orders.purchases.purchase_facts import states_of_orders
+from orders.search.named_orders import orders_by_name
+from orders.ui.purchases.shipment_lines import (
+    LONGEST_CARRIER,
+    LONGEST_TRACKING_NUMBER,
+    WrittenLine,
+)
+from orders.ui.viewer import Viewer
+
+Status = ShipmentLine.Status
+SHIPPABLE = (Sign.TO_SHIP,)
+
+
+def find_orders(viewer: Viewer, names: set[str]) -> dict[str, list[Order]]:
+    """Return the viewer's orders by name. Exports add or drop the # of a number such as #1001."""
+    merchants = [viewer.merchant.id] if viewer.merchant else None
+    found = dict(orders_by_name(names, merchants=merchants))
+    respelt = {
+        name: name.removeprefix("#") if name.startswith("#") else f"#{name}"
+        for name in names - found.keys()
+        if name
+    }
+    others = orders_by_name(respelt.values(), merchants=merchants)
+    return found | {name: others[other] for name, other in respelt.items() if other in others}
+
+
+@transaction.atomic
+def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> ShipmentBatch:
+    """Store the rows with what each will do, as a new batch."""
+    orders = find_orders(viewer, {line.order for line in written})
+    matched = [found[0] for found in orders.values() if len(found) == 1]
+    states, duplicates = states_of_orders(matched), _duplicate_warnings(matched)
+    batch = ShipmentBatch.objects.create(id=uuid.uuid4(), actor=viewer.actor, source=source)
+    first_rows: dict[str, int] = {}
+    lines = []
+    for line in written:
+        found = orders.get(line.order, [])
+        order = found[0] if len(found) == 1 else None
+        problem, warning = _problem(line, found, states), ""
+        if order and not problem and first_rows.setdefault(order.id, line.number) != line.number:
+            problem = f"Row {first_rows[order.id]} already has this order."
+        if order and not problem:
+            warning = f"{duplicates.get(order.id, '')} {line.warning}".strip()
+        lines.append(
+            ShipmentLine(
+                batch=batch,
+                number=line.number,
+                text=line.text,
+                order=order,
+                carrier=line.carrier[:LONGEST_CARRIER],
+                tracking_number=line.tracking_number[:LONGEST_TRACKING_NUMBER],
+                status=Status.LEFT_OUT if problem or warning else Status.READY,
+                detail=problem,
+                warning=warning,
+            )
+        )
+    ShipmentLine.objects.bulk_create(lines)
+    return batch
+
+
+def ship_anyway(batch: ShipmentBatch, numbers: Collection[int]) -> None:
+    """Make rows with a warning ready. Rows with an error stay out."""
+    held = batch.lines.filter(status=Status.LEFT_OUT, number__in=numbers).exclude(warning="")
+    held.update(status=Status.READY)
+
+
+def check_again(batch: ShipmentBatch) -> None:
+    """Stop the rows whose orders have changed: the preview may be hours old.
+
+    An order that was shipped without its row being marked passes. After a restore, rows wait.
+    """
+    lines = batch.lines.filter(status=Status.READY, order__status__in=Order.UNSHIPPED)
+    orders = {line.order_id: line.order for line in lines.select_related("order") if line.order}
+    for order_id, state in states_of_orders(orders.values()).items():
+        if state.code not in (*SHIPPABLE, Sign.RESTORING):
+            lines.filter(order=order_id).update(status=Status.REFUSED, detail=_reason(state))
+    for order_id, warning in _duplicate_warnings(orders.values()).items():
+        lines.filter(order=order_id, warning="").update(status=Status.LEFT_OUT, warning=warning)
+
+
+def _duplicate_warnings(orders: Iterable[Order]) -> dict[str, str]:
+    duplicates = unresolved_duplicates(orders)
+    return {order_id: duplicate_warning(others) for order_id, others in duplicates.items()}
+
+
+def _problem(line: WrittenLine, found: list[Order], states: dict[str, PurchaseState]) -> str:
+    if line.error:
+        return f"Row {line.number}: {line.error}"
+    if not line.order:
+        return f"Row {line.number}: The order number is missing."
+    if not found:
+        cause = damage(line.order)
+        return f"Row {line.number}: The order number {cause}" if cause else "Order not found."
+    if len(found) > 1:
+        return "Several orders have this number. Use the order ID."
+    if found[0].status == Order.Status.SHIPPED:
+        return "Already shipped. To change its tracking, open the order and choose Edit shipping."
+    state = states[found[0].id]
+    return "" if state.code in SHIPPABLE else _reason(state)
+
+
+def _reason(state: PurchaseState) -> str:
+    return f"{state.word}. {state.advice}".strip()

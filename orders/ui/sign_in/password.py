@@ -1,0 +1,113 @@
+"""The first step of signing in: email or username, and password."""
+
+from __future__ import annotations
+
+from threading import BoundedSemaphore
+from typing import Any
+
+from django.conf import settings
+from django.contrib.auth.forms import AuthenticationForm
+from django.contrib.auth.models import User
+from django.contrib.auth.views import LoginView
+from django.core.exceptions import ValidationError
+from django.http import HttpResponse
+from django.shortcuts import resolve_url
+from django.utils import timezone
+
+from orders.merchants.accounts import username_for
+from orders.ui.sign_in import second_factor
+from orders.ui.sign_in.lockout import is_locked_out
+
+LONGEST_NAME = User._meta.get_field("username").max_length or 0
+MAX_EMAIL_LENGTH = 254
+NO_COPY = "no-store, private"
+TOO_MANY_REQUESTS = 429
+SIGNED_OUT = "You are signed out."
+WRONG = "Incorrect email, username or password."
+BUSY = "Too many people are signing in right now. Try again in a minute."
+
+# Passwords are checked one after another; whoever waits for that holds a thread of the web server.
+_waiting = BoundedSemaphore(16)
+
+
+class SignInForm(AuthenticationForm):
+    """Name and password, with one sentence for everything that does not fit.
+
+    After too many failures the sentence says how long to wait; it says so for names that nobody
+    has as well.
+    """
+
+    error_messages = {"invalid_login": WRONG, "inactive": WRONG}
+    is_for_staff = False
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        field = self.fields["username"]
+        field.label, field.widget.attrs["maxlength"] = "Email or username", MAX_EMAIL_LENGTH
+
+    def clean_username(self) -> str:
+        """Resolve an email address, so that it shares its account's count of failures."""
+        return username_for(self.cleaned_data["username"], is_staff=self.is_for_staff)
+
+    def clean(self) -> dict[str, Any]:
+        """Check name and password, unless too many others are waiting for that.
+
+        A name that is longer than any fits nobody, and the count of failures has no room for it.
+        """
+        if len(self.cleaned_data.get("username", "")) > LONGEST_NAME:
+            raise self.get_invalid_login_error()
+        if not _waiting.acquire(blocking=False):
+            raise ValidationError(BUSY, code="busy")
+        try:
+            return super().clean()
+        finally:
+            _waiting.release()
+
+    def get_invalid_login_error(self) -> ValidationError:
+        """Return what is said of a name and password that do not fit."""
+        if self.request is not None and is_locked_out(self.request):
+            minutes = max(1, round(settings.AXES_COOLOFF_TIME.total_seconds() / 60))
+            return ValidationError(
+                f"Too many failed sign-in attempts. Wait {minutes}"
+                f" minute{'s' if minutes > 1 else ''}, then try again.",
+                code="locked_out",
+            )
+        return super().get_invalid_login_error()
+
+
+class SignInView(LoginView):
+    """Let somebody in by name and password, or lead on to the second factor.
+
+    A subclass names its template, where it leads, and `second_step`, the address at
+    which the code is asked for. Until a second factor is shown, nobody is signed in.
+    """
+
+    form_class = SignInForm
+    redirect_authenticated_user = True
+    second_step = ""
+
+    def form_valid(self, form: AuthenticationForm) -> HttpResponse:
+        """Sign in, unless a second factor is to be shown first."""
+        user = form.get_user()
+        if not second_factor.is_set_up(user):
+            return super().form_valid(form)
+        second_factor.hold(self.request, user, then=self.get_success_url(), now=timezone.now())
+        return _leading_to(self.second_step)
+
+    def form_invalid(self, form: AuthenticationForm) -> HttpResponse:
+        """Show the form again; 429 for who is locked out."""
+        response = super().form_invalid(form)
+        if is_locked_out(self.request):
+            response.status_code = TOO_MANY_REQUESTS
+            response.headers["Retry-After"] = str(int(settings.AXES_COOLOFF_TIME.total_seconds()))
+        return response
+
+    def render_to_response(self, context: dict[str, Any], **kwargs: Any) -> HttpResponse:
+        """Keep no copy: the page holds a token of its own."""
+        response = super().render_to_response(context, **kwargs)
+        response.headers["Cache-Control"] = NO_COPY
+        return response
+
+
+def _leading_to(name: str) -> HttpResponse:
+    return HttpResponse(status=302, headers={"Location": resolve_url(name)})

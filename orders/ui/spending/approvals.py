@@ -1,0 +1,106 @@
+"""List, show, approve and reject confirmation intents."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from django.db.models import QuerySet
+from django.http import HttpRequest, HttpResponse
+from django.utils import timezone
+from django.views.decorators.http import require_safe
+
+from idempotency.responses import Answer, Claim
+from orders.mandates.confirmations import approve_confirmation, reject_confirmation
+from orders.models import ConfirmationIntent
+from orders.purchases.history_words import actor_name
+from orders.ui.spending.lists import find, list_page, render, render_list
+from orders.ui.spending.requested import TITLES, request_facts
+from orders.ui.spending.steps import WIDEN, SpendingStep, offers
+from orders.ui.viewer import Viewer
+
+Status = ConfirmationIntent.Status
+
+
+def pending(intents: QuerySet[ConfirmationIntent]) -> QuerySet[ConfirmationIntent]:
+    """Return the intents that can be approved now."""
+    return intents.filter(status=Status.PENDING, expires_at__gt=timezone.now())
+
+
+def find_intent(viewer: Viewer, intent_id: str) -> ConfirmationIntent:
+    return find(viewer, ConfirmationIntent.objects.all(), intent_id)
+
+
+class Decision(SpendingStep[ConfirmationIntent]):
+    """A decision that is possible while the intent has one of the statuses in `sources`."""
+
+    permission = WIDEN
+    sources: tuple[str, ...]
+
+    @property
+    def about(self) -> str:
+        return TITLES[self.row.action]
+
+    def facts(self) -> list[tuple[str, Any]]:
+        return [
+            ("Request", self.about),
+            ("Requested by", actor_name(self.row.actor)),
+            *request_facts(self.row, self.viewer),
+        ]
+
+    def obstacles(self) -> list[str]:
+        status = self.row.status_at(timezone.now())
+        return [] if status in self.sources else [f"This request is already {status}."]
+
+
+class Approve(Decision):
+    name, route, sources = "approve-request", "approve_confirmation", (Status.PENDING,)
+    title, button_words = "Approve", "Approve this request"
+
+    def sentences(self) -> list[str]:
+        return ["The API key can then send exactly this request, once, within ten minutes."]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return approve_confirmation(claim=claim, now=timezone.now())
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The request was approved."
+
+
+class Reject(Decision):
+    name, route = "reject-request", "reject_confirmation"
+    title, button_words, is_grave = "Reject", "Reject this request", True
+    sources = (Status.PENDING, Status.APPROVED)
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return reject_confirmation(claim=claim, now=timezone.now())
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The request was rejected."
+
+
+DECISIONS: list[type[Decision]] = [Approve, Reject]
+
+
+@require_safe
+def approval_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    page, now = list_page(request, viewer, ConfirmationIntent.objects.all()), timezone.now()
+    rows = [(intent, TITLES[intent.action], intent.status_at(now)) for intent in page.rows]
+    return render_list(request, viewer, "approvals", [], page=page, rows=rows)
+
+
+@require_safe
+def approval_page(request: HttpRequest, viewer: Viewer, intent_id: str) -> HttpResponse:
+    """Show the exact request and its decision."""
+    intent = find_intent(viewer, intent_id)
+    return render(
+        request,
+        viewer,
+        "approval",
+        title=TITLES[intent.action],
+        intent=intent,
+        status=intent.status_at(timezone.now()),
+        facts=request_facts(intent, viewer),
+        body=json.dumps(intent.body, indent=2, ensure_ascii=False),
+        offers=offers(viewer, intent, DECISIONS),
+    )

@@ -1,0 +1,170 @@
+"""Action forms that create, freeze, unfreeze and close a card."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django import forms
+from django.utils import timezone
+
+from idempotency.responses import Answer, Claim
+from orders.cards.change_card import close_card, freeze_card, unfreeze_card
+from orders.cards.create_card import create_card
+from orders.core.rules.mandate_rules import why_unusable
+from orders.models import Card, Mandate
+from orders.ui.forms.step_forms import StepForm
+from orders.ui.spending.labels import card_name, mandate_name
+from orders.ui.spending.steps import WIDEN, CreateStep, SpendingStep
+
+Status, Reason = Card.Status, Card.FrozenReason
+ISSUER = "stripe"
+CAN_BE_CAPTURED = "Payments that were already authorised can still be captured."
+
+
+def allows_cards(mandate: Mandate) -> bool:
+    """Whether a card can be created under the mandate now. `create_card` decides under its lock."""
+    is_in_scope = not mandate.skus and (not mandate.handlers or ISSUER in mandate.handlers)
+    return is_in_scope and why_unusable(mandate, now=timezone.now()) is None
+
+
+def _mandates(merchant_id: str) -> list[Mandate]:
+    active = Mandate.objects.filter(merchant=merchant_id, status=Mandate.Status.ACTIVE)
+    return list(
+        filter(allows_cards, active.exclude(expires_at__lte=timezone.now()).order_by("-id"))
+    )
+
+
+class CardForm(StepForm):
+    mandate = forms.ChoiceField(help_text="The card can spend only within this mandate's limits.")
+    cardholder = forms.RegexField(
+        r"^[A-Za-z][0-9A-Za-z_-]*\Z",
+        strip=True,
+        max_length=255,
+        help_text="The ID of a cardholder in Stripe Issuing (ich_…).",
+        error_messages={"invalid": "Enter the cardholder's ID, not its name."},
+    )
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        field: Any = self.fields["mandate"]
+        field.choices = [("", "Choose")] + [
+            (mandate.id, f"{mandate_name(mandate)} (…{mandate.id[-6:]})")
+            for mandate in _mandates(self.step.merchant_id)
+        ]
+
+
+class CreateCard(CreateStep):
+    name, route, list_name = "create-card", "create_card", "cards"
+    title, button_words = "New card", "Create the card"
+    form_class = CardForm
+
+    def obstacles(self) -> list[str]:
+        if _mandates(self.row.id):
+            return []
+        return ["A card needs an active mandate that allows Stripe and lists no SKUs."]
+
+    def sentences(self) -> list[str]:
+        return ["Stripe issues a virtual card. Sarvex never sees its number."]
+
+    def initial(self) -> dict[str, Any]:
+        latest = self.row.cards.exclude(reference="").order_by("-id").first()
+        return {"cardholder": latest.cardholder} if latest else {}
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return create_card(
+            claim=claim,
+            mandate_id=form_data["mandate"],
+            cardholder=form_data["cardholder"],
+            handler=ISSUER,
+            now=timezone.now(),
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The card is created."
+
+    def unknown(self, form_data: dict[str, Any]) -> str:
+        return "Stripe has not confirmed the card yet. Sarvex is checking; do not create it again."
+
+
+class CardStep(SpendingStep[Card]):
+    """An action on an existing card."""
+
+    permission = "orders.freeze_card"
+
+    @property
+    def about(self) -> str:
+        return card_name(self.row)
+
+    def facts(self) -> list[tuple[str, Any]]:
+        mandate = mandate_name(self.row.mandate)
+        return [*self.merchant_facts(), ("Card", self.about), ("Mandate", mandate)]
+
+    def obstacles(self) -> list[str]:
+        if self.row.status == Status.FAILED:
+            return ["The card was never issued."]
+        if self.row.status == Status.EXPIRED:
+            return ["The card has expired."]
+        return ["The card is already closed."] if self.row.target == Card.Target.CLOSED else []
+
+    def unknown(self, form_data: dict[str, Any]) -> str:
+        return "Sarvex now declines the card's payments. Stripe has not confirmed the change yet."
+
+
+class FreezeCard(CardStep):
+    name, route = "freeze-card", "freeze_card"
+    title, button_words = "Freeze", "Freeze the card"
+
+    def obstacles(self) -> list[str]:
+        """Allow it after a freeze that would end without a manager."""
+        is_temporary = self.row.frozen_reason in (Reason.MANDATE, Reason.PROVIDER)
+        is_frozen = self.row.target == Card.Target.FROZEN and not is_temporary
+        return super().obstacles() or (["The card is already frozen."] if is_frozen else [])
+
+    def sentences(self) -> list[str]:
+        return ["New payments are declined until a manager unfreezes the card.", CAN_BE_CAPTURED]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return freeze_card(claim=claim, card_id=self.row.id, now=timezone.now())
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The card was frozen."
+
+
+class UnfreezeCard(CardStep):
+    name, route, permission = "unfreeze-card", "unfreeze_card", WIDEN
+    title, button_words = "Unfreeze", "Unfreeze the card"
+
+    def obstacles(self) -> list[str]:
+        if error := why_unusable(self.row.mandate, now=timezone.now()):
+            return [error.reason]
+        is_frozen = self.row.status in (Status.FROZEN, Status.FREEZE_PENDING)
+        return super().obstacles() or ([] if is_frozen else ["The card is not frozen."])
+
+    def sentences(self) -> list[str]:
+        return ["The card can spend within its mandate's limits again."]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return unfreeze_card(claim=claim, card_id=self.row.id, now=timezone.now())
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The card was unfrozen."
+
+    def unknown(self, form_data: dict[str, Any]) -> str:
+        return "Stripe has not confirmed the change yet. Until then, payments are declined."
+
+
+class CloseCard(CardStep):
+    name, route = "close-card", "close_card"
+    title, button_words, is_grave = "Close", "Close the card", True
+
+    def sentences(self) -> list[str]:
+        return ["New payments are declined permanently. You cannot undo this.", CAN_BE_CAPTURED]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return close_card(claim=claim, card_id=self.row.id, now=timezone.now())
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The card was closed."
+
+
+CARD_STEPS: list[type[CardStep]] = [FreezeCard, UnfreezeCard, CloseCard]

@@ -1,0 +1,28 @@
+"""URLs of the spending pages."""
+
+from __future__ import annotations
+
+from django.urls import reverse
+
+from orders.ui.viewer import Viewer
+
+# By id prefix: the page's name and its parameter.
+PAGES = {
+    "mnd": ("mandate", "mandate_id"),
+    "crd": ("card", "card_id"),
+    "ben": ("beneficiary", "beneficiary_id"),
+    "pyt": ("payout", "payout_id"),
+    "ci": ("approval", "intent_id"),
+    "cs": ("purchase", "purchase_id"),
+}
+
+
+def url_of(viewer: Viewer, object_id: str) -> str:
+    """Return the page of a stored object, or "" if the viewer's UI has none for its type."""
+    prefix = object_id.partition("_")[0]
+    if prefix == "op" and viewer.is_staff:
+        return reverse("admin:orders_operation_change", args=[object_id])
+    if prefix not in PAGES:
+        return ""
+    name, parameter = PAGES[prefix]
+    return viewer.address(name, **{parameter: object_id})

@@ -1,0 +1,94 @@
+"""Tenant filtering, keyset pagination and the tabs of the spending pages."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, Generic, TypeVar
+
+from django.core.exceptions import BadRequest
+from django.db.models import Model, QuerySet
+from django.http import HttpRequest, HttpResponse
+from django.utils.http import urlencode
+
+from orders.core.paging import page_of
+from orders.errors import Invalid, NotFound
+from orders.ui.forms.order_offers import Offer
+from orders.ui.viewer import Viewer
+
+Row = TypeVar("Row", bound=Model)
+PAGE_SIZE = 25
+TABS = {
+    "mandates": "Mandates",
+    "cards": "Cards",
+    "beneficiaries": "Beneficiaries",
+    "payouts": "Payouts",
+    "approvals": "Approvals",
+}
+
+
+@dataclass(frozen=True)
+class Page(Generic[Row]):
+    """One page of a list, with the URLs of its first and next pages where they exist."""
+
+    rows: list[Row]
+    newest: str
+    older: str
+
+
+def visible(viewer: Viewer, rows: QuerySet[Row]) -> QuerySet[Row]:
+    """Return the rows of the viewer's merchant, or all rows for staff."""
+    return rows if viewer.merchant is None else rows.filter(merchant=viewer.merchant)
+
+
+def find(viewer: Viewer, rows: QuerySet[Row], object_id: str) -> Row:
+    """Return one visible row. Raises `NotFound`."""
+    row = visible(viewer, rows).select_related("merchant").filter(pk=object_id).first()
+    if row is None:
+        raise NotFound(f"No such {rows.model._meta.verbose_name}.")
+    return row
+
+
+def paginate(
+    request: HttpRequest, rows: QuerySet[Row], *, order: str = "-id", parameter: str = "older"
+) -> Page[Row]:
+    """Return the page after the query's cursor. Raises `BadRequest` for an invalid cursor."""
+    cursor = request.GET.get(parameter, "")
+    try:
+        shown, end = page_of(rows, order=(order,), size=PAGE_SIZE, after=[cursor] if cursor else [])
+    except Invalid as error:
+        raise BadRequest("not a page of this list") from error
+    query = {name: value for name, value in request.GET.dict().items() if name != parameter}
+    return Page(
+        rows=shown,
+        newest=f"?{urlencode(query)}" if cursor else "",
+        older=f"?{urlencode(query | {parameter: end[0]})}" if end else "",
+    )
+
+
+def list_page(request: HttpRequest, viewer: Viewer, rows: QuerySet[Row]) -> Page[Row]:
+    """Return a page of the visible rows, narrowed to the query's `merchant` if it has one."""
+    rows = visible(viewer, rows)
+    if merchant_id := request.GET.get("merchant", ""):
+        if "\0" in merchant_id:
+            raise BadRequest("not a merchant id")
+        rows = rows.filter(merchant=merchant_id)
+    return paginate(request, rows)
+
+
+def render_list(
+    request: HttpRequest, viewer: Viewer, name: str, offers: list[Offer], **context: Any
+) -> HttpResponse:
+    """Render the list with this URL name below the tabs."""
+    merchant_id = request.GET.get("merchant", "")
+    query = f"?{urlencode({'merchant': merchant_id})}" if merchant_id else ""
+    tabs = [
+        {"name": tab, "label": label, "url": viewer.address(tab) + query}
+        for tab, label in TABS.items()
+    ]
+    context |= {"tabs": tabs, "tab": name, "title": TABS[name], "only_merchant": merchant_id}
+    return render(request, viewer, name, offers=offers, **context)
+
+
+def render(request: HttpRequest, viewer: Viewer, template: str, **context: Any) -> HttpResponse:
+    """Render a spending page in the viewer's UI."""
+    return viewer.page(request, f"people/spending/{template}.html", context, section="spending")

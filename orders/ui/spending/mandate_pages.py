@@ -1,0 +1,99 @@
+"""The list of mandates, a mandate's page, and the report of a suspension or revocation."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.http import HttpRequest, HttpResponse
+from django.views.decorators.http import require_safe
+
+from orders.clock import database_now
+from orders.core.mandate_usage import EXPIRED, read_usage, read_usages, status_of
+from orders.errors import NotFound
+from orders.models import Mandate
+from orders.ui.spending import mandate_history, mandate_terms
+from orders.ui.spending.bars import bars_of, main_bar
+from orders.ui.spending.card_steps import allows_cards
+from orders.ui.spending.labels import mandate_name
+from orders.ui.spending.lists import find, list_page, paginate, render, render_list
+from orders.ui.spending.mandate_steps import MANDATE_STEPS, CreateMandate
+from orders.ui.spending.operation_rows import operation_row, reservation_row, reservations_of
+from orders.ui.spending.steps import WIDEN, offers
+from orders.ui.viewer import Viewer
+
+
+def find_mandate(viewer: Viewer, mandate_id: str) -> Mandate:
+    return find(viewer, Mandate.objects.all(), mandate_id)
+
+
+@require_safe
+def mandate_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    """List mandates, each with the use of its tightest limit."""
+    page = list_page(request, viewer, Mandate.objects.all())
+    usages = read_usages((mandate.id for mandate in page.rows), now=database_now())
+    rows = [
+        (mandate, status_of(mandate, usages[mandate.id]), main_bar(mandate, usages[mandate.id]))
+        for mandate in page.rows
+    ]
+    create = offers(viewer, viewer.merchant, [CreateMandate])
+    return render_list(request, viewer, "mandates", create, page=page, rows=rows)
+
+
+@require_safe
+def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpResponse:
+    """Show a mandate's limits, scope, spending, denials and history."""
+    mandate = find_mandate(viewer, mandate_id)
+    usage = read_usage(mandate.id, now=database_now())
+    page = paginate(request, reservations_of(mandate), order="-operation_id")
+    status, keys = status_of(mandate, usage), mandate_terms.agent_keys(mandate)
+    return render(
+        request,
+        viewer,
+        "mandate",
+        title=mandate_name(mandate),
+        mandate=mandate,
+        status=status,
+        usage=usage,
+        bars=bars_of(mandate, usage),
+        offers=offers(viewer, mandate, MANDATE_STEPS),
+        limits=mandate_terms.limit_facts(mandate),
+        scope=mandate_terms.scope_facts(mandate, viewer),
+        lacks_key=not keys and status not in (Mandate.Status.REVOKED, EXPIRED),
+        unrestricted_keys=[key for key in keys if not key.requires_mandate],
+        page=page,
+        rows=[reservation_row(reservation) for reservation in page.rows],
+        denials=mandate_history.recent_denials(mandate),
+        changes=mandate_history.recent_changes(mandate),
+        offers_card=not viewer.is_staff and viewer.may(WIDEN) and allows_cards(mandate),
+        cards=paginate(request, mandate.cards.all(), parameter="older_cards"),
+    )
+
+
+@require_safe
+def stop_report(
+    request: HttpRequest, viewer: Viewer, mandate_id: str, mutation_id: str
+) -> HttpResponse:
+    """Show what a suspension or revocation cancelled and what it could not stop."""
+    mandate = find_mandate(viewer, mandate_id)
+    entry = mandate_history.stops_of(mandate).filter(mutation_id=mutation_id).first()
+    if entry is None:
+        raise NotFound("No such change.")
+    lists: dict[str, Any] = {}
+    for name in ("already_submitted", "recently_spent"):
+        reservations = reservations_of(mandate).filter(operation__in=entry.handler_response[name])
+        lists[name] = [reservation_row(row) for row in reservations.order_by("-operation_id")]
+    cancelled = mandate.operations.filter(id__in=entry.handler_response["cancelled"])
+    cancelled = cancelled.select_related("checkout", "card", "payout__beneficiary").order_by("-id")
+    keys = mandate_terms.agent_keys(mandate)
+    return render(
+        request,
+        viewer,
+        "stop_report",
+        title=f"Mandate {entry.to_status}",
+        mandate=mandate,
+        entry=entry,
+        cancelled=[operation_row(operation, is_linked=True) for operation in cancelled],
+        unrestricted_keys=[key for key in keys if not key.requires_mandate],
+        cards=paginate(request, mandate.cards.all(), parameter="older_cards"),
+        **lists,
+    )

@@ -1,0 +1,222 @@
+"""Action forms that create, replace, suspend, resume and revoke a mandate."""
+
+from __future__ import annotations
+
+from typing import Any, ClassVar
+
+from django.utils import timezone
+
+from idempotency.responses import Answer, Claim
+from orders.clock import database_now
+from orders.core.mandate_usage import read_usage
+from orders.errors import Invalid
+from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate
+from orders.mandates.create_mandate import Terms, create_mandate
+from orders.models import ApiKey, Mandate
+from orders.ui.forms.claims import earlier_request
+from orders.ui.forms.fields import amount_on_button
+from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.steps import Button
+from orders.ui.spending.bars import main_bar
+from orders.ui.spending.labels import LIMIT_NAMES, mandate_name
+from orders.ui.spending.mandate_form import AMOUNT_LIMITS, MandateForm, form_values
+from orders.ui.spending.mandate_history import stops_of
+from orders.ui.spending.mandate_terms import limit_facts
+from orders.ui.spending.steps import WIDEN, CreateStep, SpendingStep
+
+Status = Mandate.Status
+REVOKED = "The mandate is revoked."
+CAN_COMPLETE = (
+    "Queued payments are cancelled. Payments that were already submitted can still complete;"
+    " the next page lists them."
+)
+
+
+def _button(label: str, form: StepForm) -> Button:
+    """Ask again if no amount is limited, or if one can be read in two ways, such as 1.000."""
+    if not form.is_valid():
+        return Button(words=label)
+    currency = form.cleaned_data["currency"]
+    typed = {name: form.data[name].strip() for name in AMOUNT_LIMITS if form.cleaned_data[name]}
+    if not typed:
+        return Button(
+            words=f"{label} without an amount limit",
+            explanation="With these terms, the agent can spend any amount.",
+        )
+    unclear = [
+        f"{amount} {LIMIT_NAMES[name].lower()}"
+        for name, text in typed.items()
+        if (amount := amount_on_button(text, currency)) != f"{text} {currency.upper()}"
+    ]
+    if unclear:
+        return Button(
+            words=f"{label} with {' and '.join(unclear)}", explanation="Check the amounts."
+        )
+    return Button(words=label)
+
+
+def _create(form_data: dict[str, Any], claim: Claim, *, replaces_id: str | None = None) -> Answer:
+    fields = {name: value for name, value in form_data.items() if name != "intent"}
+    terms = Terms(**fields, replaces_id=replaces_id)
+    return create_mandate(claim=claim, terms=terms, now=timezone.now())
+
+
+class CreateMandate(CreateStep):
+    name, route, list_name = "create-mandate", "create_mandate", "mandates"
+    title, button_words = "New mandate", "Create the mandate"
+    form_class, template = MandateForm, "people/spending/mandate_form.html"
+
+    def obstacles(self) -> list[str]:
+        if ApiKey.agent_names(self.row.id):
+            return []
+        return ["A mandate belongs to an agent. Create an agent key on the API keys page first."]
+
+    def initial(self) -> dict[str, Any]:
+        return {"currency": self.row.currency}
+
+    def button(self, form: StepForm) -> Button:
+        return _button(self.button_words, form)
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return _create(form_data, claim)
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The mandate is created. Give its ID to the agent."
+
+
+class MandateStep(SpendingStep[Mandate]):
+    """An action on an existing mandate."""
+
+    @property
+    def about(self) -> str:
+        return mandate_name(self.row)
+
+    def facts(self) -> list[tuple[str, Any]]:
+        bar = main_bar(self.row, read_usage(self.row.id, now=database_now()))
+        return [
+            *self.merchant_facts(),
+            ("Agent", self.row.agent),
+            (bar.title, ", ".join(part.text for part in bar.parts)),
+        ]
+
+    def obstacles(self) -> list[str]:
+        return [REVOKED] if self.row.status == Status.REVOKED else []
+
+
+class ReportedStep(MandateStep):
+    """An action that stops the mandate and then shows what still went through."""
+
+    def next_url(self, response: Answer | str, claim: Claim) -> str:
+        """Return this request's report, or the latest one if the mandate was already stopped."""
+        stops = stops_of(self.row)
+        entry = stops.filter(idempotency_key=claim.key).first() or stops.first()
+        if entry is None:
+            return self.back
+        return self.viewer.address(
+            "mandate-report", mandate_id=self.row.id, mutation_id=entry.mutation_id
+        )
+
+
+class ReplaceMandate(ReportedStep):
+    """Create a mandate with changed terms and revoke this one, in one transaction."""
+
+    name, route, permission = "replace-mandate", "replace_mandate", WIDEN
+    title, button_words = "Replace", "Replace the mandate"
+    form_class, template = MandateForm, CreateMandate.template
+
+    def sentences(self) -> list[str]:
+        return [
+            (
+                "A mandate's terms cannot change, so this creates a new mandate and revokes the old"
+                " one, which closes its cards. The new mandate has a new ID, and nothing spent or"
+                " held so far counts towards its limits."
+            )
+        ]
+
+    def initial(self) -> dict[str, Any]:
+        return form_values(self.row, self.viewer)
+
+    def button(self, form: StepForm) -> Button:
+        return _button(self.button_words, form)
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        is_replay = earlier_request(self.viewer, self.merchant_id, form_data["intent"])
+        if self.obstacles() and not is_replay:  # a stale form would grant a second mandate
+            raise Invalid("The mandate was revoked or replaced while this form was open.")
+        return _create(form_data, claim, replaces_id=self.row.id)
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The mandate is replaced. Give the new ID to the agent."
+
+
+class StopMandate(ReportedStep):
+    """Suspend or revoke a mandate."""
+
+    action: ClassVar[str]
+    permission = "orders.stop_mandate"
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        response = change_mandate(claim=claim, action=self.action, now=timezone.now())
+        self.row = Mandate.objects.get(id=self.row.id)
+        return response
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        """Report the stored status: a suspension does not change a revoked mandate."""
+        return f"The mandate is {self.row.status}."
+
+
+class SuspendMandate(StopMandate):
+    name, route, action = "suspend-mandate", "suspend_mandate", SUSPEND
+    title, button_words = "Suspend", "Suspend the mandate"
+
+    def obstacles(self) -> list[str]:
+        is_suspended = self.row.status == Status.SUSPENDED
+        return ["The mandate is already suspended."] if is_suspended else super().obstacles()
+
+    def sentences(self) -> list[str]:
+        return [
+            "Nothing new can be spent under it until a manager resumes it. Its cards are frozen.",
+            CAN_COMPLETE,
+        ]
+
+
+class RevokeMandate(StopMandate):
+    name, route, action = "revoke-mandate", "revoke_mandate", REVOKE
+    title, button_words, is_grave = "Revoke", "Revoke the mandate", True
+
+    def sentences(self) -> list[str]:
+        return [
+            "Nothing new can be spent under it, and its cards are closed. You cannot undo this.",
+            CAN_COMPLETE,
+        ]
+
+
+class ResumeMandate(MandateStep):
+    name, route, permission = "resume-mandate", "resume_mandate", WIDEN
+    title, button_words = "Resume", "Resume the mandate"
+
+    def obstacles(self) -> list[str]:
+        if self.row.expires_at and self.row.expires_at <= timezone.now():
+            return ["The mandate has expired. Create a new one."]
+        is_active = self.row.status == Status.ACTIVE
+        return ["The mandate is not suspended."] if is_active else super().obstacles()
+
+    def facts(self) -> list[tuple[str, Any]]:
+        return [*super().facts(), *limit_facts(self.row)]
+
+    def sentences(self) -> list[str]:
+        return ["The agent can spend within these limits again. Cancelled payments stay cancelled."]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return change_mandate(claim=claim, action=RESUME, now=timezone.now())
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The mandate was resumed."
+
+
+MANDATE_STEPS: list[type[MandateStep]] = [
+    SuspendMandate,
+    ResumeMandate,
+    ReplaceMandate,
+    RevokeMandate,
+]

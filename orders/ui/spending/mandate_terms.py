@@ -1,0 +1,73 @@
+"""A mandate's terms in plain words, for its page and for an approval."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from django.utils.html import format_html, format_html_join
+from django.utils.safestring import SafeString, mark_safe
+
+from orders.core.mandate_usage import PURCHASES
+from orders.currencies import format_amount
+from orders.handlers.registry import label_of
+from orders.models import ApiKey, Beneficiary, Mandate
+from orders.ui.spending.labels import LIMIT_NAMES
+from orders.ui.spending.links import url_of
+from orders.ui.viewer import Viewer
+
+Facts = list[tuple[str, Any]]
+
+
+def limit_facts(mandate: Mandate) -> Facts:
+    """Return every limit, including those that are not set."""
+    facts: Facts = []
+    for name, label in LIMIT_NAMES.items():
+        limit = getattr(mandate, name)
+        if limit is None:
+            facts.append((label, "No limit"))
+        elif name == PURCHASES:
+            facts.append((label, f"{limit:,}"))
+        else:
+            facts.append((label, format_amount(limit, mandate.currency)))
+    return facts
+
+
+def scope_facts(mandate: Mandate, viewer: Viewer) -> Facts:
+    """Return what the mandate can be spent on, and when."""
+    start, end = mandate.not_before, mandate.expires_at
+    skus = _lines(format_html("<code>{}</code>", sku) for sku in mandate.skus)
+    return [
+        ("Currency", mandate.currency.upper()),
+        ("SKUs", skus or "All"),
+        ("Providers", ", ".join(map(label_of, mandate.handlers)) or "All"),
+        ("Payouts to", _beneficiaries(mandate, viewer) or "Nobody"),
+        ("Refunds", "Can be spent again" if mandate.refunds_restore else "Still count as spent"),
+        ("Starts", viewer.clock.exact(start) if start else "When created"),
+        ("Expires", viewer.clock.exact(end) if end else "Never"),
+    ]
+
+
+def _beneficiaries(mandate: Mandate, viewer: Viewer) -> SafeString:
+    saved = Beneficiary.objects.filter(merchant=mandate.merchant_id).in_bulk(mandate.beneficiaries)
+    return _lines(
+        format_html(
+            '<a href="{}">{}</a> <span class="muted">{}</span>',
+            url_of(viewer, beneficiary.id),
+            beneficiary.name,
+            beneficiary.destination,
+        )
+        if (beneficiary := saved.get(beneficiary_id))
+        else f"{beneficiary_id} (no such beneficiary)"
+        for beneficiary_id in mandate.beneficiaries
+    )
+
+
+def _lines(lines: Iterable[str]) -> SafeString:
+    return format_html_join(mark_safe("<br>"), "{}", ((line,) for line in lines))
+
+
+def agent_keys(mandate: Mandate) -> list[ApiKey]:
+    """Return the valid API keys of the mandate's agent."""
+    keys = ApiKey.objects.filter(merchant=mandate.merchant_id, revoked_at=None).defer("hash")
+    return list(keys.filter(role=ApiKey.Role.AGENT, name=mandate.agent).order_by("id"))

@@ -1,0 +1,63 @@
+"""Lists and pages of beneficiaries and payouts."""
+
+from __future__ import annotations
+
+from django.http import HttpRequest, HttpResponse
+from django.views.decorators.http import require_safe
+
+from orders.currencies import format_amount
+from orders.handlers.payouts import provider_class
+from orders.models import Beneficiary, Payout
+from orders.ui.spending.beneficiary_step import CreateBeneficiary
+from orders.ui.spending.lists import find, list_page, paginate, render, render_list
+from orders.ui.spending.operation_rows import operation_row
+from orders.ui.spending.steps import offers
+from orders.ui.viewer import Viewer
+
+
+def find_beneficiary(viewer: Viewer, beneficiary_id: str) -> Beneficiary:
+    return find(viewer, Beneficiary.objects.all(), beneficiary_id)
+
+
+@require_safe
+def beneficiary_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    page = list_page(request, viewer, Beneficiary.objects.all())
+    create = offers(viewer, viewer.merchant, [CreateBeneficiary])
+    return render_list(request, viewer, "beneficiaries", create, page=page)
+
+
+@require_safe
+def beneficiary_page(request: HttpRequest, viewer: Viewer, beneficiary_id: str) -> HttpResponse:
+    """Show a beneficiary with its payouts and the attempts to create its account."""
+    beneficiary = find_beneficiary(viewer, beneficiary_id)
+    is_onboarding = beneficiary.status == Beneficiary.Status.ONBOARDING
+    return render(
+        request,
+        viewer,
+        "beneficiary",
+        title=beneficiary.name,
+        beneficiary=beneficiary,
+        has_link=is_onboarding and provider_class(beneficiary.handler).creates_recipients,
+        page=paginate(request, beneficiary.payouts.all()),
+        rows=[operation_row(operation) for operation in beneficiary.operations.order_by("-id")],
+    )
+
+
+@require_safe
+def payout_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    page = list_page(request, viewer, Payout.objects.select_related("beneficiary"))
+    return render_list(request, viewer, "payouts", [], page=page)
+
+
+@require_safe
+def payout_page(request: HttpRequest, viewer: Viewer, payout_id: str) -> HttpResponse:
+    """Show a payout and each attempt to send it."""
+    payout = find(viewer, Payout.objects.select_related("beneficiary", "mandate"), payout_id)
+    return render(
+        request,
+        viewer,
+        "payout",
+        title=f"{format_amount(payout.amount, payout.currency)} to {payout.beneficiary.name}",
+        payout=payout,
+        rows=[operation_row(operation) for operation in payout.operations.order_by("-id")],
+    )

@@ -1,0 +1,111 @@
+"""The exact request of a confirmation intent, in plain words."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from django.utils.dateparse import parse_datetime
+from django.utils.html import format_html
+
+from orders.handlers.registry import label_of
+from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
+from orders.models.mandates import LIMITS
+from orders.ui.spending.labels import card_name, mandate_name
+from orders.ui.spending.links import url_of
+from orders.ui.spending.mandate_terms import Facts, limit_facts, scope_facts
+from orders.ui.viewer import Viewer
+
+Action = ConfirmationIntent.Action
+TITLES: dict[str, str] = {
+    Action.CREATE_MANDATE: "Create a mandate",
+    Action.RESUME_MANDATE: "Resume a mandate",
+    Action.CREATE_BENEFICIARY: "Save a beneficiary",
+    Action.CREATE_CARD: "Create a card",
+    Action.UNFREEZE_CARD: "Unfreeze a card",
+    Action.CREATE_ONBOARDING_LINK: "Create an onboarding link",
+}
+TERMS = (
+    *LIMITS,
+    *("agent", "currency", "description", "skus", "handlers", "beneficiaries", "refunds_restore"),
+)
+TIMES = ("not_before", "expires_at")
+BENEFICIARY_FIELDS = {
+    "name": "Name",
+    "email": "Email",
+    "country": "Country",
+    "return_url": "After onboarding, go to",
+}
+
+
+def request_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
+    """Describe the request, including the defaults of the fields that it omits.
+
+    The API validated the body. Each part below removes the fields that it describes, and any other
+    field is shown as JSON, so nothing is approved unseen.
+    """
+    body, facts = dict(intent.body), []
+    match intent.action:
+        case Action.CREATE_MANDATE:
+            facts = _new_mandate(intent, body, viewer)
+        case Action.RESUME_MANDATE:
+            facts = _stored_mandate(intent, intent.subject, viewer)
+        case Action.CREATE_BENEFICIARY:
+            facts = _new_beneficiary(body)
+        case Action.CREATE_CARD:
+            facts = [
+                ("Issuer", label_of(body.pop("handler", "stripe"))),
+                ("Cardholder", body.pop("cardholder", "")),
+                *_stored_mandate(intent, body.pop("mandate", ""), viewer),
+            ]
+        case Action.UNFREEZE_CARD:
+            card = Card.objects.get(merchant=intent.merchant_id, id=intent.subject)
+            facts = [
+                ("Card", _link(viewer, card.id, card_name(card))),
+                *_stored_mandate(intent, card.mandate_id, viewer),
+            ]
+        case Action.CREATE_ONBOARDING_LINK:
+            payee = Beneficiary.objects.get(merchant=intent.merchant_id, id=intent.subject)
+            facts = [
+                ("Beneficiary", _link(viewer, payee.id, payee.name)),
+                ("Effect", "Whoever opens the link can change the bank account that is paid."),
+            ]
+    return facts + [(name, json.dumps(value, ensure_ascii=False)) for name, value in body.items()]
+
+
+def _new_mandate(intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewer) -> Facts:
+    fields = {name: body.pop(name) for name in TERMS if name in body}
+    for name in TIMES:
+        text = body.pop(name, None)
+        fields[name] = text and parse_datetime(text.upper())
+    mandate = Mandate(merchant_id=intent.merchant_id, **fields)
+    facts = [("Description", mandate.description or "None"), *_terms(mandate, viewer)]
+    if replaces := body.pop("replaces", None):
+        old = Mandate.objects.get(merchant=intent.merchant_id, id=replaces)
+        facts.append(("Revokes and replaces", _link(viewer, old.id, mandate_name(old))))
+    return facts
+
+
+def _stored_mandate(intent: ConfirmationIntent, mandate_id: str, viewer: Viewer) -> Facts:
+    mandate = Mandate.objects.filter(merchant=intent.merchant_id, id=mandate_id).first()
+    if mandate is None:
+        return [("Mandate", f"{mandate_id} (no such mandate)")]
+    return [("Mandate", _link(viewer, mandate.id, mandate_name(mandate))), *_terms(mandate, viewer)]
+
+
+def _terms(mandate: Mandate, viewer: Viewer) -> Facts:
+    return [("Agent", mandate.agent), *limit_facts(mandate), *scope_facts(mandate, viewer)]
+
+
+def _new_beneficiary(body: dict[str, Any]) -> Facts:
+    provider = label_of(body.pop("handler"))
+    return [
+        *((label, body.pop(name)) for name, label in BENEFICIARY_FIELDS.items() if name in body),
+        ("Provider", provider),
+        ("Destination", body.pop("destination", "") or f"A new {provider} account"),
+    ]
+
+
+def _link(viewer: Viewer, object_id: str, name: str) -> str:
+    url = url_of(viewer, object_id)
+    return format_html('<a href="{}">{}</a> <code>{}</code>', url, name, object_id)

@@ -1,0 +1,57 @@
+"""Routes of the spending pages, below `spending/` in both UIs."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from django.urls import register_converter
+from django.urls.converters import StringConverter
+
+from orders.ui.forms.steps import StepView
+from orders.ui.spending import approvals, card_pages, mandate_pages, payout_pages
+from orders.ui.spending.beneficiary_step import CreateBeneficiary
+from orders.ui.spending.card_steps import CARD_STEPS, CreateCard
+from orders.ui.spending.mandate_steps import MANDATE_STEPS, CreateMandate
+from orders.ui.spending.steps import SpendingStep, own_merchant
+from orders.ui.viewer import SharedView
+
+Route = tuple[str, str, SharedView[...]]
+
+for _prefix in ("mnd", "mut", "crd", "ben", "pyt", "ci"):
+    _regex = f"{_prefix}_[0-9a-f]{{32}}"
+    register_converter(type("Id", (StringConverter,), {"regex": _regex}), f"{_prefix}-id")
+
+MANDATE = "mandates/<mnd-id:mandate_id>"
+CARD = "cards/<crd-id:card_id>"
+APPROVAL = "approvals/<ci-id:intent_id>"
+
+
+def _actions(
+    base: str, steps: Iterable[type[SpendingStep[Any]]], find: Callable[..., Any]
+) -> list[Route]:
+    """Return a route for each step, named by the verb that its URL name begins with."""
+    return [
+        (f"{base}/{step.name.partition('-')[0]}", step.name, StepView(step, find)) for step in steps
+    ]
+
+
+SPENDING: list[Route] = [
+    ("mandates", "mandates", mandate_pages.mandate_list),
+    (MANDATE, "mandate", mandate_pages.mandate_page),
+    (f"{MANDATE}/reports/<mut-id:mutation_id>", "mandate-report", mandate_pages.stop_report),
+    *_actions("mandates", [CreateMandate], own_merchant),
+    *_actions(MANDATE, MANDATE_STEPS, mandate_pages.find_mandate),
+    ("cards", "cards", card_pages.card_list),
+    (CARD, "card", card_pages.card_page),
+    *_actions("cards", [CreateCard], own_merchant),
+    *_actions(CARD, CARD_STEPS, card_pages.find_card),
+    ("beneficiaries", "beneficiaries", payout_pages.beneficiary_list),
+    ("beneficiaries/<ben-id:beneficiary_id>", "beneficiary", payout_pages.beneficiary_page),
+    *_actions("beneficiaries", [CreateBeneficiary], own_merchant),
+    ("payouts", "payouts", payout_pages.payout_list),
+    ("payouts/<pyt-id:payout_id>", "payout", payout_pages.payout_page),
+    ("approvals", "approvals", approvals.approval_list),
+    (APPROVAL, "approval", approvals.approval_page),
+    *_actions(APPROVAL, approvals.DECISIONS, approvals.find_intent),
+]

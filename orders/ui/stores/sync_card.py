@@ -1,0 +1,30 @@
+"""The Store card of the purchase page."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.utils import timezone
+
+from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED
+from orders.models import Finding, Order
+from orders.stores.retry import writes_again
+from orders.ui.stores.retry_step import PERMISSION
+from orders.ui.stores.sync_status import store_orders, sync_status
+from orders.ui.viewer import Viewer
+
+
+def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
+    """Return the card's context. For an order without a store it is empty, after one query."""
+    if order is None or (row := store_orders().filter(order=order).first()) is None:
+        return {}
+    status = sync_status(row, now=timezone.now())
+    findings = Finding.still_open().filter(merchant=order.merchant_id, subject=order.id)
+    doubled = findings.filter(kind=STORE_ORDER_DOUBLED).values_list("detail", flat=True).first()
+    return {
+        "sync": status,
+        "doubled": doubled,
+        "has_store_problem": status.has_problem or bool(doubled),
+        "may_retry": viewer.may(PERMISSION),
+        "retry_writes_again": writes_again(row, order),
+    }

@@ -1,0 +1,95 @@
+"""The addresses of the pages that both web faces share.
+
+A face mounts them with `shared_paths`, under its own namespace, in which they have the same names.
+"""
+
+from __future__ import annotations
+
+from django.urls import URLPattern, path, register_converter
+from django.urls.converters import StringConverter
+
+from orders.models import Order
+from orders.ui.dashboard.page import dashboard
+from orders.ui.exports import exports
+from orders.ui.forms.offline_refund_step import PaidAnotherWay
+from orders.ui.forms.order_offers import ORDER_STEPS
+from orders.ui.forms.order_steps import OrderStep
+from orders.ui.forms.steps import StepView
+from orders.ui.purchases import purchase_export, purchase_list, saved_views, ship_many
+from orders.ui.purchases.comments import comments, followed_up
+from orders.ui.purchases.customer_page import customer
+from orders.ui.purchases.purchase_page import purchase
+from orders.ui.purchases.repeats import confirm
+from orders.ui.purchases.search_page import search_page
+from orders.ui.snapshots import writes_on_get
+from orders.ui.spending.urls import SPENDING
+from orders.ui.stores.retry_step import RetryStoreOrder, find_store_order
+from orders.ui.totals import totals
+from orders.ui.viewer import Guard, SharedView, Viewer
+
+
+class OrderId(StringConverter):
+    regex = "[0-9a-f]{24}"
+
+
+class PurchaseId(StringConverter):
+    """The id of a purchase: its order's, or its checkout's."""
+
+    regex = "[0-9a-f]{24}|cs_[0-9a-f]{32}"
+
+
+class CheckoutId(StringConverter):
+    regex = "cs_[0-9a-f]{32}"
+
+
+class CommentId(StringConverter):
+    regex = "com_[0-9a-f]{32}"
+
+
+register_converter(OrderId, "order-id")
+register_converter(PurchaseId, "purchase-id")
+register_converter(CheckoutId, "checkout-id")
+register_converter(CommentId, "comment-id")
+
+
+def _order(viewer: Viewer, order_id: str) -> Order:
+    return viewer.order(order_id)
+
+
+STEPS: list[type[OrderStep]] = [*ORDER_STEPS, PaidAnotherWay]
+PURCHASE = "<checkout-id:checkout_id>"
+# Address, name and view of each page.
+SHARED: list[tuple[str, str, SharedView[...]]] = [
+    ("<purchase-id:purchase_id>", "purchase", purchase),
+    ("<purchase-id:purchase_id>/customer", "customer", customer),
+    (f"{PURCHASE}/comments", "comments", comments),
+    (f"{PURCHASE}/comments/<comment-id:comment_id>/done", "follow-up", followed_up),
+    ("search", "search", search_page),
+    ("dashboard", "dashboard", dashboard),
+    ("totals", "totals", totals),
+    ("exports", "exports", writes_on_get(exports)),
+    (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
+    *((f"<order-id:order_id>/{step.verb}", step.verb, StepView(step, _order)) for step in STEPS),
+    ("<order-id:order_id>/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
+    ("", "purchases", purchase_list.purchases),
+    ("export", "export", writes_on_get(purchase_export.export)),
+    ("views", "purchase-views", saved_views.views),
+    ("views/<int:view_id>", "purchase-view", saved_views.change_view),
+    ("ship", "ship-many", ship_many.ship_many),
+    ("ship/<uuid:intent>", "shipment", ship_many.shipment),
+]
+
+
+def shared_paths(guard: Guard, *, base: str = "", end: str = "") -> list[URLPattern]:
+    """Return the shared pages as one face has them: behind its `guard`, from `base` on.
+
+    `end` stands after each address that is not empty: the back office's end with a slash.
+    The spending pages are under `spending/`, whatever the `base`.
+    """
+    purchases = [
+        path(f"{base}{address}{end if address else ''}", guard(view), name=name)
+        for address, name, view in SHARED
+    ]
+    return purchases + [
+        path(f"spending/{route}{end}", guard(view), name=name) for route, name, view in SPENDING
+    ]

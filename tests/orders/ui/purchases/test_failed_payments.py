@@ -1,0 +1,64 @@
+"""Pages give the real cause of a failed payment, and keep confidential ones from the buyer."""
+
+from orders.purchases.request_status import what_happened
+from tests.orders.ui.purchases.test_purchase_page import headline
+from tests.orders.ui.states import (
+    concern_titles,
+    metric_queues,
+    purchase,
+)
+from tests.shop import new_key
+
+
+def test_an_account_that_cannot_charge_is_reported_until_a_retry_succeeds(acme, stripe, reader):
+    checkout, key = acme.checkout(), new_key()
+    stripe.configure_account(acme.account, charges_enabled=False)
+    assert acme.complete(checkout, key).status == 502
+
+    message, advice = headline(reader.see(checkout))
+
+    assert "payment setup is not working" in message
+    assert "charges" in advice
+    assert metric_queues(acme) == ["misconfigured_operations"]
+    assert "payment setup" in concern_titles(acme)[0]
+
+    stripe.configure_account(acme.account, charges_enabled=True)
+    assert acme.complete(checkout, new_key()).status == 200
+    assert (concern_titles(acme), metric_queues(acme)) == ([], [])
+
+
+def test_a_form_names_the_missing_permission(acme, stripe, desk):
+    order_id = acme.bought()
+    acme.charge_through(stripe.restricted_key(acme.account, without=["refunds:write"]))
+
+    page = desk.person.do(desk.path(order_id, "refund"), reason="Returned")
+
+    assert "rak_refund_write" in page.partition("payment setup is not working")[2]
+
+
+def test_a_used_payment_method_is_no_decline(acme, stripe, reader):
+    token, checkout = stripe.payment_method(acme.account), acme.checkout()
+    acme.bought(token)
+    acme.complete(checkout, new_key(), token)
+
+    page = reader.see(checkout)
+
+    assert headline(page)[0].startswith("Not paid: the payment method cannot be used")
+    assert "refused" not in (page + reader.see(checkout, "/customer")).lower()
+
+
+def test_a_confidential_decline_code_is_for_merchants_and_staff_only(acme, reader):
+    checkout, key = acme.checkout(), new_key()
+    acme.complete(checkout, key, "pm_card_chargeDeclinedStolenCard")
+
+    assert "Decline code: stolen_card. Do not share" in headline(reader.see(checkout))[1]
+    assert b"stolen_card" in acme.get(f"{{m}}/idempotency-keys/{key}").content
+    key_look_up = acme.get(f"{{m}}/idempotency-keys/{key}", role="agent")
+    assert key_look_up.status == 200
+    for text in (
+        purchase(acme, checkout)["status_message"],
+        reader.see(checkout, "/customer"),
+        what_happened(key, merchant_id=acme.id).headline,
+        key_look_up.content.decode(),
+    ):
+        assert "stolen" not in text

@@ -1,0 +1,105 @@
+"""The list's payment, fulfilment, date and currency filters, and its export."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+import pytest
+
+from orders.core.purchase_status.labels import DECLINED
+from orders.models import ExternalMovement, Operation, Order
+from orders.purchases import purchase_dates
+from orders.sandbox.client import SandboxControl
+from tests.orders.ui.purchases.test_purchase_list import names
+from tests.orders.ui.test_exports import lines
+from tests.people import member_of, staff_of
+from tests.shop import Shop, new_key, open_shop
+
+pytestmark = pytest.mark.usefixtures("alone")
+
+ORDERS = "paid part shipped shipped-part shipped-refunded refunded euro retried"
+EXPECTED = {
+    "": f"{ORDERS} declined",
+    "payment_status=partially_refunded": "part shipped-part",
+    "payment_status=refunded": "refunded shipped-refunded",
+    "payment_status=captured": "paid shipped euro retried",
+    "payment_status=declined": "declined",
+    "fulfilment=shipped": "shipped shipped-part shipped-refunded",
+    "fulfilment=unshipped&payment_status=refunded": "refunded",
+    "fulfilment=shipped&payment_status=declined": "",
+    "state=shipped": "shipped shipped-part shipped-refunded",
+    "state=partially_refunded": "part shipped-part",
+    "state=refused": "declined",
+    "queue=to_ship&payment_status=partially_refunded": "part",
+    "queue=to_ship&state=refused": "",
+    "currency=EUR&least=35": "euro",
+    "date=refunded": "part shipped-part shipped-refunded refunded",
+    "date=refunded&since=2025-03-01&until=2025-03-01": "",
+    "date=declined": "declined retried",
+    "date=disputed": "",
+}
+
+
+def act(shop: Shop, order_id: str, verb: str, **body: int) -> None:
+    path = f"/merchants/{shop.id}/orders/{order_id}/{verb}"
+    response = shop.call("POST", path, body, role="merchant", key=new_key())
+    assert response.status < 300, response.content
+
+
+def test_filters_combine_and_the_export_has_the_same_purchases(
+    acme: Shop, rival: Shop, stripe: SandboxControl
+) -> None:
+    for name in ORDERS.split()[:-1]:
+        currency = "eur" if name == "euro" else "usd"
+        order_id = acme.bought(metadata={"merchant_order_id": name}, currency=currency)
+        if "shipped" in name:
+            act(acme, order_id, "ship")
+        if name.endswith(("part", "refunded")):
+            act(acme, order_id, "refund", amount=500 if name.endswith("part") else 3500)
+    for name in ("declined", "retried"):
+        checkout = acme.checkout(metadata={"merchant_order_id": name})
+        acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
+    acme.complete(checkout, new_key())
+    rival.complete(rival.checkout(), new_key(), "pm_card_chargeDeclined")
+    viewer = member_of(acme, "viewer")
+
+    for query, expected in EXPECTED.items():
+        listed = names(viewer.see(f"/orders/?{query}"))
+        exported = lines(viewer.client.post(f"/orders/export?{query}"))
+        assert sorted(listed) == sorted(expected.split()), query
+        assert sorted(row["merchant_order_id"] for row in exported) == sorted(listed), query
+
+    finance = staff_of("finance").client
+    [row] = lines(finance.post(f"/admin/purchases/export/?merchant={acme.id}&state=refused"))
+    assert (row["order_id"], row["state"], row["amount_total"]) == ("", DECLINED, "35.00")
+    assert len(lines(viewer.client.get("/orders/export?payment_status=declined"))) == 1
+    assert len(lines(viewer.client.get("/orders/export"))) == len(ORDERS.split())
+
+
+@pytest.mark.parametrize("max_events", [0, 10])
+def test_a_refund_date_is_the_refunds_own(
+    stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch, max_events: int
+) -> None:
+    monkeypatch.setattr(purchase_dates, "MAX_EVENTS", max_events)
+    shop = open_shop("tokyo", time_zone="Asia/Tokyo")
+    ours, external = shop.bought(), shop.bought()
+    act(shop, ours, "refund", amount=500)
+    at = datetime(2025, 3, 1, 20, tzinfo=UTC)  # 2 March in Tokyo
+    Order.objects.filter(merchant=shop.id).update(created_at=datetime(2025, 1, 1, tzinfo=UTC))
+    Operation.objects.filter(order=ours, type="refund").update(submitted_at=at)
+    ExternalMovement.objects.create(
+        merchant_id=shop.id,
+        order_id=external,
+        kind="refund",
+        status="succeeded",
+        amount=100,
+        currency="usd",
+        created_at=at,
+    )
+    query = "date=refunded&since=2025-03-02&until=2025-03-02"
+    auditor, of_shop = staff_of("auditor"), f"/admin/purchases/?merchant={shop.id}&{query}"
+
+    both = {ours[-8:], external[-8:]}
+    assert set(names(member_of(shop, "viewer").see(f"/orders/?{query}"))) == both
+    assert set(names(auditor.see(f"{of_shop}&zone=merchant"))) == both
+    assert names(auditor.see(of_shop)) == []

@@ -1,0 +1,241 @@
+"""One purchase, one page: what both web faces say of it in every state."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from orders.models import Operation
+from orders.sandbox.client import SandboxControl
+from tests.orders.ui.conftest import Reader
+from tests.people import member_of
+from tests.restores import after_restore, bought, close_all, lose_checkout, lose_purchase
+from tests.shop import Shop, new_key
+
+HEADLINE = re.compile(r'<p class="headline">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')
+ANSWER = re.compile(r'<p class="answer (\w*)">([^<]*)</p>(?:\s*<p>([^<]*)</p>)?')
+BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
+
+# A restore closes all merchants, and compares each with its provider.
+pytestmark = pytest.mark.usefixtures("alone")
+
+
+def headline(page: str) -> tuple[str, str]:
+    """Return a page's headline and what to do next."""
+    [found] = HEADLINE.findall(page)
+    return found
+
+
+def answer(page: str) -> tuple[str, str, str]:
+    """Return whether the customer was charged twice: its tone, its sentence, and what else."""
+    [found] = ANSWER.findall(page)
+    return found
+
+
+class TestAPurchase:
+    def test_is_called_by_the_merchants_number_and_its_buyer(
+        self, acme: Shop, reader: Reader
+    ) -> None:
+        checkout = acme.checkout(metadata={"merchant_order_id": "W-1047"}, buyer=BUYER)
+        order_id = acme.complete(checkout, new_key()).json()["order_id"]
+
+        for purchase_id in (order_id, checkout):
+            page = reader.see(purchase_id)
+            assert '<h1 class="wrap">W-1047 · Zoe O&#x27;Hara</h1>' in page
+            assert "Visa •••• 4242" in page
+            assert headline(page) == ("Paid: 35.00 USD.", "Ship the order.")
+
+    def test_that_was_refused_says_why_and_that_no_money_was_taken(
+        self, acme: Shop, reader: Reader
+    ) -> None:
+        checkout = acme.checkout()
+        acme.complete(checkout, new_key(), "pm_card_chargeDeclinedInsufficientFunds")
+
+        page = reader.see(checkout)
+
+        sentence = "the card has insufficient funds. No money was taken."
+        assert headline(page)[0] == f"Declined: {sentence}"
+        assert f"<p>T{sentence[1:]}</p>" in page
+        assert answer(page)[:2] == ("good", "No. No money was taken.")
+
+    def test_is_found_by_the_order_that_never_came_to_be(self, acme: Shop, reader: Reader) -> None:
+        """The audit log names it, and links to it."""
+        key = new_key()
+        acme.complete(acme.checkout(), key, "pm_card_chargeDeclined")
+        [line] = acme.mutations(idempotency_key=key)
+
+        assert headline(reader.see(line["order_id"]))[0].startswith("Declined: the card")
+        reader.see("0" * 24, status=404)
+
+    def test_of_unknown_outcome_may_have_been_paid(
+        self, acme: Shop, stripe: SandboxControl, reader: Reader
+    ) -> None:
+        checkout = acme.checkout()
+        acme.complete(checkout, new_key(), "pm_sandbox_drop_after")
+
+        page = reader.see(checkout)
+
+        assert headline(page)[0] == (
+            "Being checked: 35.00 USD may have been taken. The buyer is not charged again."
+        )
+        assert "No money was taken" not in page
+        assert answer(page)[0] == "warn"
+
+    def test_whose_refund_is_being_checked_asks_nobody_to_ship(
+        self, acme: Shop, stripe: SandboxControl
+    ) -> None:
+        order_id, manager = acme.bought(), member_of(acme, "manager")
+        before = manager.see(f"/orders/{order_id}")
+        stripe.fault("drop_after", account=acme.account, path="/v1/refunds", method="POST")
+        assert acme.ask(order_id, "refund", {"amount": 500}).status == 202
+
+        page = manager.see(f"/orders/{order_id}")
+
+        assert 'class="button primary" href' in before
+        assert 'class="button primary" href' not in page
+        assert "Do not ship the order until the outcome is known." in page
+
+    def test_whose_refund_came_back_says_so_and_what_to_do(
+        self, acme: Shop, stripe: SandboxControl, reader: Reader
+    ) -> None:
+        order_id = acme.bought()
+        refund = acme.ask(order_id, "refund").json()
+        stripe.end_refund(refund["reference"], "failed")
+        acme.hear_all(stripe, "refund.failed")
+
+        page = reader.see(order_id)
+
+        assert headline(page) == (
+            "Refund failed: 35.00 USD has not reached the buyer.",
+            (
+                "The card was reported lost or stolen. Refund it again, or pay the buyer directly"
+                " and choose “Paid another way”."
+            ),
+        )
+        assert "<dt>Refunded" not in page
+
+    def test_whose_refund_is_on_its_way_says_how_long_that_takes(
+        self, acme: Shop, reader: Reader
+    ) -> None:
+        order_id = acme.bought("pm_card_pendingRefund")
+        acme.ask(order_id, "refund")
+
+        page = reader.see(order_id)
+
+        assert headline(page)[0] == ("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
+        assert "outcome is unknown" not in page
+
+    def test_that_is_disputed_says_until_when_to_answer(
+        self, acme: Shop, stripe: SandboxControl, reader: Reader
+    ) -> None:
+        order_id = acme.bought(buyer=BUYER)
+        stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
+        acme.hear_all(stripe, "charge.dispute.created")
+
+        page = reader.see(order_id)
+
+        sentence, advice = headline(page)
+        assert sentence.startswith("Disputed since ")
+        assert advice.startswith("Do not ship the order. Respond to the dispute in")
+        assert "Respond in the Stripe Dashboard by" in page
+        assert answer(page)[0] == "good"
+        assert answer(page)[1].endswith("35.00 USD of it was withdrawn in a dispute.")
+
+    def test_whose_records_were_lost_is_charged_and_not_ordered(
+        self, acme: Shop, stripe: SandboxControl, reader: Reader
+    ) -> None:
+        checkout, _, _ = bought(acme)
+        lost, _, order = bought(acme)
+        lose_purchase(checkout)
+        lose_checkout(lost)
+        close_all()
+        after_restore()
+
+        page = reader.see(checkout)
+        assert headline(page)[0].startswith("Charged without an order: 35.00 USD")
+        is_staff = reader.person.actor.startswith("staff:")
+        assert ("Create order or release payment" in page) == is_staff
+        for name in (lost, order["order_id"]):
+            page = reader.see(name)
+            assert "Charged once: 35.00 USD" in headline(page)[0]
+            assert "Do not let the buyer pay again" in page
+
+    def test_of_another_merchant_is_not_there(self, acme: Shop, rival: Shop) -> None:
+        checkout = rival.checkout(buyer=BUYER)
+        order_id = rival.complete(checkout, new_key()).json()["order_id"]
+        refused = new_key()
+        rival.complete(rival.checkout(), refused, "pm_card_chargeDeclined")
+        [line] = rival.mutations(idempotency_key=refused)
+        manager = Reader(member_of(acme, "manager"), "/orders/", "")
+
+        for purchase_id in (checkout, order_id, line["order_id"]):
+            manager.see(purchase_id, status=404)
+            manager.see(purchase_id, "/customer", status=404)
+
+
+class TestTheHistory:
+    def test_is_told_newest_first_and_to_people(
+        self, acme: Shop, stripe: SandboxControl, reader: Reader
+    ) -> None:
+        order_id = acme.bought()
+        acme.ask(order_id, "refund", {"amount": 500, "reason": "Mug broken"})
+        acme.hear_all(stripe)
+
+        page = reader.see(order_id)
+
+        people, systems = page[page.index('id="history"') :].split("Logs and events")
+        titles = re.findall(r'<p class="strong">([^<]*)</p>', people)
+        assert titles == [
+            "5.00 USD refunded",
+            "Order confirmed",
+            "35.00 USD paid",
+            "Checkout created for 35.00 USD",
+        ]
+        assert "Stripe reported payment_intent.succeeded" in systems
+        is_staff = reader.person.actor.startswith("staff:")
+        assert ("handler response" in page) == is_staff
+
+
+class TestWhetherTheCustomerWasChargedTwice:
+    def test_is_answered_with_the_purchase_that_looks_the_same(
+        self, acme: Shop, reader: Reader
+    ) -> None:
+        order_id, other = (acme.bought(buyer=BUYER) for _ in range(2))
+
+        page = reader.see(order_id)
+
+        tone, sentence, besides = answer(page)
+        assert (tone, sentence[:30]) == ("warn", "Possibly: zoe@example.com also")
+        assert besides == "This order: 35.00 USD was charged once."
+        assert f'{other}{reader.end}" data-open>' in page
+        assert "same items and price" in page
+
+    def test_is_answered_with_yes_where_the_provider_has_two_payments(
+        self, acme: Shop, stripe: SandboxControl, reader: Reader
+    ) -> None:
+        checkout = acme.checkout(buyer=BUYER)
+        stripe.fault("rate_limited", account=acme.account)
+        acme.complete(checkout, new_key())
+        Operation.objects.filter(checkout=checkout).update(contradicted_by="pi_stray")
+        acme.complete(checkout, new_key())
+
+        page = reader.see(checkout)
+
+        assert headline(page)[0].startswith("Charged twice: 35.00 USD")
+        assert answer(page)[0] == "bad"
+        assert answer(page)[1].startswith("Yes. Charged more than once:")
+        assert "charged once" not in page
+
+    def test_does_not_deny_requests_that_came(self, acme: Shop, reader: Reader) -> None:
+        checkout = acme.checkout(buyer=BUYER)
+        acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
+        acme.complete(checkout, new_key())
+
+        page = reader.see(checkout)
+
+        assert answer(page) == (
+            "good",
+            "No. 35.00 USD was charged once.",
+            "No other order by zoe@example.com has the same items for 35.00 USD within 24 hours.",
+        )

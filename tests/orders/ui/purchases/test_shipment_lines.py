@@ -1,0 +1,129 @@
+"""Rows of a shipment are read by heading, and unclear columns lead to a question."""
+
+from __future__ import annotations
+
+import pytest
+
+from orders.base.spreadsheet import UnreadableFile
+from orders.ui.purchases.shipment_columns import UnclearColumns
+from orders.ui.purchases.shipment_lines import WrittenLine, read_table, written_lines
+
+ORDERS = {"A-1001": ["first"], "a" * 24: ["first"], "1002": ["second"]}
+NUMBER = "AB123456785GB"
+
+
+def read(text: str) -> list[WrittenLine]:
+    table = read_table(text)
+    return table.lines(table.columns(lambda names: ORDERS))
+
+
+class TestLines:
+    @pytest.mark.parametrize(
+        "text",
+        [
+            "W-1,TRACK,DHL",
+            "W-1;TRACK;DHL",
+            "W-1\tTRACK\tDHL",
+            '"W-1", "TRACK", DHL',
+            "Order number,Tracking,Carrier\r\n\r\nW-1 , TRACK , DHL , more\r\n",
+        ],
+    )
+    def test_are_read_as_spreadsheets_write_them(self, text: str) -> None:
+        [line] = written_lines(text)
+
+        assert (line.order, line.tracking_number, line.carrier) == ("W-1", "TRACK", "DHL")
+
+    def test_may_have_an_order_alone(self) -> None:
+        assert [line.order for line in written_lines("W-1\nW-2,\n\n…0123abcd")] == [
+            "W-1",
+            "W-2",
+            "0123abcd",
+        ]
+
+
+class TestColumns:
+    @pytest.mark.parametrize("delimiter", ",;\t")
+    @pytest.mark.parametrize(
+        ("headings", "row"),
+        [
+            ("Order ID,Service,Tracking ID", "A-1001,Royal Mail,{}"),
+            (
+                "Order number,Channel,Channel reference,Name,Shipping service,Tracking number",
+                "77,Shop,A-1001,Ada,Royal Mail,{}",
+            ),
+            (
+                "Shipment - Tracking Number,Shipment - Service,Carrier - Name,Order - Number",
+                "{},Tracked 48,Royal Mail,A-1001",
+            ),
+            ("Name,Id,Tracking Company,Tracking Number", "A-1001,55,Royal Mail,{}"),
+            ("Recipient,Tracking Number,Tracking URL,Carrier,Order ID", "A,{},x,Royal Mail,A-1001"),
+            ("Waybill Number,Shipper's Reference,Courier", "{},A-1001,Royal Mail"),
+            (
+                "Tracking Number,Package Reference No. 1,Package Reference No. 2,Service",
+                "'{},A-1001,,Royal Mail",
+            ),
+            (
+                "order_id,merchant_order_id,payment_reference,carrier,tracking_number",
+                ",A-1001,pi_1,Royal Mail,{}",
+            ),
+        ],
+    )
+    def test_are_found_by_heading(self, headings: str, row: str, delimiter: str) -> None:
+        text = f"Labels\n\n{headings}\r\n{row.format(NUMBER)}\r\n".replace(",", delimiter)
+
+        [line] = read(text)
+
+        assert (line.order, line.carrier, line.tracking_number) == ("A-1001", "Royal Mail", NUMBER)
+        assert (line.number, line.error, line.warning) == (4, "", "")
+
+    def test_may_name_one_order_twice(self) -> None:
+        [line] = read(f"order_id,merchant_order_id,tracking_number\n{'a' * 24},A-1001,{NUMBER}")
+
+        assert ORDERS[line.order] == ["first"]
+
+    @pytest.mark.parametrize(
+        "text",
+        [
+            f"A-1001,Royal Mail,{NUMBER}",
+            "A-1001,Tracked 48",
+            "A-1001,20/12/2026,DHL",
+            f"A-1001,{NUMBER},DHL,Ada",
+            f"Pedido,Paquete\nA-1001,{NUMBER}",
+            f"Order,Label\nA-1001,{NUMBER}",
+            f"Order,Tracking,Waybill\nA-1001,{NUMBER},1234567890",
+            f"Order number,Channel reference,Tracking\n1002,A-1001,{NUMBER}",
+        ],
+    )
+    def test_are_not_guessed(self, text: str) -> None:
+        with pytest.raises(UnclearColumns):
+            read(text)
+
+
+class TestBadRows:
+    @pytest.mark.parametrize(
+        ("row", "cause"),
+        [
+            ("A-1001,DHL,7.94613E+11", "scientific notation"),
+            (f"A-1001,{'x' * 140_000},1", "carrier is too long: 140,000 characters"),
+            (f"A-1001,Royal Mail, 1st Class,{NUMBER}", "more cells"),
+            ('A-1001,DHL,"123\n456"', "line break"),
+        ],
+        ids=range(4),
+    )
+    def test_name_their_cause_and_leave_the_others(self, row: str, cause: str) -> None:
+        bad, good = read(f"Order,Carrier,Tracking\n{row}\n1002,DHL,{NUMBER}")
+
+        assert cause in bad.error
+        assert (bad.number, good.error, good.tracking_number) == (2, "", NUMBER)
+
+    @pytest.mark.parametrize("number", ["794613000000", "9400111899223100000000", "Royal Mail"])
+    def test_warn_of_a_doubtful_number(self, number: str) -> None:
+        [line] = read(f"Order,Tracking\nA-1001,{number}")
+
+        assert line.warning
+
+    def test_name_the_row_of_an_open_quotation_mark(self) -> None:
+        with pytest.raises(UnreadableFile) as error:
+            read('Order,Tracking\nA-1001,"1\n1002,2')
+
+        assert error.value.problem.row == 2
