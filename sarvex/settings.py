@@ -455,11 +455,11 @@ SPECTACULAR_SETTINGS = {
     },
     "POSTPROCESSING_HOOKS": [
         "drf_spectacular.hooks.postprocess_schema_enums",
-        "orders.api.schemas.describe_bodies",
-        "orders.api.responses.describe_problems",
-        "orders.api.webhook_payloads.describe_webhooks",
-        "orders.api.document_schemas.describe_documents",
-        "orders.api.schema_aliases.add_aliases",
+        "orders.api.openapi.schemas.describe_bodies",
+        "orders.api.openapi.responses.describe_problems",
+        "orders.api.openapi.webhook_payloads.describe_webhooks",
+        "orders.api.openapi.document_schemas.describe_documents",
+        "orders.api.openapi.schema_aliases.add_aliases",
     ],
 }
 

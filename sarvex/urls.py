@@ -8,8 +8,8 @@ from django.views.generic import RedirectView
 from drf_spectacular.views import SpectacularSwaggerSplitView
 
 from orders.admin.office import back_office
-from orders.api.buyer_page import buyer_page
-from orders.api.hand_offs import hand_off
+from orders.api.buyer.buyer_page import buyer_page
+from orders.api.buyer.hand_offs import hand_off
 from orders.api.problems import refusal_response
 from orders.pages import errors as pages
 from sarvex import health

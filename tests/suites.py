@@ -49,7 +49,7 @@ SYSTEM = (
     "tests/test_suites.py::TestSelection",
     # These restore, migrate or seed a database.
     "tests/adversarial/test_restored_histories.py",
-    "tests/orders/api/test_list_plans.py",
+    "tests/orders/api/rest/test_list_plans.py",
     "tests/orders/management/test_seed_orders.py",
     "tests/orders/payments/restore/test_lost_checkouts.py",
     "tests/orders/payments/restore/test_lost_keys.py",

@@ -22,16 +22,25 @@ from orders.api.signatures.errors import UnknownKey
 from orders.api.signatures.verify import verify_request
 from orders.base.public_keys import PublicKey, from_jwk
 from orders.core.access import Principal
+from orders.errors import Refusal
 from orders.errors import Unauthenticated as Unauthenticated
 from orders.models import ApiKey, Merchant
 from orders.models.client_keys import public_keys_of
 from orders.models.merchants import hash_api_key
+
+AGENT, MERCHANT, OPERATOR = ApiKey.Role.AGENT, ApiKey.Role.MERCHANT, ApiKey.Role.OPERATOR
 
 # A revoked key is refused everywhere within this time; the contract allows five seconds.
 REMEMBERED_FOR = 3.0
 MOST_REMEMBERED = 10_000
 LAST_USE_RESOLUTION = timedelta(minutes=1)
 VERIFIED = "sarvex.verified_signature"
+
+
+class Forbidden(Refusal):
+    """The key is valid, but its role may not do this."""
+
+    code = "forbidden"
 
 
 class _Client(NamedTuple):

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from django.urls import path
 
-from orders.api import (
+from orders.api.path_ids import M
+from orders.api.rest import (
     anomalies,
     cards,
     catalogue,
@@ -22,7 +23,6 @@ from orders.api import (
     purchases,
     webhooks,
 )
-from orders.api.path_ids import M
 
 WEBHOOK_ENDPOINT = f"{M}/webhook-endpoints/<webhook_endpoint:endpoint_id>"
 WEBHOOK_DELIVERY = f"{M}/webhook-deliveries/<webhook_delivery:delivery_id>"

@@ -19,7 +19,7 @@ from orders.admin.lists import Looking
 from orders.admin.office import back_office
 from orders.models import ProviderEvent
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.test_roles import M
+from tests.orders.api.rest.test_roles import M
 from tests.people import Person, filled_in, member_of, staff_of
 from tests.proof import times
 from tests.shop import Shop

@@ -24,7 +24,7 @@ from orders.sandbox.client import SandboxControl
 from tests import proof
 from tests.described import validate
 from tests.mandates import new_mandate
-from tests.orders.api.test_roles import OPEN_TO_ALL, all_routes
+from tests.orders.api.rest.test_roles import OPEN_TO_ALL, all_routes
 from tests.patience import PATIENCE
 from tests.shop import Shop
 from tests.threads import at_once

@@ -16,9 +16,9 @@ from orders.api.acp.contacts import Fields, native_address, native_buyer, render
 from orders.api.acp.errors import InvalidField
 from orders.api.acp.fulfillment import native_option
 from orders.api.acp.schemas import FAILED_AUTHENTICATIONS
-from orders.api.card_data import has_card_data
-from orders.api.inputs import MOST_METADATA
 from orders.api.protocols.sessions import Session
+from orders.api.validation.card_data import has_card_data
+from orders.api.validation.inputs import MOST_METADATA
 from orders.handlers.base import PAYMENT_METHODS
 
 MAX_KEPT_BYTES = 16_384  # for each field

@@ -19,9 +19,8 @@ from orders.api.acp.discovery import discovery_document
 from orders.api.acp.errors import AcpError, InvalidField, error_response
 from orders.api.acp.sessions import render_session
 from orders.api.acp.shapes import Object
-from orders.api.authentication import principal_of
+from orders.api.authentication import OPERATOR, Forbidden, principal_of
 from orders.api.bodies import read_body, read_optional_body
-from orders.api.endpoints import OPERATOR, Forbidden
 from orders.api.idempotent import reply
 from orders.api.path_ids import CheckoutId
 from orders.api.protocols.calls import Call

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.api.mcp.jsonrpc import HTTP_ADVICE
+from orders.api.mcp_server.jsonrpc import HTTP_ADVICE
 from orders.errors import Refusal
 
 HTTP_FIELDS = frozenset({"type", "title", "status", "detail", "operation"})

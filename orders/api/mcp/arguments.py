@@ -11,9 +11,9 @@ from django.http import HttpRequest
 
 from idempotency.responses import Claim
 from orders.api.idempotent import claim_from
-from orders.api.inputs import Integer, Matching, Members, Text
 from orders.api.path_ids import CheckoutId, OrderId
 from orders.api.protocols.calls import Call
+from orders.api.validation.inputs import Integer, Matching, Members, Text
 from orders.core.access import Principal
 from orders.core.paging import MOST
 from orders.errors import Invalid

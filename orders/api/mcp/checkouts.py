@@ -8,14 +8,18 @@ from typing import Any
 import orjson
 
 from idempotency.responses import Answer
+from orders.api.authentication import Forbidden
 from orders.api.capacity import slow_request
-from orders.api.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput, merchant_only_fields
-from orders.api.endpoints import Forbidden
-from orders.api.inputs import NothingInput, validated
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.protocols.checkouts import has_late_payment, unless_lost
 from orders.api.protocols.shops import shop_of
+from orders.api.validation.cart_inputs import (
+    CheckoutUpdateInput,
+    StoreCheckoutInput,
+    merchant_only_fields,
+)
+from orders.api.validation.inputs import NothingInput, validated
 from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
 from orders.core.checkouts import checkout_as_seen_by

@@ -10,8 +10,6 @@ from django.db import InterfaceError, OperationalError, connection
 
 from idempotency.responses import Answer, Claim
 from orders.api.capacity import slow_request
-from orders.api.checkouts import payment_of
-from orders.api.inputs import CompleteInput, validated
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.mcp.attempts import complete_once
@@ -19,7 +17,9 @@ from orders.api.mcp.checkouts import payment_handlers
 from orders.api.problems import response_for
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.mandates import mandate_for, named_mandate
+from orders.api.protocols.pay import payment_of
 from orders.api.public_url import public_url
+from orders.api.validation.inputs import CompleteInput, validated
 from orders.checkouts import complete_checkout as core
 from orders.core import access
 from orders.core.api_objects.documents import order_document

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 from idempotency import request_log
-from orders.api.inputs import NothingInput, validated
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import (
     CHECKOUT_ID,
@@ -18,8 +17,9 @@ from orders.api.mcp.arguments import (
     pop_key,
 )
 from orders.api.mcp.checkouts import current_checkout
-from orders.api.products import product_page
 from orders.api.protocols.checkouts import unless_lost
+from orders.api.protocols.products import product_page
+from orders.api.validation.inputs import NothingInput, validated
 from orders.clock import database_now
 from orders.core import access
 from orders.core.access import Principal

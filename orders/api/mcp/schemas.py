@@ -10,9 +10,9 @@ from typing import Any, get_origin
 
 import orjson
 
-from orders.api.cart_inputs import MAX_ITEMS
-from orders.api.catalogue_documents import ListedProductDocument
-from orders.api.document_schemas import Schema, schema_of
+from orders.api.openapi.document_schemas import Schema, schema_of
+from orders.api.validation.cart_inputs import MAX_ITEMS
+from orders.api.validation.catalogue_documents import ListedProductDocument
 from orders.base.json_documents import Document, without_null
 from orders.core.api_objects.documents import CheckoutSessionDocument, OrderDocument
 from orders.core.api_objects.mandate_documents import MandateDocument

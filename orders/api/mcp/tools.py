@@ -11,11 +11,10 @@ from django.db import InterfaceError, OperationalError
 from django.http import HttpRequest
 from django.utils import timezone
 
-from orders.api.authentication import principal_of
-from orders.api.endpoints import OPERATOR, Forbidden
+from orders.api.authentication import OPERATOR, Forbidden, principal_of
 from orders.api.mcp import advice, checkouts, completion, lookups, schemas
 from orders.api.mcp.arguments import Arguments, Caller
-from orders.api.mcp.servers import Server, Tool, ToolCall, ToolResult
+from orders.api.mcp_server.servers import Server, Tool, ToolCall, ToolResult
 from orders.api.problems import response_for
 from orders.api.protocols.platforms import refuse_if_disabled
 from orders.api.protocols.shops import shop_of

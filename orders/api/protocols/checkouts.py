@@ -15,11 +15,11 @@ import orjson
 
 from idempotency.responses import Answer
 from orders.api.capacity import slow_request
-from orders.api.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
-from orders.api.inputs import validated
 from orders.api.lost import lost_in_restore
 from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session, Status
+from orders.api.validation.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
+from orders.api.validation.inputs import validated
 from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core import access

@@ -12,13 +12,13 @@ from django.db import InterfaceError, OperationalError
 from idempotency.claims import ClaimedKey, State, read_key
 from idempotency.responses import Answer, Claim
 from orders.api.capacity import slow_request
-from orders.api.checkouts import payment_of
-from orders.api.inputs import CompleteInput, validated
 from orders.api.protocols.calls import Call
 from orders.api.protocols.checkouts import read, translate_late_replay, unless_lost
 from orders.api.protocols.mandates import mandate_for
+from orders.api.protocols.pay import payment_of
 from orders.api.protocols.sessions import Session, Status
 from orders.api.public_url import public_url
+from orders.api.validation.inputs import CompleteInput, validated
 from orders.checkouts.complete_checkout import complete_checkout
 from orders.checkouts.store_checkout import update_checkout
 from orders.core import access

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
-from orders.api.cart_inputs import MAX_ITEMS
 from orders.api.ucp import addresses
 from orders.api.ucp.amounts import line_ids, remembered
 from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping, estimate_options, read_shipping, shipping_of
+from orders.api.validation.cart_inputs import MAX_ITEMS
 from orders.models import CheckoutSession
 
 BUYER_LENGTHS = {"first_name": 99, "last_name": 100, "email": 254, "phone_number": 40}

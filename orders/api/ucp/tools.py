@@ -14,8 +14,8 @@ from django.http import HttpRequest
 from idempotency.responses import Answer
 from orders.api.authentication import principal_of
 from orders.api.idempotent import VISIBLE_ASCII, key_of
-from orders.api.mcp import jsonrpc
-from orders.api.mcp.servers import Server, Tool, ToolCall, ToolResult
+from orders.api.mcp_server import jsonrpc
+from orders.api.mcp_server.servers import Server, Tool, ToolCall, ToolResult
 from orders.api.ucp import operations, tool_schemas
 from orders.api.ucp.callers import Caller, identify, profile_url_of
 from orders.api.ucp.errors import ProtocolError, invalid_field, protocol_error

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.urls import path, re_path
 
-from orders.api.mcp.transport import serve
+from orders.api.mcp_server.transport import serve
 from orders.api.ucp import tools, views
 
 urlpatterns = [

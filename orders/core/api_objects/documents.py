@@ -40,7 +40,7 @@ SentKey = Annotated[
 ]
 Platform = Annotated[str, "The agent's protocol and platform. Present for agent protocols."]
 Metadata = dict[str, str]
-# As `orders.api.inputs` takes them.
+# As `orders.api.validation.inputs` takes them.
 LineItem = Annotated[dict[str, Any], Component("LineItem")]
 Buyer = Annotated[dict[str, Any], Component("Buyer")]
 Address = Annotated[dict[str, Any], Component("Address")]

@@ -21,7 +21,8 @@ from rest_framework import serializers
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from orders.api.endpoints import AGENT, Endpoint
+from orders.api.authentication import AGENT
+from orders.api.rest.endpoints import Endpoint
 from orders.models import Merchant
 
 

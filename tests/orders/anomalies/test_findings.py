@@ -19,7 +19,7 @@ from orders.models import ComparisonRun, Finding, Merchant, Operation, Order
 from orders.reconciliation import record_comparison as recording
 from orders.reconciliation.compare_day import compare_day, run_of
 from orders.sandbox.client import SandboxControl
-from tests.orders.api.test_anomalies import BUYER, a_failed_charge, bought, listed
+from tests.orders.api.rest.test_anomalies import BUYER, a_failed_charge, bought, listed
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.patience import PATIENCE
 from tests.people import Person, staff_of

@@ -15,7 +15,7 @@ from tests import described
 from tests.cards import issuing_of, new_card, post_card
 from tests.confirmations import post_intent
 from tests.mandates import change_mandate
-from tests.orders.api.test_catalogue import ask_catalogue
+from tests.orders.api.rest.test_catalogue import ask_catalogue
 from tests.orders.payouts.test_beneficiaries import post_link
 from tests.payouts import new_payee, post_beneficiary
 from tests.shop import Shop, new_key, open_shop

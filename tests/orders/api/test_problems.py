@@ -10,7 +10,7 @@ from django.db import OperationalError
 from django.test import Client
 
 from idempotency import replay_cache
-from orders.api import checkouts, orders
+from orders.api.rest import checkouts, orders
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, problem
 from tests.shop import BASKET, Shop, new_key

@@ -27,7 +27,7 @@ from orders.stores.sender import sync_due
 from orders.webhooks.publish import publish_events
 from tests.audit.rules import refused_by, sql
 from tests.orders.admin.conftest import asked_by
-from tests.orders.api.test_webhooks import created
+from tests.orders.api.rest.test_webhooks import created
 from tests.orders.erasure.scans import erase, everything, holding, places
 from tests.orders.stores.test_sync import buy, connect
 from tests.people import member_of, staff_of

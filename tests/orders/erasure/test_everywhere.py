@@ -26,7 +26,7 @@ from orders.models import (
 from orders.search import index_orders
 from tests.books import hold_together
 from tests.orders.admin.conftest import page, step
-from tests.orders.api.test_webhooks import created
+from tests.orders.api.rest.test_webhooks import created
 from tests.orders.erasure.scans import erase, everything, holding, places
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_notices import with_address

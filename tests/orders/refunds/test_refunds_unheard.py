@@ -12,7 +12,7 @@ from orders.models import ExternalMovement, Operation
 from orders.payments import submit
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
-from tests.orders.api.test_anomalies import listed
+from tests.orders.api.rest.test_anomalies import listed
 from tests.shop import Shop, new_key
 
 

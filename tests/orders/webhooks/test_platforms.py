@@ -31,7 +31,7 @@ from orders.webhooks import platform_endpoints, webhook_endpoints
 from orders.webhooks.platform_endpoints import Subscription, subscribe
 from orders.webhooks.publish import publish_events
 from orders.webhooks.signature import signed_headers
-from tests.orders.api.test_webhooks import ask, created
+from tests.orders.api.rest.test_webhooks import ask, created
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import let_time_pass, send_due
 from tests.protocols.acp import Acp

@@ -13,7 +13,7 @@ from orders.models import Merchant, WebhookDelivery
 from orders.webhooks import send_webhook
 from orders.webhooks.publish import publish_events
 from tests.orders.api.problems import problem
-from tests.orders.api.test_webhooks import ask, created, listed
+from tests.orders.api.rest.test_webhooks import ask, created, listed
 from tests.orders.webhooks.receivers import Receiver, receiver
 from tests.orders.webhooks.sending import send_due
 from tests.orders.webhooks.test_send import tell

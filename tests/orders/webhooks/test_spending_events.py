@@ -5,7 +5,7 @@ from html import unescape
 import pytest
 from standardwebhooks import Webhook
 
-from orders.api.webhook_payloads import payload
+from orders.api.openapi.webhook_payloads import payload
 from orders.core.events import FOR_MERCHANTS
 from tests.cards import new_card
 from tests.described import validate

@@ -13,9 +13,9 @@ import pytest
 from django.db import OperationalError
 
 from idempotency.models import IdempotencyRecord
-from orders.api import cart_inputs, inputs
 from orders.api.mcp import advice, schemas
 from orders.api.mcp.tools import TOOLS
+from orders.api.validation import cart_inputs, inputs
 from orders.models import ApiKey, CheckoutSession, Product
 from orders.payments.retries import keyless
 from tests.mandates import new_mandate

@@ -1,0 +1,138 @@
+"""The OpenAPI descriptions of the mandate routes, and what other spending routes share."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+from typing import Any
+
+from drf_spectacular.utils import OpenApiParameter
+
+from orders.api.openapi import examples
+from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
+from orders.api.openapi.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
+from orders.api.validation.mandate_inputs import MandateInput
+from orders.core.api_objects.mandate_documents import (
+    MandateChangeDocument,
+    MandateDocument,
+    ReservationDocument,
+    mandate_document,
+)
+from orders.core.confirmations import HEADER
+from orders.core.mandate_usage import Sums, Usage
+from orders.models import Mandate
+
+CONFIRMATION = OpenApiParameter(
+    name=HEADER,
+    type=str,
+    location=OpenApiParameter.HEADER,
+    description="The id of an approved confirmation intent, if the merchant requires one.",
+)
+WITH_A_CONFIRMATION = ("confirmation_required", "confirmation_pending", "confirmation_invalid")
+KEYED_POST = (*WITH_A_BODY, *WITH_A_KEY, "idempotency_key_missing")
+
+MANDATE_ID = "mnd_01a22f726d8e7a52a99dbd92ab696624"
+TERMS: dict[str, Any] = {
+    "agent": "default",
+    "currency": "usd",
+    "max_per_purchase": 5000,
+    "max_per_month": 20000,
+}
+
+
+def _mandate(status: str, *, spent: int = 3500) -> dict[str, Any]:
+    at, sums = examples.AT, Sums(spent=spent)
+    mandate = Mandate(
+        id=MANDATE_ID,
+        merchant_id="acme",
+        status=status,
+        created_by="merchant:default",
+        created_at=at - timedelta(hours=1),
+        updated_at=at,
+        **TERMS,
+    )
+    return mandate_document(mandate, Usage(at=at, total=sums, month=sums, purchases=min(spent, 1)))
+
+
+def _change(action: str, status: str, description: str, *codes: str) -> dict[str, Any]:
+    example = MandateChangeDocument.of(
+        None, mandate=_mandate(status), cancelled=[], already_submitted=[], recently_spent=[]
+    )
+    return {
+        "operation_id": f"{action}Mandate",
+        "summary": f"{action.capitalize()} a mandate",
+        "description": description,
+        "parameters": [key_parameter(required=True), *([CONFIRMATION] if codes else [])],
+        "request": EMPTY_OBJECT,
+        "examples": sent({}),
+        "responses": answers(
+            ok(
+                "The mandate, and its operations that were cancelled or went through.",
+                MandateChangeDocument,
+                example,
+            ),
+            codes=(*KEYED_POST, *codes),
+        ),
+    }
+
+
+CREATE_MANDATE: dict[str, Any] = {
+    "operation_id": "createMandate",
+    "summary": "Create a mandate",
+    "parameters": [key_parameter(required=True), CONFIRMATION],
+    "request": MandateInput,
+    "examples": sent(TERMS),
+    "responses": answers(
+        ok("The mandate.", MandateDocument, _mandate("active", spent=0), status=201),
+        codes=KEYED_POST + WITH_A_CONFIRMATION,
+    ),
+}
+LIST_MANDATES: dict[str, Any] = {
+    "operation_id": "listMandates",
+    "summary": "List mandates",
+    "parameters": [query("agent", "Only mandates for this API key name."), *PAGE],
+    "responses": answers(page("A page of mandates.", MandateDocument, _mandate("active"))),
+}
+READ_MANDATE: dict[str, Any] = {
+    "operation_id": "readMandate",
+    "summary": "Retrieve a mandate",
+    "responses": answers(ok("The mandate.", MandateDocument, _mandate("active"))),
+}
+_CHARGE = examples.INDETERMINATE
+LIST_RESERVATIONS: dict[str, Any] = {
+    "operation_id": "listReservations",
+    "summary": "List a mandate's reservations",
+    "parameters": PAGE,
+    "responses": answers(
+        page(
+            "A page of reservations.",
+            ReservationDocument,
+            {
+                "object": "reservation",
+                "mandate_id": MANDATE_ID,
+                "operation_id": _CHARGE["id"],
+                "order_id": _CHARGE["order_id"],
+                "state": "held",
+                "amount": _CHARGE["amount"],
+                "held": _CHARGE["amount"],
+                "spent": 0,
+                "currency": "usd",
+                "operation": _CHARGE | {"mandate_id": MANDATE_ID},
+                "created_at": _CHARGE["created_at"],
+                "updated_at": _CHARGE["created_at"],
+            },
+        )
+    ),
+}
+_STOP = (
+    "Nothing more is submitted under the mandate. Queued operations are cancelled, and those"
+    " already submitted continue. The response lists both."
+)
+SUSPEND_MANDATE = _change("suspend", "suspended", f"{_STOP} Its cards are frozen.")
+REVOKE_MANDATE = _change("revoke", "revoked", f"{_STOP} Its cards are closed. This is final.")
+RESUME_MANDATE = _change(
+    "resume",
+    "active",
+    "Allows spending under a suspended mandate again. Cancelled operations stay cancelled.",
+    "invalid_transition",
+    *WITH_A_CONFIRMATION,
+)

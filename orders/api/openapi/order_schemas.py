@@ -1,0 +1,207 @@
+"""What the OpenAPI document says of orders: how they are read, and the verbs on them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from drf_spectacular.types import OpenApiTypes
+from drf_spectacular.utils import OpenApiResponse
+
+from orders.api.openapi import examples
+from orders.api.openapi.document_schemas import schema_of
+from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
+from orders.api.openapi.schemas import EMPTY_OBJECT, LOST, PAGE, PREFER, key_parameter, query, sent
+from orders.api.validation.inputs import (
+    CaptureInput,
+    ConfirmInput,
+    RefundInput,
+    ShipInput,
+    ShippingInput,
+)
+from orders.core.api_objects.documents import (
+    OperationWithOrderDocument,
+    OrderDocument,
+    PurchaseDocument,
+)
+from orders.models import Order
+
+LIST_ORDERS: dict[str, Any] = {
+    "operation_id": "listOrders",
+    "summary": "List orders",
+    "parameters": [
+        query("idempotency_key", "Only return orders created with this idempotency key."),
+        query("status", "Only return orders with this status.", schema_of(Order.Status)),
+        query("checkout_session_id", "Only return orders for this checkout session."),
+        query(
+            "created_after",
+            "An exclusive bound on the creation time: RFC 3339, with millisecond precision.",
+        ),
+        query(
+            "created_before",
+            "An exclusive bound on the creation time: RFC 3339, with millisecond precision.",
+        ),
+        query("email", "Only return orders with this buyer email."),
+        query(
+            "q",
+            "Search by any id, or by the start of words in the buyer's name or email. While"
+            " indexing is far behind, the response has the header `Search-Incomplete: true`.",
+        ),
+        *PAGE,
+    ],
+    "responses": answers(page("A page of orders.", OrderDocument, examples.ORDER)),
+}
+READ_ORDER: dict[str, Any] = {
+    "operation_id": "readOrder",
+    "summary": "Retrieve an order",
+    "responses": answers(ok("The order.", OrderDocument, examples.ORDER), notes=LOST),
+}
+READ_PURCHASE: dict[str, Any] = {
+    "operation_id": "readPurchase",
+    "summary": "Retrieve a purchase",
+    "responses": answers(
+        ok("The purchase.", PurchaseDocument, examples.PURCHASE),
+        notes=LOST,
+    ),
+}
+READ_EVIDENCE: dict[str, Any] = {
+    "operation_id": "readEvidence",
+    "summary": "Download dispute evidence",
+    "responses": {
+        **answers(notes=LOST),
+        (200, "application/zip"): OpenApiResponse(
+            OpenApiTypes.BINARY, "A signed archive with `evidence.json` and `evidence.html`."
+        ),
+    },
+}
+_CODES = ("idempotency_key_missing", "invalid_transition", *WITH_A_KEY, *WITH_A_BODY)
+
+
+def _verb(
+    name: str,
+    summary: str,
+    *,
+    description: str,
+    request: Any,
+    example: Any,
+    order: Any,
+    codes: tuple[str, ...] = (),
+) -> dict[str, Any]:
+    """Return what is said of a verb that moves no money."""
+    return {
+        "operation_id": name,
+        "summary": summary,
+        "description": description,
+        "parameters": [key_parameter(required=True)],
+        "request": request,
+        "examples": sent(example),
+        "responses": answers(
+            ok("The order.", OrderDocument, order), codes=_CODES + codes, notes=LOST
+        ),
+    }
+
+
+def _money_verb(
+    name: str,
+    summary: str,
+    *,
+    description: str,
+    type_: str,
+    done: Any,
+    request: Any = EMPTY_OBJECT,
+    example: Any = None,
+    codes: tuple[str, ...] = (),
+    declined: str = "",
+) -> dict[str, Any]:
+    """Return what is said of a verb that moves money."""
+    return {
+        "operation_id": name,
+        "summary": summary,
+        "description": description,
+        "parameters": [key_parameter(required=True), PREFER],
+        "request": request,
+        "examples": sent(example or {}),
+        "responses": answers(
+            ok("The operation, with its `order`.", OperationWithOrderDocument, done),
+            ok(
+                "The operation, with its `order`. The outcome is not known yet. This is not a"
+                " failure.",
+                OperationWithOrderDocument,
+                examples.under_way(type_),
+                status=202,
+            ),
+            codes=(*_CODES, "operation_in_progress", "payment_handler_unavailable", *codes),
+            notes={
+                "payment_declined": (
+                    f"The provider declined the operation. This result is final.{declined}"
+                ),
+                "payment_handler_misconfigured": (
+                    "The provider rejected the merchant's credentials. No funds were moved."
+                ),
+                **LOST,
+            },
+        ),
+    }
+
+
+CONFIRM_ORDER = _verb(
+    "confirmOrder",
+    "Confirm an order",
+    description="Confirms a `created` order whose payment has been captured.",
+    request=ConfirmInput,
+    example={},
+    order=examples.ORDER,
+    codes=("operation_in_progress",),
+)
+SHIP_ORDER = _verb(
+    "shipOrder",
+    "Mark an order as shipped",
+    description="Marks a `confirmed` order as shipped and records its tracking details.",
+    request=ShipInput,
+    example=examples.SHIP,
+    order=examples.SHIPPED_ORDER,
+    codes=("operation_in_progress",),
+)
+UPDATE_SHIPPING = _verb(
+    "updateOrderShipping",
+    "Correct an order's shipping details",
+    description=(
+        "Corrects the shipping address, or the carrier and tracking number of a `shipped` order,"
+        " and sends `sync.order.updated`. Omitted fields keep their values; `null` clears the"
+        " carrier or tracking number."
+    ),
+    request=ShippingInput,
+    example=examples.SHIP,
+    order=examples.SHIPPED_ORDER,
+)
+CAPTURE_ORDER = _money_verb(
+    "captureOrder",
+    "Capture an order",
+    description=(
+        "Captures an authorised payment and confirms the order. Omit `amount` to capture the"
+        " full amount."
+    ),
+    type_="capture",
+    request=CaptureInput,
+    done=examples.CAPTURED,
+    declined=" If the provider had already released the authorisation, the order is cancelled.",
+)
+VOID_ORDER = _money_verb(
+    "voidOrder",
+    "Void an order",
+    description="Releases an uncaptured authorisation and cancels the order.",
+    type_="void",
+    done=examples.VOIDED,
+)
+REFUND_ORDER = _money_verb(
+    "refundOrder",
+    "Refund an order",
+    description=(
+        "Refunds all or part of a captured payment. The body is required: send `{}` to refund"
+        " the full remaining amount."
+    ),
+    type_="refund",
+    request=RefundInput,
+    example=examples.REFUND,
+    done=examples.REFUNDED,
+    codes=("refund_exceeds_captured", "amount_changed", "payment_not_settled"),
+)

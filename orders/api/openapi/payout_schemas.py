@@ -1,0 +1,183 @@
+"""The OpenAPI descriptions of the routes for beneficiaries and payouts."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from orders.api.openapi import examples
+from orders.api.openapi.document_schemas import schema_of
+from orders.api.openapi.mandate_schemas import (
+    CONFIRMATION,
+    KEYED_POST,
+    MANDATE_ID,
+    WITH_A_CONFIRMATION,
+)
+from orders.api.openapi.responses import WITH_A_MANDATE, answers, ok, page
+from orders.api.openapi.schemas import PAGE, PREFER, key_parameter, query, sent
+from orders.api.validation.payout_inputs import (
+    BeneficiaryInput,
+    ExecutionInput,
+    OnboardingLinkInput,
+)
+from orders.core.api_objects.documents import OperationDocument, operation_document
+from orders.core.api_objects.payout_documents import (
+    BeneficiaryDocument,
+    PayoutDocument,
+    beneficiary_document,
+    payout_document,
+)
+from orders.models import Beneficiary, Operation, Payout
+
+OPERATION_ID, TRANSFER_ID = "op_01a22f729e547ddc85760c91591300d7", "tr_1QxT5n2eZvKYlo2C"
+_ROW: dict[str, Any] = {"merchant_id": "acme", "created_at": examples.AT}
+_beneficiary = Beneficiary(
+    id="ben_01a22f726d8e7a52a99dbd92ab697f10",
+    handler="stripe",
+    name="Northwind Printing",
+    destination="acct_1QxT2m2eZvKYlo2C",
+    status=Beneficiary.Status.ACTIVE,
+    created_by="merchant:default",
+    updated_at=examples.AT,
+    **_ROW,
+)
+_payout = Payout(
+    id="pyt_01a22f729e547ddc85760c91591300e4",
+    mandate_id=MANDATE_ID,
+    beneficiary=_beneficiary,
+    amount=2500,
+    currency="usd",
+    reference="INV-1001",
+    status=Payout.Status.PAID,
+    operation_id=OPERATION_ID,
+    provider_reference=TRANSFER_ID,
+    created_by="agent:default",
+    updated_at=examples.AT,
+    **_ROW,
+)
+BENEFICIARY, PAYOUT = beneficiary_document(_beneficiary), payout_document(_payout)
+WITH_LINK = BENEFICIARY | {
+    "status": "onboarding",
+    "onboarding_url": "https://connect.stripe.com/setup/e/acct_1QxT2m2eZvKYlo2C/Xk2mPq9r",
+    "onboarding_expires_at": BENEFICIARY["created_at"],
+}
+NOT_SENT = {
+    "payment_handler_unavailable": "The provider could not be reached. Nothing has changed.",
+    "payment_handler_misconfigured": "The provider rejected the merchant's credentials or setup.",
+}
+
+
+def _operation(status: str, **fields: Any) -> dict[str, Any]:
+    is_final = status in Operation.FINAL
+    operation = Operation(
+        id=OPERATION_ID,
+        status=status,
+        currency="usd",
+        handler="stripe",
+        idempotency_key="invoice-1001",
+        generation=0,
+        submitted_at=examples.AT,
+        settled_at=examples.AT if is_final else None,
+        reference=TRANSFER_ID if is_final else "",
+        **_ROW,
+        **fields,
+    )
+    return operation_document(operation)
+
+
+_PAYING = {"type": "payout", "amount": 2500, "payout_id": _payout.id, "mandate_id": MANDATE_ID}
+
+CREATE_BENEFICIARY: dict[str, Any] = {
+    "operation_id": "createBeneficiary",
+    "summary": "Create a beneficiary",
+    "parameters": [key_parameter(required=True), CONFIRMATION],
+    "request": BeneficiaryInput,
+    "examples": sent({name: BENEFICIARY[name] for name in ("handler", "name", "destination")}),
+    "responses": answers(
+        ok("The beneficiary.", BeneficiaryDocument, BENEFICIARY, status=201),
+        ok(
+            "It is not known yet whether the account was created. Retry with the same key, or read"
+            " the beneficiary named in `beneficiary_id`.",
+            OperationDocument,
+            _operation("indeterminate", type="onboarding", amount=0, beneficiary=_beneficiary),
+            status=202,
+        ),
+        codes=(*KEYED_POST, *WITH_A_CONFIRMATION, "provider_rejected", "operation_in_progress"),
+        notes=NOT_SENT,
+    ),
+}
+LIST_BENEFICIARIES: dict[str, Any] = {
+    "operation_id": "listBeneficiaries",
+    "summary": "List beneficiaries",
+    "parameters": [
+        query("status", "Only beneficiaries with this status.", schema_of(Beneficiary.Status)),
+        *PAGE,
+    ],
+    "responses": answers(page("A page of beneficiaries.", BeneficiaryDocument, BENEFICIARY)),
+}
+READ_BENEFICIARY: dict[str, Any] = {
+    "operation_id": "readBeneficiary",
+    "summary": "Retrieve a beneficiary",
+    "responses": answers(ok("The beneficiary.", BeneficiaryDocument, BENEFICIARY)),
+}
+CREATE_ONBOARDING_LINK: dict[str, Any] = {
+    "operation_id": "createOnboardingLink",
+    "summary": "Create an onboarding link",
+    "parameters": [key_parameter(required=True), CONFIRMATION],
+    "request": OnboardingLinkInput,
+    "examples": sent({"return_url": "https://shop.example.com/suppliers"}),
+    "responses": answers(
+        ok("The beneficiary, with a new link.", BeneficiaryDocument, WITH_LINK),
+        codes=(
+            *KEYED_POST,
+            *WITH_A_CONFIRMATION,
+            "beneficiary_not_ready",
+            "payment_handler_unavailable",
+        ),
+    ),
+}
+EXECUTE_MANDATE: dict[str, Any] = {
+    "operation_id": "executeMandate",
+    "summary": "Pay a beneficiary",
+    "parameters": [key_parameter(required=True), PREFER],
+    "request": ExecutionInput,
+    "examples": sent({"beneficiary": _beneficiary.id, "amount": 2500, "reference": "INV-1001"}),
+    "responses": answers(
+        ok(
+            "The operation has succeeded, or was cancelled before it was sent. Check `status`.",
+            OperationDocument,
+            _operation("succeeded", **_PAYING),
+        ),
+        ok(
+            "The payout is queued or pending, or its outcome is not known yet. This is not a"
+            " failure.",
+            OperationDocument,
+            _operation("indeterminate", **_PAYING),
+            status=202,
+        ),
+        codes=(
+            *KEYED_POST,
+            *WITH_A_MANDATE,
+            "payout_reference_used",
+            "beneficiary_not_ready",
+            "operation_in_progress",
+        ),
+        notes={"payment_declined": "The provider declined the payout. This is final.", **NOT_SENT},
+    ),
+}
+LIST_PAYOUTS: dict[str, Any] = {
+    "operation_id": "listPayouts",
+    "summary": "List payouts",
+    "parameters": [
+        query("status", "Only payouts with this status.", schema_of(Payout.Status)),
+        query("mandate", "Only payouts under this mandate."),
+        query("beneficiary", "Only payouts to this beneficiary."),
+        query("reference", "Only payouts with this reference."),
+        *PAGE,
+    ],
+    "responses": answers(page("A page of payouts.", PayoutDocument, PAYOUT)),
+}
+READ_PAYOUT: dict[str, Any] = {
+    "operation_id": "readPayout",
+    "summary": "Retrieve a payout",
+    "responses": answers(ok("The payout.", PayoutDocument, PAYOUT)),
+}

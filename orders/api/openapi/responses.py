@@ -1,0 +1,127 @@
+"""What any route of the API may answer, as the OpenAPI document has it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from drf_spectacular.utils import OpenApiExample, OpenApiResponse
+
+from orders.api.openapi.document_schemas import page_of, reference, schema_of
+from orders.api.openapi.examples import problem_example
+from orders.base.json_documents import Document
+from orders.errors import PROBLEM_TYPE, REFUSALS, ProblemDocument
+
+Schema = dict[str, Any]
+
+# The codes of a route without an API key, of every other route, and those that come with a body
+# or with an idempotency key.
+WITHOUT_API_KEY = (
+    "invalid_request",
+    "not_found",
+    "method_not_allowed",
+    "internal_error",
+    "service_unavailable",
+)
+EVERYWHERE = (
+    *WITHOUT_API_KEY,
+    *(code for code, kind in REFUSALS.items() if kind.status == 401),
+    "forbidden",
+    "rate_limited",
+)
+WITH_A_BODY = ("malformed_json", "payload_too_large", "unsupported_media_type")
+WITH_A_KEY = (
+    "idempotency_key_invalid",
+    "idempotency_key_reused",
+    "idempotency_request_in_progress",
+)
+WITH_A_MANDATE = (
+    "mandate_not_yours",
+    "mandate_revoked",
+    "mandate_suspended",
+    "mandate_expired",
+    "mandate_not_started",
+    "mandate_scope_mismatch",
+    "mandate_limit_exceeded",
+)
+
+
+class Success(NamedTuple):
+    """An answer that is no problem document."""
+
+    status: int
+    description: str
+    schema: Schema
+    example: Any
+
+
+def ok(description: str, document: Any, example: Any, *, status: int = 200) -> Success:
+    """Describe the answer of a request that succeeded: a document, or one of several."""
+    return Success(status, description, schema_of(document), example)
+
+
+def page(description: str, document: type[Document], example: Any) -> Success:
+    """Describe a list's page with one row."""
+    return Success(200, description, page_of(document), {"data": [example], "next_cursor": None})
+
+
+def answers(
+    *successes: Success,
+    codes: tuple[str, ...] = (),
+    notes: Mapping[str, str] | None = None,
+    everywhere: tuple[str, ...] = EVERYWHERE,
+) -> dict[Any, OpenApiResponse]:
+    """Return what a route answers: its successes, and the problems with these codes.
+
+    `notes` say what a code means at this route, where its title does not say it all.
+    """
+    responses: dict[Any, OpenApiResponse] = {
+        (success.status, "application/json"): OpenApiResponse(
+            success.schema,
+            description=success.description,
+            examples=[OpenApiExample("Example", value=success.example)],
+        )
+        for success in successes
+    }
+    by_status: dict[int, list[str]] = defaultdict(list)
+    for code in (*codes, *(notes or {}), *everywhere):
+        if code not in by_status[REFUSALS[code].status]:
+            by_status[REFUSALS[code].status].append(code)
+    for status, of_status in sorted(by_status.items()):
+        responses[status, PROBLEM_TYPE] = OpenApiResponse(
+            {**reference(ProblemDocument), CODES: of_status},
+            description="\n".join(_line(code, (notes or {}).get(code)) for code in of_status),
+        )
+    return responses
+
+
+def _line(code: str, note: str | None) -> str:
+    again = " Retry after the `Retry-After` delay." if REFUSALS[code].retryable else ""
+    return f"- `{code}`: {note or f'{REFUSALS[code].title}.'}{again}"
+
+
+# Where a response names its codes until `describe_problems` has made examples of them.
+CODES = "x-codes"
+
+
+def describe_problems(result: Schema, **_: Any) -> Schema:
+    """Give each response that is a problem document an example of each code that it can have."""
+    used = set()
+    for path in result["paths"].values():
+        for operation in path.values():
+            for response in operation["responses"].values():
+                media = response.get("content", {}).get(PROBLEM_TYPE)
+                if media is None:
+                    continue
+                codes = media["schema"][CODES]
+                used.update(codes)
+                media["schema"] = reference(ProblemDocument)
+                media["examples"] = {
+                    code: {"$ref": f"#/components/examples/{code}"} for code in codes
+                }
+    result["components"]["examples"] = {
+        code: {"summary": REFUSALS[code].title, "value": problem_example(code)}
+        for code in sorted(used)
+    }
+    return result

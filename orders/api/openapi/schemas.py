@@ -1,0 +1,356 @@
+"""What the OpenAPI document says of each route."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from drf_spectacular.types import OpenApiTypes
+from drf_spectacular.utils import OpenApiExample, OpenApiParameter, PolymorphicProxySerializer
+
+from orders.anomalies.anomaly_kinds import KINDS
+from orders.anomalies.anomaly_page import AnomalyDocument
+from orders.api.idempotent import KEY_DESCRIPTION, KEY_SCHEMA
+from orders.api.openapi import examples
+from orders.api.openapi.document_schemas import schema_of
+from orders.api.openapi.responses import (
+    WITH_A_BODY,
+    WITH_A_KEY,
+    WITH_A_MANDATE,
+    WITHOUT_API_KEY,
+    answers,
+    ok,
+    page,
+)
+from orders.api.validation.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
+from orders.api.validation.inputs import (
+    CheckoutInput,
+    CompleteInput,
+    NothingInput,
+)
+from orders.core.api_objects.documents import (
+    CheckoutSessionDocument,
+    MutationDocument,
+    OperationDocument,
+    OperationWithOrderDocument,
+    OrderDocument,
+    ProviderEventReceivedDocument,
+)
+from orders.models import Operation
+from orders.purchases.keys import IdempotencyKeyDocument
+
+
+def key_parameter(*, required: bool) -> OpenApiParameter:
+    """Describe the header that names an intention."""
+    return OpenApiParameter(
+        name="Idempotency-Key",
+        type=KEY_SCHEMA,
+        location=OpenApiParameter.HEADER,
+        required=required,
+        description=KEY_DESCRIPTION,
+    )
+
+
+PREFER = OpenApiParameter(
+    name="Prefer",
+    type=str,
+    location=OpenApiParameter.HEADER,
+    description=(
+        "Set to `respond-async` (RFC 7240) to get a 202 response immediately. A worker then"
+        " submits the operation. You can cancel the operation while its status is `accepted`."
+    ),
+)
+
+
+def query(name: str, description: str, kind: Any = str) -> OpenApiParameter:
+    """Describe a query parameter. `kind` is a type, or a schema."""
+    return OpenApiParameter(name=name, type=kind, description=description)
+
+
+def sent(example: Any) -> list[OpenApiExample]:
+    """Return the example of a request's body."""
+    return [OpenApiExample("Request", value=example, request_only=True)]
+
+
+PAGE = [
+    query("limit", "The maximum number of results, from 1 to 100. Defaults to 20.", int),
+    query("cursor", "The `next_cursor` value from the previous page."),
+]
+
+# After a restore a read can tell of a purchase that the database has lost.
+LOST = {
+    "checkout_in_progress": (
+        "The provider has a payment for this purchase, but its record was lost in a database"
+        " restore. Do not pay again."
+    ),
+    "checkout_already_completed": (
+        "The purchase was lost in a database restore, and the merchant has recovered its order."
+    ),
+}
+
+OPTIONAL_BODIES = frozenset(
+    {"confirmOrder", "captureOrder", "voidOrder", "shipOrder"}
+    | {"suspendMandate", "resumeMandate", "revokeMandate", "createOnboardingLink"}
+    | {"freezeCard", "unfreezeCard", "closeCard"}
+)
+EMPTY_OBJECT = {"application/json": {"type": "object", "additionalProperties": False}}
+
+
+def describe_bodies(result: dict[str, Any], **_: Any) -> dict[str, Any]:
+    """Mark which request bodies are required, forbid unknown fields and inline the examples."""
+    for path in result["paths"].values():
+        for operation in path.values():
+            if "requestBody" in operation:
+                is_optional = operation["operationId"] in OPTIONAL_BODIES
+                operation["requestBody"]["required"] = not is_optional
+            for body in [operation.get("requestBody", {}), *operation["responses"].values()]:
+                for media in body.get("content", {}).values():
+                    if "examples" in media:  # which is one: it needs no name
+                        [media["example"]] = [
+                            one["value"] for one in media.pop("examples").values()
+                        ]
+    for schema in result["components"]["schemas"].values():
+        if schema.get("type") == "object":
+            schema["additionalProperties"] = False
+    return result
+
+
+CREATE_CHECKOUT: dict[str, Any] = {
+    "operation_id": "createCheckout",
+    "summary": "Create a checkout session",
+    "parameters": [key_parameter(required=False)],
+    "description": (
+        "With `unit_amount` on each line item, the merchant sets the prices. With only `sku` and"
+        " `quantity`, the merchant's store does, and an agent may create the session."
+    ),
+    "request": PolymorphicProxySerializer(
+        "CreateCheckoutInput",
+        serializers=[CheckoutInput, StoreCheckoutInput],
+        resource_type_field_name=None,
+    ),
+    "examples": sent(examples.CREATE_CHECKOUT),
+    "responses": answers(
+        ok("The checkout session.", CheckoutSessionDocument, examples.OPEN_CHECKOUT, status=201),
+        codes=(*WITH_A_BODY, *WITH_A_KEY, "store_unavailable"),
+    ),
+}
+UPDATE_CHECKOUT: dict[str, Any] = {
+    "operation_id": "updateCheckout",
+    "summary": "Change a checkout session",
+    "parameters": [key_parameter(required=False)],
+    "request": CheckoutUpdateInput,
+    "examples": sent(examples.UPDATE_CHECKOUT),
+    "responses": answers(
+        ok("The checkout session.", CheckoutSessionDocument, examples.STORE_CHECKOUT),
+        codes=(
+            *WITH_A_BODY,
+            *WITH_A_KEY,
+            "checkout_already_completed",
+            "checkout_in_progress",
+            "checkout_canceled",
+            "checkout_expired",
+            "store_unavailable",
+        ),
+    ),
+}
+READ_CHECKOUT: dict[str, Any] = {
+    "operation_id": "readCheckout",
+    "summary": "Retrieve a checkout session",
+    "responses": answers(
+        ok(
+            "The checkout session, with `order_id` or `operation` if it has one.",
+            CheckoutSessionDocument,
+            examples.COMPLETED_CHECKOUT,
+        ),
+        notes=LOST,
+    ),
+}
+COMPLETE_CHECKOUT: dict[str, Any] = {
+    "operation_id": "completeCheckout",
+    "summary": "Complete a checkout session",
+    "description": (
+        "Charges the payment method and creates the order, effectively once: retries never create"
+        " a second charge or order. A 200 response contains the order. A 202 response means that"
+        " the outcome is not known yet and is NOT a failure. Wait for the `Retry-After` delay,"
+        " then retry with the same Idempotency-Key or retrieve the operation at `Location`. Only"
+        " a 402 response means that the payment was declined. To try another payment method, use"
+        " a new key."
+    ),
+    "parameters": [key_parameter(required=True), PREFER],
+    "request": CompleteInput,
+    "examples": sent(examples.COMPLETE),
+    "responses": answers(
+        ok(
+            "The order, or the operation if it was cancelled before submission.",
+            OrderDocument | OperationDocument,
+            examples.ORDER,
+        ),
+        ok(
+            "The operation, which is pending (see `waiting_for` and `next_action`) or has an"
+            " unknown outcome. This is not a failure.",
+            OperationDocument,
+            examples.INDETERMINATE,
+            status=202,
+        ),
+        codes=(
+            "idempotency_key_missing",
+            "checkout_already_completed",
+            "merchant_order_already_paid",
+            "checkout_canceled",
+            "checkout_expired",
+            "amount_changed",
+            "out_of_stock",
+            "checkout_not_ready",
+            "store_unavailable",
+            "checkout_in_progress",
+            "payment_handler_unavailable",
+            "mandate_required",
+            *WITH_A_MANDATE,
+            *WITH_A_KEY,
+            *WITH_A_BODY,
+        ),
+        notes={
+            "rate_limited": (
+                "Too many requests, or too many declined payments for this checkout or by this"
+                " agent. This request did nothing, but an earlier one with its key may have."
+            ),
+            "payment_method_unknown": (
+                "The provider does not recognise the token. This is not a decline, but it is"
+                " final for the idempotency key: correct the token and use a new key. A 400"
+                " response without an `operation` was not processed, so its key can be reused."
+            ),
+            "payment_method_unusable": (
+                "The token is already used, expired or unsupported. This result is final for the"
+                " idempotency key: send another token with a new key."
+            ),
+            "payment_declined": (
+                "The payment was declined. This result is final. See `decline_code` for the reason."
+            ),
+            "payment_requires_action": (
+                "The buyer must authenticate. This result is final for the idempotency key: use a"
+                " new key with `payment.return_url` or another payment method."
+            ),
+            "payment_handler_misconfigured": (
+                "The provider rejected the merchant's credentials, account or request. Nothing"
+                " was charged."
+            ),
+        },
+    ),
+}
+CANCEL_CHECKOUT: dict[str, Any] = {
+    "operation_id": "cancelCheckout",
+    "summary": "Cancel a checkout session",
+    "parameters": [key_parameter(required=False)],
+    "request": NothingInput,
+    "responses": answers(
+        ok("The checkout session.", CheckoutSessionDocument, examples.CANCELED_CHECKOUT),
+        codes=(
+            "checkout_already_completed",
+            "checkout_in_progress",
+            "checkout_expired",
+            "checkout_canceled",
+            *WITH_A_KEY,
+            *WITH_A_BODY,
+        ),
+    ),
+}
+LIST_OPERATIONS: dict[str, Any] = {
+    "operation_id": "listOperations",
+    "summary": "List operations",
+    "parameters": [
+        query("status", "Only return operations with this status.", schema_of(Operation.Status)),
+        query("order_id", "Only return operations for this order."),
+        query("idempotency_key", "Only return operations with this idempotency key."),
+        *PAGE,
+    ],
+    "responses": answers(page("A page of operations.", OperationDocument, examples.INDETERMINATE)),
+}
+READ_OPERATION: dict[str, Any] = {
+    "operation_id": "readOperation",
+    "summary": "Retrieve an operation",
+    "responses": answers(
+        ok("The operation.", OperationDocument, examples.INDETERMINATE), notes=LOST
+    ),
+}
+CANCEL_OPERATION: dict[str, Any] = {
+    "operation_id": "cancelOperation",
+    "summary": "Cancel an operation",
+    "parameters": [key_parameter(required=False)],
+    "request": NothingInput,
+    "responses": answers(
+        ok(
+            "The cancelled operation. A capture, void or refund includes its `order`.",
+            OperationWithOrderDocument | OperationDocument,
+            examples.CANCELLED,
+        ),
+        codes=(*WITH_A_BODY, *WITH_A_KEY),
+        notes={
+            "invalid_transition": (
+                "The operation has finished or may already have been submitted."
+            ),
+            **LOST,
+        },
+    ),
+}
+LOOK_UP_OPERATION: dict[str, Any] = {
+    "operation_id": "lookUpOperation",
+    "summary": "Look up an operation at the provider",
+    "parameters": [key_parameter(required=False)],
+    "request": NothingInput,
+    "responses": answers(
+        ok("The operation after the look-up.", OperationDocument, examples.INDETERMINATE),
+        codes=(*WITH_A_BODY, *WITH_A_KEY),
+        notes=LOST,
+    ),
+}
+LIST_MUTATIONS: dict[str, Any] = {
+    "operation_id": "listMutations",
+    "summary": "List audit log entries",
+    "parameters": [
+        query("order_id", "Only return entries for this order."),
+        query("idempotency_key", "Only return entries with this idempotency key."),
+        query(
+            "mutation_type",
+            "Only return entries of this type, such as create, capture, confirm, ship, refund,"
+            " void or transition.",
+        ),
+        *PAGE,
+    ],
+    "responses": answers(page("A page of audit log entries.", MutationDocument, examples.MUTATION)),
+}
+RECEIVE_PROVIDER_EVENT: dict[str, Any] = {
+    "operation_id": "receiveProviderEvent",
+    "summary": "Receive a provider event",
+    "request": OpenApiTypes.OBJECT,
+    "responses": answers(
+        ok(
+            "The event was stored. `effect` describes the result.",
+            ProviderEventReceivedDocument,
+            {"received": True, "effect": "looked up: succeeded"},
+        ),
+        codes=("payload_too_large",),
+        notes={"invalid_request": "The signature is invalid or has expired."},
+        everywhere=WITHOUT_API_KEY,
+    ),
+    "auth": [],
+}
+LIST_ANOMALIES: dict[str, Any] = {
+    "operation_id": "listAnomalies",
+    "summary": "List anomalies",
+    "parameters": [
+        query("kind", "Only return anomalies of this kind.", {"type": "string", "enum": [*KINDS]}),
+        *PAGE,
+    ],
+    "responses": answers(page("A page of anomalies.", AnomalyDocument, examples.ANOMALY)),
+}
+READ_KEY: dict[str, Any] = {
+    "operation_id": "readIdempotencyKey",
+    "summary": "Look up an idempotency key",
+    "responses": answers(
+        ok(
+            "The key's state, fingerprint, response status, order or operation, and request log.",
+            IdempotencyKeyDocument,
+            examples.KEY,
+        ),
+        notes=LOST,
+    ),
+}

@@ -1,0 +1,221 @@
+"""The API for cards."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from functools import partial
+from typing import Any, ClassVar
+
+from django.db.models import QuerySet
+from django.http import HttpResponse
+from django.urls import path
+from django.utils import timezone
+from drf_spectacular.utils import extend_schema, extend_schema_view
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from idempotency.responses import Claim
+from orders.api.authentication import AGENT, MERCHANT, OPERATOR
+from orders.api.capacity import slow_request
+from orders.api.idempotent import claim_from, confirmation_from, reply, required_key
+from orders.api.openapi import card_schemas as schemas
+from orders.api.path_ids import M
+from orders.api.rest.card_authorizations import DecideAuthorization
+from orders.api.rest.endpoints import Endpoint
+from orders.api.rest.optional_keys import replay, store
+from orders.api.rest.orders import one_of
+from orders.api.validation.card_inputs import CardInput, EphemeralKeyInput
+from orders.api.validation.inputs import NothingInput, validated
+from orders.cards.change_card import close_card, freeze_card, unfreeze_card
+from orders.cards.create_card import create_card
+from orders.cards.ephemeral_keys import create_ephemeral_key
+from orders.core import access
+from orders.core.api_objects.card_documents import (
+    CardAuthorizationDocument,
+    CardEphemeralKeyDocument,
+    current_document,
+    with_operation,
+)
+from orders.core.paging import page
+from orders.core.responses import done
+from orders.errors import NotFound, ServiceUnavailable
+from orders.models import Card
+
+EVERYONE = frozenset({AGENT, MERCHANT, OPERATOR})
+
+
+class CardEndpoint(Endpoint):
+    """A route about the caller's cards."""
+
+    def cards(self) -> QuerySet[Card]:
+        """Return the merchant's cards, or for an agent those of its own mandates."""
+        cards = Card.objects.filter(merchant_id=self.principal.merchant_id)
+        if self.principal.is_agent:
+            cards = cards.filter(mandate__in=access.mandates(self.principal))
+        return cards
+
+    def card(self, card_id: str) -> Card:
+        """Return one of them with its operation. Raises `NotFound`."""
+        card = with_operation(self.cards()).filter(id=card_id).first()
+        if card is None:
+            raise NotFound("No such card.")
+        return card
+
+    def claim(self, route: str, body: Any, card_id: str = "") -> Claim:
+        """Return the request's claim on its key, which is required."""
+        request, ids = self.request._request, {"card_id": card_id} if card_id else {}
+        key = required_key(request)
+        return claim_from(
+            request, self.principal, key=key, route=route, subject=card_id, path=ids, body=body
+        )
+
+
+class Cards(CardEndpoint):
+    """Create and list cards."""
+
+    roles = {"GET": EVERYONE, "POST": frozenset({MERCHANT})}
+    filters = frozenset({"mandate", "status"})
+
+    @extend_schema(**schemas.LIST_CARDS)
+    def get(self, request: Request, merchant_id: str) -> Response:
+        """Returns cards, newest first. Agents see only the cards of their own mandates."""
+        parameters, cards = request.query_params.dict(), self.cards()
+        if mandate_id := parameters.get("mandate"):
+            cards = cards.filter(mandate_id=mandate_id)
+        if status := parameters.get("status"):
+            cards = cards.filter(status=one_of("status", status, Card.Status.values))
+        document = partial(current_document, for_agent=self.principal.is_agent)
+        return self.listed(
+            page(with_operation(cards), document=document, order=("-id",), parameters=parameters)
+        )
+
+    @extend_schema(**schemas.CREATE_CARD)
+    def post(self, request: Request, merchant_id: str) -> HttpResponse:
+        """Creates and activates a virtual card that spends under a mandate."""
+        body, action = self.body, "create_card"
+        fields = validated(CardInput, body)
+        claim = self.claim(action, body)
+        with slow_request(merchant_id, claim):
+            response = create_card(
+                claim=claim,
+                mandate_id=fields["mandate"],
+                cardholder=fields["cardholder"],
+                handler=fields["handler"],
+                confirmation=confirmation_from(request._request, action=action, body=body),
+                now=timezone.now(),
+            )
+        return reply(response, key=claim.key)
+
+
+class ReadCard(CardEndpoint):
+    """Read a card."""
+
+    roles = {"GET": EVERYONE}
+
+    @extend_schema(**schemas.READ_CARD)
+    def get(self, request: Request, merchant_id: str, card_id: str) -> Response:
+        """Returns a card with its operation in progress, or else its latest operation."""
+        return Response(current_document(self.card(card_id), for_agent=self.principal.is_agent))
+
+
+class ListAuthorizations(CardEndpoint):
+    """List a card's authorisations."""
+
+    roles = {"GET": EVERYONE}
+
+    @extend_schema(**schemas.LIST_AUTHORIZATIONS)
+    def get(self, request: Request, merchant_id: str, card_id: str) -> Response:
+        """Returns the card's purchases and declined attempts, newest first."""
+        rows, parameters = self.card(card_id).authorizations.all(), request.query_params.dict()
+        document = CardAuthorizationDocument.of
+        return self.listed(page(rows, document=document, order=("-id",), parameters=parameters))
+
+
+class StopCard(CardEndpoint):
+    """Freeze or close a card."""
+
+    roles = {"POST": frozenset({MERCHANT, OPERATOR})}
+    route: ClassVar[str]
+
+    def post(self, request: Request, merchant_id: str, card_id: str) -> HttpResponse:
+        validated(NothingInput, self.optional_body)
+        claim = self.claim(self.route, self.optional_body, card_id)
+        stop = freeze_card if self.route == FreezeCard.route else close_card
+        with ExitStack() as stack:
+            try:
+                stack.enter_context(slow_request(merchant_id))
+                is_full = False
+            except ServiceUnavailable:
+                is_full = True  # A slow provider must not block a stop, so a worker sends it.
+            response = stop(claim=claim, card_id=card_id, respond_async=is_full, now=timezone.now())
+        return reply(response, key=claim.key)
+
+
+@extend_schema_view(post=extend_schema(**schemas.FREEZE_CARD))
+class FreezeCard(StopCard):
+    route = "freeze_card"
+
+
+@extend_schema_view(post=extend_schema(**schemas.CLOSE_CARD))
+class CloseCard(StopCard):
+    route = "close_card"
+
+
+class UnfreezeCard(CardEndpoint):
+    """Unfreeze a card."""
+
+    roles = {"POST": frozenset({MERCHANT})}
+
+    @extend_schema(**schemas.UNFREEZE_CARD)
+    def post(self, request: Request, merchant_id: str, card_id: str) -> HttpResponse:
+        """Lets a frozen card spend again, once the provider has confirmed the change."""
+        body, action = self.optional_body, "unfreeze_card"
+        validated(NothingInput, body)
+        claim = self.claim(action, body, card_id)
+        confirmation = confirmation_from(
+            request._request, action=action, subject=card_id, body=body
+        )
+        with slow_request(merchant_id, claim):
+            response = unfreeze_card(
+                claim=claim, card_id=card_id, confirmation=confirmation, now=timezone.now()
+            )
+        return reply(response, key=claim.key)
+
+
+class CreateEphemeralKey(CardEndpoint):
+    """Create a key with which a browser shows a card."""
+
+    roles = {"POST": frozenset({MERCHANT})}
+
+    @extend_schema(**schemas.CREATE_EPHEMERAL_KEY)
+    def post(self, request: Request, merchant_id: str, card_id: str) -> Response:
+        """Returns a key for Stripe's Issuing Elements. It is never stored or replayed."""
+        nonce = validated(EphemeralKeyInput, self.body)["nonce"]
+        claim = self.claim("create_ephemeral_key", self.body, card_id)
+        card, actor = self.card(card_id), self.principal.actor
+        replay(claim)  # rejects a key that another request has used
+        with slow_request(merchant_id):
+            key = create_ephemeral_key(card=card, nonce=nonce, actor=actor, now=timezone.now())
+        store(claim, done({"card_id": card.id}, status=201))
+        document = CardEphemeralKeyDocument.of(key, card_id=card.id, reference=card.reference)
+        return Response(
+            document,
+            status=201,
+            headers={"Cache-Control": "no-store", "Idempotency-Key": claim.key},
+        )
+
+
+CARD = f"{M}/cards/<card:card_id>"
+urlpatterns = [
+    path(f"{M}/cards", Cards.as_view()),
+    path(CARD, ReadCard.as_view()),
+    path(f"{CARD}/authorizations", ListAuthorizations.as_view()),
+    path(f"{CARD}/freeze", FreezeCard.as_view()),
+    path(f"{CARD}/unfreeze", UnfreezeCard.as_view()),
+    path(f"{CARD}/close", CloseCard.as_view()),
+    path(f"{CARD}/ephemeral-key", CreateEphemeralKey.as_view()),
+    path(
+        "handlers/<slug:handler>/<merchant:merchant_id>/authorizations",
+        DecideAuthorization.as_view(),
+    ),
+]

@@ -1,0 +1,130 @@
+"""What every route of the API does first: who asks, may they, and whose is it."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from typing import Any, ClassVar
+
+from django.http import HttpRequest, HttpResponse, HttpResponseBase
+from django.utils.functional import cached_property
+from rest_framework.request import Request
+from rest_framework.response import Response
+from rest_framework.views import APIView
+
+from orders.api.authentication import Forbidden, principal_of
+from orders.api.bodies import read_body, read_optional_body
+from orders.api.lost import lost_in_restore
+from orders.core.access import Principal
+from orders.core.rules.restore_rules import refuse_after_restore
+from orders.errors import Invalid, NotFound
+from orders.models import ApiKey, Merchant
+
+# Filters that name a purchase. A list that has none of that name may only have lost it.
+NAMES = frozenset({"idempotency_key", "checkout_session_id", "order_id", "email", "q"})
+
+
+class Endpoint(APIView):
+    """A route of the API. `roles` says who may use each method."""
+
+    roles: ClassVar[dict[str, frozenset[ApiKey.Role]]] = {}
+    # Query parameters that GET understands besides `limit` and `cursor`.
+    filters: ClassVar[frozenset[str]] = frozenset()
+
+    def initial(self, request: Request, *args: Any, **kwargs: Any) -> None:
+        """Refuse strangers, other merchants' addresses (404), wrong roles and unknown filters."""
+        super().initial(request, *args, **kwargs)
+        # HEAD is GET without its body, and tells as much by its headers.
+        self._authorize("GET" if request.method == "HEAD" else request.method or "")
+        self._refuse_odd_parameters(request)
+
+    def _authorize(self, method: str) -> None:
+        principal = self.principal
+        merchant_id = self.kwargs.get("merchant_id")
+        if merchant_id is not None and merchant_id != principal.merchant_id:
+            raise NotFound("The requested resource does not exist.")
+        allowed = self.roles.get(method, frozenset())
+        if allowed and principal.role not in allowed:
+            needed = " or ".join(sorted(allowed))
+            raise Forbidden(
+                f"This request requires an API key with the {needed} role. Your key has the"
+                f" {principal.role} role."
+            )
+
+    def handle_exception(self, exc: Exception) -> Response:
+        """Answer an error; what is not found may only be lost, which is no 404."""
+        if isinstance(exc, NotFound) and self._is_at_home:
+            exc = lost_in_restore(self.principal.merchant_id, self.kwargs.values()) or exc
+        return super().handle_exception(exc)
+
+    def listed(self, page: dict[str, Any]) -> Response:
+        """Return a list; one without what was asked for by name is like an address without it."""
+        if not page["data"] and NAMES & set(self.request.query_params):
+            refuse_after_restore(Merchant.objects.get(id=self.principal.merchant_id))
+        return Response(page)
+
+    @property
+    def _is_at_home(self) -> bool:
+        """Whether the address is of the caller's own merchant, or of none."""
+        own = self.principal.merchant_id
+        return bool(self.kwargs.get("merchant_id", own) == own)
+
+    def _refuse_odd_parameters(self, request: Request) -> None:
+        errors = {}
+        for name, values in request.query_params.lists():
+            if name not in self.filters | {"limit", "cursor"}:
+                errors[name] = ["Unknown parameter."]
+            elif len(values) > 1:
+                errors[name] = ["Must not be repeated."]
+            elif not values[0] or "\0" in values[0]:
+                # An empty filter would list everything, which is hardly what was meant.
+                errors[name] = ["Must not be empty or contain NUL characters."]
+        if errors:
+            raise Invalid(
+                "Some query parameters are invalid. See `errors` for details.", errors=errors
+            )
+
+    @cached_property
+    def body(self) -> Any:
+        """The request's JSON body, read strictly. Raises what `read_body` raises.
+
+        Not DRF's `request.data`, which takes a chunked body for an empty one.
+        """
+        return read_body(self.request._request)
+
+    @cached_property
+    def optional_body(self) -> Any:
+        """The same where a request needs none: then it is an empty object."""
+        return read_optional_body(self.request._request)
+
+    @property
+    def principal(self) -> Principal:
+        """Who asks."""
+        principal: Principal = self.request.user  # type: ignore[assignment]
+        return principal
+
+
+class DirectEndpoint(Endpoint):
+    """A route whose POST runs without the REST framework's dispatch.
+
+    A cached replay costs so little that negotiation, versioning, permissions and throttles, none
+    of which the API uses, would be a large part of it. `post` must return a plain `HttpResponse`.
+    """
+
+    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponseBase:
+        """Leave other methods, and requests with a query string, to the REST framework."""
+        if request.method != "POST" or request.META.get("QUERY_STRING"):
+            return super().dispatch(request, *args, **kwargs)
+        self.request = Request(request)
+        response: HttpResponseBase
+        try:
+            self.request.user = principal_of(request)  # type: ignore[assignment]
+            self._authorize("POST")
+            response = self.post(self.request, *args, **kwargs)
+        except Exception as error:  # noqa: BLE001 (answered as a problem document)
+            response = self.handle_exception(error)
+        response.headers["Allow"] = ", ".join(self.allowed_methods)
+        return response
+
+    @abstractmethod
+    def post(self, request: Request, *args: Any, **kwargs: Any) -> HttpResponse:
+        """Carry out the request, or replay its response."""

@@ -1,0 +1,154 @@
+"""The API for mandates and their reservations."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import ClassVar
+
+from django.http import HttpResponse
+from django.urls import path
+from django.utils import timezone
+from drf_spectacular.utils import extend_schema, extend_schema_view
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from orders.api.authentication import AGENT, MERCHANT, OPERATOR
+from orders.api.idempotent import claim_from, confirmation_from, reply, required_key
+from orders.api.openapi import mandate_schemas as schemas
+from orders.api.path_ids import M
+from orders.api.rest.endpoints import Endpoint
+from orders.api.validation.inputs import NothingInput, validated
+from orders.api.validation.mandate_inputs import terms_from
+from orders.clock import database_now
+from orders.core import access
+from orders.core.api_objects.mandate_documents import mandate_document, reservation_document
+from orders.core.mandate_usage import read_usage, read_usages
+from orders.core.paging import page
+from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate
+from orders.mandates.create_mandate import create_mandate
+
+EVERYONE = frozenset({AGENT, MERCHANT, OPERATOR})
+
+
+class Mandates(Endpoint):
+    """Create and list mandates."""
+
+    roles = {"GET": EVERYONE, "POST": frozenset({MERCHANT})}
+    filters = frozenset({"agent"})
+
+    @extend_schema(**schemas.LIST_MANDATES)
+    def get(self, request: Request, merchant_id: str) -> Response:
+        """Returns mandates, newest first. Agents see only their own mandates."""
+        parameters, rows = request.query_params.dict(), access.mandates(self.principal)
+        if agent := parameters.get("agent"):
+            rows = rows.filter(agent=agent)
+        listed = page(
+            rows, document=lambda row: {"row": row}, order=("-id",), parameters=parameters
+        )
+        mandates = [item["row"] for item in listed["data"]]
+        usages = read_usages((mandate.id for mandate in mandates), now=database_now())
+        documents = [mandate_document(mandate, usages[mandate.id]) for mandate in mandates]
+        return self.listed(listed | {"data": documents})
+
+    @extend_schema(**schemas.CREATE_MANDATE)
+    def post(self, request: Request, merchant_id: str) -> HttpResponse:
+        """Creates a mandate. Its terms cannot change; to change them, replace it."""
+        body, key, action = self.body, required_key(request._request), "create_mandate"
+        terms = terms_from(body)
+        claim = claim_from(
+            request._request, self.principal, key=key, route=action, subject="", path={}, body=body
+        )
+        confirmation = confirmation_from(request._request, action=action, body=body)
+        now = timezone.now()
+        return reply(
+            create_mandate(claim=claim, terms=terms, confirmation=confirmation, now=now), key=key
+        )
+
+
+class ReadMandate(Endpoint):
+    """Read a mandate."""
+
+    roles = {"GET": EVERYONE}
+
+    @extend_schema(**schemas.READ_MANDATE)
+    def get(self, request: Request, merchant_id: str, mandate_id: str) -> Response:
+        """Returns a mandate with how much is spent, held and left."""
+        mandate = access.mandate(self.principal, mandate_id)
+        return Response(mandate_document(mandate, read_usage(mandate.id, now=database_now())))
+
+
+class ListReservations(Endpoint):
+    """List a mandate's reservations."""
+
+    roles = {"GET": EVERYONE}
+
+    @extend_schema(**schemas.LIST_RESERVATIONS)
+    def get(self, request: Request, merchant_id: str, mandate_id: str) -> Response:
+        """Returns one reservation for each operation under the mandate, newest first."""
+        mandate = access.mandate(self.principal, mandate_id)
+        return self.listed(
+            page(
+                mandate.reservations.select_related("operation"),
+                document=partial(reservation_document, for_merchant=not self.principal.is_agent),
+                order=("-operation_id",),
+                parameters=request.query_params.dict(),
+            )
+        )
+
+
+class ChangeMandate(Endpoint):
+    """Change a mandate's status."""
+
+    roles = {"POST": frozenset({MERCHANT, OPERATOR})}
+    change: ClassVar[str]
+
+    def post(self, request: Request, merchant_id: str, mandate_id: str) -> HttpResponse:
+        body, key, route = (
+            self.optional_body,
+            required_key(request._request),
+            f"{self.change}_mandate",
+        )
+        validated(NothingInput, body)
+        claim = claim_from(
+            request._request,
+            self.principal,
+            key=key,
+            route=route,
+            subject=mandate_id,
+            path={"mandate_id": mandate_id},
+            body=body,
+        )
+        confirmation = confirmation_from(
+            request._request, action=route, subject=mandate_id, body=body
+        )
+        response = change_mandate(
+            claim=claim, action=self.change, confirmation=confirmation, now=timezone.now()
+        )
+        return reply(response, key=key)
+
+
+@extend_schema_view(post=extend_schema(**schemas.SUSPEND_MANDATE))
+class SuspendMandate(ChangeMandate):
+    change = SUSPEND
+
+
+@extend_schema_view(post=extend_schema(**schemas.RESUME_MANDATE))
+class ResumeMandate(ChangeMandate):
+    roles = {"POST": frozenset({MERCHANT})}
+    change = RESUME
+
+
+@extend_schema_view(post=extend_schema(**schemas.REVOKE_MANDATE))
+class RevokeMandate(ChangeMandate):
+    change = REVOKE
+
+
+MANDATE = f"{M}/mandates/<mandate:mandate_id>"
+urlpatterns = [
+    path(f"{M}/mandates", Mandates.as_view()),
+    path(MANDATE, ReadMandate.as_view()),
+    path(f"{MANDATE}/reservations", ListReservations.as_view()),
+    path(f"{MANDATE}/suspend", SuspendMandate.as_view()),
+    path(f"{MANDATE}/resume", ResumeMandate.as_view()),
+    path(f"{MANDATE}/revoke", RevokeMandate.as_view()),
+]

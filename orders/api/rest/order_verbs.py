@@ -1,0 +1,189 @@
+"""POST /merchants/{m}/orders/{id}/confirm, …/capture, …/ship, …/shipping, …/refund and …/void."""
+
+from __future__ import annotations
+
+from abc import abstractmethod
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any, ClassVar
+
+from django.http import HttpResponse
+from django.utils import timezone
+from drf_spectacular.utils import extend_schema, extend_schema_view
+from rest_framework.request import Request
+
+from idempotency.responses import Answer, Claim
+from orders.api.authentication import MERCHANT
+from orders.api.bodies import announces_no_body
+from orders.api.capacity import slow_request
+from orders.api.idempotent import claim_from, prefers_async, reply, required_key
+from orders.api.openapi import order_schemas as schemas
+from orders.api.rest.endpoints import DirectEndpoint
+from orders.api.validation.inputs import (
+    CaptureInput,
+    ConfirmInput,
+    Members,
+    NothingInput,
+    RefundInput,
+    ShipInput,
+    ShippingInput,
+    validated,
+)
+from orders.core import access
+from orders.errors import Invalid
+from orders.fulfilment.capture_order import capture_order
+from orders.fulfilment.confirm_order import confirm_order
+from orders.fulfilment.ship_order import ship_order
+from orders.fulfilment.update_shipping import update_shipping
+from orders.fulfilment.void_order import void_order
+from orders.models import Order
+from orders.payments.retries import keys
+from orders.refunds.refund_order import refund_order
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class VerbRequest:
+    """A request for a verb: `fields` is the validated body, `order` was read without a lock."""
+
+    claim: Claim
+    order: Order
+    fields: dict[str, Any]
+    respond_async: bool
+    now: datetime
+
+
+class OrderVerb(DirectEndpoint):
+    """Something that is asked of an order, under a key. `route` names it in the fingerprint."""
+
+    roles = {"POST": frozenset({MERCHANT})}
+    route: ClassVar[str]
+    form: ClassVar[type[Members]] = NothingInput
+    may_be_async: ClassVar[bool] = False
+    requires_body: ClassVar[bool] = False
+
+    def post(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
+        """Carry out the verb, or return the cached answer of an equal request."""
+        is_omitted = not self.requires_body and announces_no_body(request._request)
+        body, now = {} if is_omitted else self.body, timezone.now()
+        key = required_key(request._request)
+        try:
+            claim = claim_from(
+                request._request,
+                self.principal,
+                key=key,
+                route=self.route,
+                subject=order_id,
+                path={"order_id": order_id},
+                body=body,
+            )
+        except Invalid:
+            validated(self.form, body)  # which can name the member that is wrong
+            raise
+        cached_answer = keys.cached_answer(claim, now=now)
+        if cached_answer is not None:
+            return reply(cached_answer, key=key)
+        fields = validated(self.form, body)
+        order = access.order(self.principal, order_id)
+        respond_async = self.may_be_async and prefers_async(request._request)
+        verb_request = VerbRequest(
+            claim=claim, order=order, fields=fields, respond_async=respond_async, now=now
+        )
+        with slow_request(self.principal.merchant_id, claim):
+            answer = self.do(verb_request)
+        return reply(answer, key=key, respond_async=respond_async)
+
+    @abstractmethod
+    def do(self, request: VerbRequest) -> Answer:
+        """Carry out the verb."""
+
+
+@extend_schema_view(post=extend_schema(**schemas.CONFIRM_ORDER))
+class ConfirmOrder(OrderVerb):
+    """Stand by an order whose money is captured; 200 with the order."""
+
+    route, form = "confirm_order", ConfirmInput
+
+    def do(self, request: VerbRequest) -> Answer:
+        """Confirm it."""
+        in_stock = request.fields.get("stock_available")
+        return confirm_order(claim=request.claim, stock_available=in_stock, now=request.now)
+
+
+@extend_schema_view(post=extend_schema(**schemas.SHIP_ORDER))
+class ShipOrder(OrderVerb):
+    """Say that a confirmed order is on its way; 200 with the order."""
+
+    route, form = "ship_order", ShipInput
+
+    def do(self, request: VerbRequest) -> Answer:
+        """Ship it."""
+        return ship_order(
+            claim=request.claim,
+            carrier=request.fields.get("carrier"),
+            tracking_number=request.fields.get("tracking_number"),
+            despite_refund=request.fields.get("despite_refund", False),
+            despite_dispute=request.fields.get("despite_dispute", False),
+            despite_failed_capture=request.fields.get("despite_failed_capture", False),
+            now=request.now,
+        )
+
+
+@extend_schema_view(post=extend_schema(**schemas.UPDATE_SHIPPING))
+class UpdateShipping(OrderVerb):
+    """Correct the carrier, tracking number or shipping address; 200 with the order."""
+
+    route, form, requires_body = "update_shipping", ShippingInput, True
+
+    def do(self, request: VerbRequest) -> Answer:
+        return update_shipping(claim=request.claim, changes=request.fields, now=request.now)
+
+
+@extend_schema_view(post=extend_schema(**schemas.CAPTURE_ORDER))
+class CaptureOrder(OrderVerb):
+    """Capture all or part of the payment, and confirm the order; 200 with the operation."""
+
+    route, form, may_be_async = "capture_order", CaptureInput, True
+
+    def do(self, request: VerbRequest) -> Answer:
+        """Capture it."""
+        return capture_order(
+            claim=request.claim,
+            amount=request.fields.get("amount"),
+            respond_async=request.respond_async,
+            now=request.now,
+        )
+
+
+@extend_schema_view(post=extend_schema(**schemas.VOID_ORDER))
+class VoidOrder(OrderVerb):
+    """Release the reserved money, and cancel the order; 200 with the operation."""
+
+    route, may_be_async = "void_order", True
+
+    def do(self, request: VerbRequest) -> Answer:
+        """Void it."""
+        return void_order(claim=request.claim, respond_async=request.respond_async, now=request.now)
+
+
+@extend_schema_view(post=extend_schema(**schemas.REFUND_ORDER))
+class RefundOrder(OrderVerb):
+    """Send captured money back; 200 with the operation."""
+
+    route, form, may_be_async = "refund_order", RefundInput, True
+    requires_body = True  # a forgotten body must not become a full refund
+
+    def do(self, request: VerbRequest) -> Answer:
+        """Refund it, in the order's own currency."""
+        fields, currency = request.fields, request.order.currency
+        if fields.get("currency", currency) != currency:
+            message = f"The refund currency must match the order's currency, {currency}."
+            raise Invalid(message, errors={"currency": [message]})
+        return refund_order(
+            claim=request.claim,
+            amount=fields.get("amount"),
+            reason=fields.get("reason", ""),
+            expected_amount_refunded=fields.get("expected_amount_refunded"),
+            expected_amount_refunded_offline=fields.get("expected_amount_refunded_offline"),
+            respond_async=request.respond_async,
+            now=request.now,
+        )

@@ -1,0 +1,114 @@
+"""GET /merchants/{m}/orders and /merchants/{m}/orders/{id}."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+
+from django.utils.dateparse import parse_datetime
+from drf_spectacular.utils import extend_schema
+from rest_framework.request import Request
+from rest_framework.response import Response
+
+from orders.api.authentication import AGENT, MERCHANT, OPERATOR
+from orders.api.openapi import order_schemas as schemas
+from orders.api.rest.endpoints import Endpoint
+from orders.core import access
+from orders.core.api_objects.documents import order_document
+from orders.core.key_aliases import expand_key
+from orders.core.paging import page
+from orders.errors import Invalid
+from orders.models import Order
+from orders.purchases.purchases import merchant_order_document
+from orders.search.order_lists import NEWEST_FIRST, filtered_orders
+from orders.search.unindexed import is_index_behind
+
+
+def moment_of(name: str, text: str) -> datetime:
+    """Return an RFC 3339 time as it is in UTC. Raises `Invalid`."""
+    try:
+        moment = parse_datetime(text)
+        if moment is not None and moment.tzinfo is not None:
+            # PostgreSQL knows no offsets beyond sixteen hours; RFC 3339 has them up to a day.
+            return moment.astimezone(UTC)
+    except (ValueError, OverflowError):
+        pass
+    message = "Must be an RFC 3339 timestamp with an offset, such as 2026-01-31T12:00:00Z."
+    raise Invalid(f"{name}: {message}", errors={name: [message]})
+
+
+def _edge(parameters: dict[str, str], name: str, *, last: bool = False) -> datetime | None:
+    """Return the first or the last microsecond of the millisecond that a parameter names, if any.
+
+    Answers give times to the millisecond, the database stores them finer: an order that shows this
+    time is neither after nor before it.
+    """
+    if name not in parameters:
+        return None
+    moment = moment_of(name, parameters[name])
+    first = moment.microsecond // 1000 * 1000
+    return moment.replace(microsecond=first + (999 if last else 0))
+
+
+def one_of(name: str, text: str, choices: list[str]) -> str:
+    """Return the text if it is one of the choices. Raises `Invalid`."""
+    if text not in choices:
+        message = f"Must be one of: {', '.join(choices)}."
+        raise Invalid(f"{name}: {message}", errors={name: [message]})
+    return text
+
+
+class ListOrders(Endpoint):
+    """Find orders."""
+
+    roles = {"GET": frozenset({MERCHANT, OPERATOR})}
+    filters = frozenset(
+        {
+            "idempotency_key",
+            "status",
+            "checkout_session_id",
+            "created_after",
+            "created_before",
+            "email",
+            "q",
+        }
+    )
+
+    @extend_schema(**schemas.LIST_ORDERS)
+    def get(self, request: Request, merchant_id: str) -> Response:
+        """Returns the merchant's orders, newest first."""
+        parameters = request.query_params.dict()
+        rows = access.orders(self.principal)
+        if key := parameters.get("idempotency_key"):
+            rows = rows.filter(idempotency_key__in=expand_key(key, merchants=[merchant_id]))
+        if checkout_id := parameters.get("checkout_session_id"):
+            rows = rows.filter(checkout_id=checkout_id)
+        status = parameters.get("status")
+        # Asked first: the indexer may catch up while the list is read.
+        is_incomplete = bool(parameters.get("q")) and is_index_behind([merchant_id])
+        rows = filtered_orders(
+            rows,
+            merchant_id=self.principal.merchant_id,
+            status=status and one_of("status", status, Order.Status.values),
+            created_after=_edge(parameters, "created_after", last=True),
+            created_before=_edge(parameters, "created_before"),
+            email=parameters.get("email"),
+            text=parameters.get("q"),
+        )
+        response = self.listed(
+            page(rows, document=merchant_order_document, order=NEWEST_FIRST, parameters=parameters)
+        )
+        if is_incomplete:
+            response["Search-Incomplete"] = "true"
+        return response
+
+
+class ReadOrder(Endpoint):
+    """Read an order."""
+
+    roles = {"GET": frozenset({AGENT, MERCHANT, OPERATOR})}
+
+    @extend_schema(**schemas.READ_ORDER)
+    def get(self, request: Request, merchant_id: str, order_id: str) -> Response:
+        """Returns an order. Agents can retrieve only the orders they placed."""
+        document = order_document if self.principal.is_agent else merchant_order_document
+        return Response(document(access.order(self.principal, order_id)))

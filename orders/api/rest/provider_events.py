@@ -1,0 +1,67 @@
+"""POST /handlers/{handler}/{m}/events: webhooks of the payment providers."""
+
+from __future__ import annotations
+
+import structlog
+from django.conf import settings
+from django.db import connection
+from django.http import Http404, HttpResponse
+from django.utils import timezone
+from drf_spectacular.utils import extend_schema
+from rest_framework.request import Request
+from rest_framework.response import Response
+from rest_framework.views import APIView
+
+from orders.api.bodies import read_raw
+from orders.api.capacity import providers_event
+from orders.api.openapi import schemas
+from orders.api.problems import request_id_of
+from orders.base.client_address import client_address
+from orders.core.api_objects.documents import ProviderEventReceivedDocument
+from orders.errors import Invalid, ServiceUnavailable
+from orders.handlers.base import EventRequest, ForgedEvent, ProviderUnreadable
+from orders.handlers.registry import handler_for, known_handlers
+from orders.models import Merchant
+from orders.reconciliation.receive_event import receive_events
+
+log = structlog.get_logger(__name__)
+
+
+class ReceiveProviderEvent(APIView):
+    """Take a payment provider's event."""
+
+    authentication_classes = []
+
+    @extend_schema(**schemas.RECEIVE_PROVIDER_EVENT)
+    def post(self, request: Request, handler: str, merchant_id: str) -> HttpResponse:
+        """Verifies and stores a payment provider's webhook event. Each event is applied once."""
+        merchant = Merchant.objects.filter(id=merchant_id).first()
+        if merchant is None or handler not in known_handlers():
+            raise Http404
+        now, raw = timezone.now(), read_raw(request._request)
+        url = f"{settings.SARVEX_URL.rstrip('/')}{request.get_full_path()}"
+        event_request = EventRequest(raw=raw, headers=request.headers, url=url, now=now)
+        connection.close()  # a handler may ask the provider for a certificate
+        try:
+            notices = handler_for(handler, merchant).read_events(event_request)
+        except ProviderUnreadable as error:
+            log.warning("event_not_verified", merchant=merchant.id, error=str(error))
+            raise ServiceUnavailable("The event cannot be verified now. Send it again.") from error
+        except ForgedEvent as error:
+            log.warning(
+                "event_refused",
+                merchant=merchant.id,
+                reason=error.reason,
+                address=client_address(request._request),
+            )
+            raise Invalid(str(error)) from error
+        with providers_event(merchant.id) as has_room:
+            effect = receive_events(
+                merchant=merchant,
+                handler=handler,
+                notices=notices,
+                request_id=request_id_of(request._request),
+                now=now,
+                has_room=has_room,
+            )
+        return Response(ProviderEventReceivedDocument.of(None, effect=effect))

@@ -1,0 +1,21 @@
+"""The bodies of card requests."""
+
+from __future__ import annotations
+
+from orders.api.validation.inputs import Matching, Members, Text
+
+
+class CardInput(Members):
+    """Parameters for creating a card. `cardholder` is the id of a cardholder at the provider."""
+
+    mandate = Text(most=40)
+    cardholder = Matching(
+        r"[A-Za-z][0-9A-Za-z_-]*", "Must be the provider's id of a cardholder.", most=255
+    )
+    handler = Text(most=40, default="stripe")
+
+
+class EphemeralKeyInput(Members):
+    """Parameters for showing a card. `nonce` comes from Stripe.js."""
+
+    nonce = Matching(r"[!-~]+", "Must be ASCII characters without spaces.")

@@ -1,0 +1,89 @@
+"""Request bodies of checkouts that the store prices."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from rest_framework import serializers
+
+from orders.api.validation.inputs import (
+    OF_LISTS,
+    Address,
+    Buyer,
+    Choice,
+    Currency,
+    Integer,
+    Members,
+    Metadata,
+    ProviderCustomers,
+    Seconds,
+    Text,
+)
+
+MAX_ITEMS = 100
+PRICES = ("shipping_amount", "tax_amount", "discount_amount")
+
+
+class CartItem(Members):
+    """A product of the merchant's store, and how many of it to buy."""
+
+    sku = Text(most=100)
+    quantity = Integer(least=1, most=1_000_000)
+
+
+def _cart_items(*, required: bool) -> CartItem:
+    return CartItem(  # type: ignore[call-arg]
+        many=True,
+        required=required,
+        allow_empty=False,
+        max_length=MAX_ITEMS,
+        error_messages=OF_LISTS,
+    )
+
+
+class CheckoutUpdateInput(Members):
+    """Parameters for changing a checkout session. A field replaces its old value."""
+
+    line_items = _cart_items(required=False)
+    buyer = Buyer(required=False)
+    shipping_address = Address(required=False, allow_null=True)
+    shipping_option = Text(required=False, allow_null=True, most=200)
+    discount_codes = serializers.ListField(
+        child=Text(most=100), required=False, max_length=10, error_messages=OF_LISTS
+    )
+
+
+class StoreCheckoutInput(CheckoutUpdateInput):
+    """Parameters for creating a checkout session that the merchant's store prices."""
+
+    line_items = _cart_items(required=True)
+    currency = Currency(required=False)
+    capture = Choice(["automatic", "manual"], required=False)
+    expires_in = Seconds(required=False, least=1, most=30 * 86_400)
+    metadata = Metadata(required=False)
+    provider_customers = ProviderCustomers(required=False)
+
+
+def sets_prices(body: Any) -> bool:
+    """Whether a body that is not validated yet names any amount."""
+    amounts = [item for item in _line_items(body) if "unit_amount" in item]
+    return bool(amounts) or (isinstance(body, dict) and any(name in body for name in PRICES))
+
+
+def is_cart(body: Any) -> bool:
+    """Whether a body that is not validated yet leaves the prices to the store."""
+    items = _line_items(body)
+    only_skus = all({"sku", "quantity"} <= item.keys() and "name" not in item for item in items)
+    return bool(items) and only_skus and not sets_prices(body)
+
+
+def merchant_only_fields(fields: dict[str, Any]) -> list[str]:
+    """Return the names of the validated fields that an agent may not set."""
+    names: list[str] = [name for name in ("capture", "provider_customers") if name in fields]
+    has_number = "merchant_order_id" in fields.get("metadata", {})
+    return [*names, "metadata.merchant_order_id"] if has_number else names
+
+
+def _line_items(body: Any) -> list[dict[str, Any]]:
+    items = body.get("line_items") if isinstance(body, dict) else None
+    return [item for item in items if isinstance(item, dict)] if isinstance(items, list) else []

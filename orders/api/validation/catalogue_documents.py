@@ -1,0 +1,177 @@
+"""The request and response bodies of the catalogue routes."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from decimal import Decimal
+from typing import Annotated, Any, Literal
+
+from drf_spectacular.utils import extend_schema_field
+from rest_framework import serializers
+
+from orders.api.validation.inputs import OF_LISTS, Amount, Integer, Members, Text, Truth
+from orders.api.validation.mandate_inputs import Time
+from orders.base.json_documents import GIVEN, Document, source
+from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, MAX_STOCK
+
+
+@extend_schema_field({"type": "string", "pattern": r"^[0-9]{1,3}(\.[0-9]{1,4})?$"})
+class Percentage(Text):
+    """A decimal string, since JSON numbers are not exact. An integer is accepted too."""
+
+    def to_internal_value(self, data: Any) -> str:
+        if type(data) not in (int, str):
+            raise serializers.ValidationError('Must be a decimal string, such as "8.875".')
+        return str(data)
+
+
+def _optional_text(max_length: int) -> Text:
+    return Text(required=False, allow_blank=True, most=max_length)
+
+
+class ProductChangeInput(Members):
+    """Fields of a product. Set `stock` to null for unlimited stock."""
+
+    name = Text(required=False, most=200)
+    unit_amount = Amount(required=False)
+    stock = Integer(required=False, allow_null=True, least=0, most=MAX_STOCK)
+    description = _optional_text(MAX_DESCRIPTION_LENGTH)
+    image_url = _optional_text(2000)
+    active = Truth(required=False, source="is_active")
+
+
+class ProductInput(ProductChangeInput):
+    """Parameters for creating a product. Omit `stock` for unlimited stock."""
+
+    sku = Text(most=100)
+    name = Text(most=200)
+    unit_amount = Amount()
+
+
+class ShippingOptionChangeInput(Members):
+    """Fields of a shipping option."""
+
+    name = Text(required=False, most=200)
+    amount = Amount(required=False)
+    description = _optional_text(MAX_DESCRIPTION_LENGTH)
+    countries = serializers.ListField(
+        child=Text(most=2), required=False, max_length=300, error_messages=OF_LISTS
+    )
+    free_from = Amount(required=False, allow_null=True)
+
+
+class ShippingOptionInput(ShippingOptionChangeInput):
+    """Parameters for creating a shipping option. Omit `countries` to ship everywhere."""
+
+    name = Text(most=200)
+    amount = Amount()
+
+
+class TaxRateChangeInput(Members):
+    """Fields of a tax rate."""
+
+    country = Text(required=False, most=2)
+    state = _optional_text(100)
+    percentage = Percentage(required=False, most=8)
+    applies_to_shipping = Truth(required=False)
+    included_in_prices = Truth(required=False)
+
+
+class TaxRateInput(TaxRateChangeInput):
+    """Parameters for creating a tax rate. Omit `state` for the whole country."""
+
+    country = Text(most=2)
+    percentage = Percentage(most=8)
+
+
+class DiscountCodeChangeInput(Members):
+    """Fields of a discount code."""
+
+    code = Text(required=False, most=50)
+    percent_off = Percentage(required=False, allow_null=True, most=8)
+    amount_off = Amount(required=False, allow_null=True, least=1)
+    minimum_subtotal = Amount(required=False, allow_null=True)
+    expires_at = Time(required=False, allow_null=True, most=40)
+
+
+class DiscountCodeInput(DiscountCodeChangeInput):
+    """Parameters for creating a discount code. Set either a percentage or an amount."""
+
+    code = Text(most=50)
+
+
+def _decimal(value: Decimal | None) -> str | None:
+    return None if value is None else f"{value.normalize():f}"
+
+
+class ListedProductDocument(Document):
+    """A product that the merchant's store sells."""
+
+    object: Literal["listed_product"]
+    sku: str
+    name: str
+    description: str
+    image_url: str
+    currency: str
+    unit_amount: Annotated[int, "The listed price, in minor units."]
+    stock: Annotated[int | None, "How many can be bought now. Null if unlimited."] = GIVEN
+
+
+class ProductDocument(Document):
+    """A product of the built-in catalogue."""
+
+    object: Literal["product"]
+    sku: str
+    name: str
+    description: str
+    image_url: str
+    currency: str = source("merchant.currency")
+    unit_amount: int
+    stock: Annotated[int | None, "Unsold items, including those being paid for. Null if unlimited."]
+    active: Annotated[bool, "Whether agents can find and buy it."] = source("is_active")
+
+
+class ShippingOptionDocument(Document):
+    """A flat shipping price."""
+
+    object: Literal["shipping_option"]
+    id: str
+    name: str
+    description: str
+    currency: str = source("merchant.currency")
+    amount: int
+    countries: Annotated[list[str], "Empty if it ships to every country."]
+    free_from: Annotated[int | None, "The subtotal, after discounts, from which it is free."]
+
+
+class TaxRateDocument(Document):
+    """The tax for shipping addresses in a country or state."""
+
+    object: Literal["tax_rate"]
+    id: str
+    country: str
+    state: Annotated[str, "Empty for the whole country. A state's rate replaces its country's."]
+    percentage: str = source(lambda rate: _decimal(rate.percentage))
+    applies_to_shipping: bool
+    included_in_prices: bool
+
+
+class DiscountCodeDocument(Document):
+    """A percentage or an amount off the subtotal."""
+
+    object: Literal["discount_code"]
+    id: str
+    code: Annotated[str, "In upper case. Buyers can enter it in any case."]
+    percent_off: str | None = source(lambda code: _decimal(code.percent_off))
+    currency: str = source("merchant.currency")
+    amount_off: int | None
+    minimum_subtotal: int | None
+    expires_at: datetime | None
+
+
+class DeletedCatalogueEntryDocument(Document):
+    """A deleted product, shipping option, tax rate or discount code."""
+
+    object: str = GIVEN
+    id: Annotated[str, "The entry's id, or the product's SKU."] = GIVEN
+    deleted: Literal[True]

@@ -1,0 +1,369 @@
+"""What bodies may say. Strict: no coercion, no unknown members, integers only."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from functools import lru_cache
+from typing import Any, ClassVar
+
+from django.core.exceptions import ValidationError
+from django.core.validators import URLValidator
+from django.utils.encoding import iri_to_uri
+from drf_spectacular.utils import extend_schema_field
+from rest_framework import serializers
+
+from orders.api.validation.card_data import has_card_data
+from orders.base.emails import validate_email
+from orders.core.events import FOR_MERCHANTS
+from orders.currencies import MAX_AMOUNT, is_currency
+from orders.handlers.base import PAYMENT_METHODS
+from orders.handlers.registry import known_handlers
+
+MOST_METADATA = 50
+NO_OBJECT = {"non_field_errors": ["Must be an object."]}
+
+
+class Messages:
+    """What is said of a wrong value, whichever member it is."""
+
+    default_error_messages: ClassVar[dict[str, Any]] = {
+        "required": "This field is required.",
+        "null": "Must not be null.",
+        "blank": "Must not be empty.",
+        "max_length": "Must be at most {max_length} characters.",
+        "min_value": "Must be {min_value} or more.",
+        "max_value": "Must be {max_value} or less.",
+    }
+
+
+OF_LISTS = {
+    **Messages.default_error_messages,
+    "not_a_list": "Must be a list.",
+    "empty": "Must not be empty.",
+    "max_length": "Must have at most {max_length} items.",
+}
+
+
+class Integer(Messages, serializers.IntegerField):
+    """An integer; neither text, nor a float, nor true."""
+
+    expected = "Must be an integer."
+
+    def __init__(self, *, least: int, most: int, **options: Any) -> None:
+        super().__init__(min_value=least, max_value=most, **options)
+
+    def to_internal_value(self, data: Any) -> int:
+        """Return the integer, or refuse what is not one."""
+        if type(data) is not int:
+            raise serializers.ValidationError(self.expected)
+        return super().to_internal_value(data)
+
+
+class Amount(Integer):
+    """Money in the minor unit of its currency."""
+
+    expected = "Must be an integer, in the currency's minor unit: 1500 is 15.00 USD."
+
+    def __init__(self, *, least: int = 0, **options: Any) -> None:
+        super().__init__(least=least, most=MAX_AMOUNT, **options)
+
+
+class Seconds(Integer):
+    """A span of time."""
+
+    expected = "Must be an integer, in seconds."
+
+
+class Choice(Messages, serializers.ChoiceField):
+    """One of a few texts."""
+
+    def __init__(self, choices: Sequence[str], **options: Any) -> None:
+        message = f"Must be one of: {', '.join(choices)}."
+        super().__init__(choices, error_messages={"invalid_choice": message}, **options)
+
+
+class Truth(Messages, serializers.BooleanField):
+    """True or false; neither text nor a number in their place."""
+
+    def to_internal_value(self, data: Any) -> bool:
+        """Return the truth value, or refuse what is not one."""
+        if not isinstance(data, bool):
+            raise serializers.ValidationError("Must be true or false.")
+        return data
+
+
+class Text(Messages, serializers.CharField):
+    """Text as it was sent: not trimmed, and no number or truth value in its place."""
+
+    def __init__(self, *, most: int = 500, **options: Any) -> None:
+        super().__init__(max_length=most, trim_whitespace=False, **options)
+
+    def to_internal_value(self, data: Any) -> str:
+        """Return the text, or refuse what is not text."""
+        if not isinstance(data, str):
+            raise serializers.ValidationError("Must be a string.")
+        return super().to_internal_value(data)
+
+
+class Matching(Text):
+    """Text of a given pattern."""
+
+    def __init__(self, pattern: str, message: str, **options: Any) -> None:
+        self._pattern, self._message = re.compile(pattern), message
+        super().__init__(**options)
+
+    def to_internal_value(self, data: Any) -> str:
+        """Return the text, or refuse what does not match."""
+        text = super().to_internal_value(data)
+        if not self._pattern.fullmatch(text):
+            raise serializers.ValidationError(self._message)
+        return text
+
+
+@extend_schema_field({"type": "string", "pattern": "^[a-z]{3}$", "examples": ["usd"]})
+class Currency(Text):
+    """A lower-case ISO 4217 code."""
+
+    def to_internal_value(self, data: Any) -> str:
+        """Return the code, or refuse what is none."""
+        code = super().to_internal_value(data)
+        if not is_currency(code):
+            raise serializers.ValidationError("Must be a lower-case ISO 4217 code, such as usd.")
+        return code
+
+
+@extend_schema_field({"type": "object", "additionalProperties": {"type": "string"}})
+class Metadata(Messages, serializers.Field[Any, Any, Any, Any]):
+    """Up to 50 names of up to 40 characters with values of up to 500, as Stripe takes them."""
+
+    def to_internal_value(self, data: Any) -> dict[str, str]:
+        """Return the metadata, or refuse what is not text by name."""
+        if not isinstance(data, dict):
+            raise serializers.ValidationError("Must be an object.")
+        if len(data) > MOST_METADATA:
+            raise serializers.ValidationError(f"Must have at most {MOST_METADATA} keys.")
+        for name, value in data.items():
+            if not isinstance(value, str) or len(value) > 500 or not 1 <= len(name) <= 40:
+                raise serializers.ValidationError(
+                    f"{name[:40]!r}: keys must be 1 to 40 characters, and values must be strings"
+                    " of at most 500 characters."
+                )
+        return data
+
+    def to_representation(self, value: Any) -> Any:
+        """Return the metadata as it is."""
+        return value
+
+
+@extend_schema_field({"type": "string", "format": "idn-email"})
+class Email(Messages, serializers.CharField):
+    """An email address."""
+
+    default_error_messages = {"invalid": "Must be an email address, such as ada@example.com."}
+
+    def to_internal_value(self, data: Any) -> str:
+        address = super().to_internal_value(data)
+        try:
+            validate_email(address)
+        except ValidationError:
+            self.fail("invalid")
+        return address
+
+
+@extend_schema_field({"type": "object", "additionalProperties": {"type": "string"}})
+class ProviderCustomers(Metadata):
+    """A customer id for each payment handler."""
+
+    def to_internal_value(self, data: Any) -> dict[str, str]:
+        customers = super().to_internal_value(data)
+        for handler, customer in customers.items():
+            if handler not in known_handlers():
+                raise serializers.ValidationError(
+                    f"{handler!r} is not a handler. Use one of: {', '.join(known_handlers())}."
+                )
+            if not re.fullmatch(r"[\x21-\x7e]{1,255}", customer):
+                raise serializers.ValidationError(
+                    f"{handler!r}: the customer id must be 1 to 255 visible ASCII characters."
+                )
+        return customers
+
+
+class ReturnUrl(Text):
+    """An absolute URL that a browser can be redirected to."""
+
+    def to_internal_value(self, data: Any) -> str:
+        url = super().to_internal_value(data)
+        message = "Must be an absolute https:// or http:// URL."
+        URLValidator(schemes=["https", "http"], message=message)(url)
+        return iri_to_uri(url)
+
+
+class Members(Messages, serializers.Serializer[Any]):
+    """An object whose members are all known."""
+
+    def to_internal_value(self, data: Any) -> Any:
+        """Return the validated members, refusing those that nobody knows."""
+        if not isinstance(data, dict):
+            raise serializers.ValidationError(NO_OBJECT)
+        unknown = [name for name in data if name not in self.fields or self.fields[name].read_only]
+        if unknown:
+            raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
+        return super().to_internal_value(data)
+
+
+class Buyer(Members):
+    """The buyer's contact details."""
+
+    email = Email(required=False, max_length=254)
+    name = Text(required=False, most=200)
+    phone = Text(required=False, most=40)
+
+
+class Address(Members):
+    """A shipping address."""
+
+    name = Text(required=False, most=200)
+    line1 = Text(most=200)
+    line2 = Text(required=False, most=200, allow_blank=True)
+    city = Text(required=False, most=100)
+    state = Text(required=False, most=100)
+    postal_code = Text(required=False, most=20)
+    country = Matching(r"[A-Z]{2}", "Must be an ISO 3166-1 alpha-2 code, such as US.", most=2)
+    phone = Text(required=False, most=40)
+
+
+class LineItem(Members):
+    """An item being purchased. `unit_amount` is in the currency's minor unit."""
+
+    sku = Text(required=False, most=100)
+    name = Text(required=False, most=200)
+    quantity = Integer(least=1, most=1_000_000)
+    unit_amount = Amount()
+    amount_subtotal = Amount(
+        read_only=True,
+        help_text="Present if a store's rounding makes it differ from quantity times unit_amount.",
+    )
+
+
+class CheckoutInput(Members):
+    """Parameters for creating a checkout session."""
+
+    currency = Currency()
+    line_items = LineItem(  # type: ignore[call-arg]
+        many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
+    )
+    shipping_amount = Amount(required=False, default=0)
+    tax_amount = Amount(required=False, default=0)
+    discount_amount = Amount(required=False, default=0)
+    buyer = Buyer(required=False, default=dict)
+    shipping_address = Address(required=False, allow_null=True, default=None)
+    capture = Choice(["automatic", "manual"], required=False, default="automatic")
+    expires_in = Seconds(required=False, default=86_400, least=1, most=30 * 86_400)
+    metadata = Metadata(required=False, default=dict)
+    provider_customers = ProviderCustomers(required=False)
+
+
+class PaymentInput(Members):
+    """The payment method to charge."""
+
+    handler = Text(most=40)
+    # Google Pay delivers a gateway token as JSON text.
+    token = Matching(
+        r"(?s)[\x21-\x7e]{1,255}|\s*\{.*\}\s*",
+        "Must be up to 255 visible ASCII characters, or a wallet's token as JSON text.",
+        most=8192,
+    )
+    method = Choice(PAYMENT_METHODS, required=False)
+    return_url = ReturnUrl(required=False, most=2000)
+
+    def validate_token(self, token: str) -> str:
+        if has_card_data(token):
+            raise serializers.ValidationError("Must be a provider's token, not raw card data.")
+        return token
+
+
+class CompleteInput(Members):
+    """Parameters for completing a checkout. `payment` is required unless the total is zero."""
+
+    payment = PaymentInput(required=False)
+    mandate = Text(required=False, most=40)
+    expected_amount_total = Amount(required=False)
+    buyer = Buyer(required=False)
+
+
+class ConfirmInput(Members):
+    """Parameters for confirming an order."""
+
+    stock_available = Truth(required=False)
+
+
+class CaptureInput(Members):
+    """Parameters for a capture. If you set `amount`, the rest of the authorisation is released."""
+
+    amount = Amount(required=False, least=1)
+
+
+class ShipInput(Members):
+    """Parameters for marking an order as shipped."""
+
+    carrier = Text(required=False, allow_null=True, most=100)
+    tracking_number = Text(required=False, allow_null=True, most=200)
+    despite_refund = Truth(required=False)
+    despite_dispute = Truth(required=False)
+    despite_failed_capture = Truth(required=False)
+
+
+class ShippingInput(Members):
+    """Corrected shipping details. Send at least one field; an address replaces the old one."""
+
+    carrier = Text(required=False, allow_null=True, most=100)
+    tracking_number = Text(required=False, allow_null=True, most=200)
+    shipping_address = Address(required=False)
+
+
+class RefundInput(Members):
+    """Parameters for a refund. Omit `amount` to refund the full remaining amount."""
+
+    amount = Amount(required=False, least=1)
+    currency = Currency(required=False)
+    reason = Text(required=False, most=500)
+    expected_amount_refunded = Amount(required=False)
+    expected_amount_refunded_offline = Amount(required=False)
+
+
+class WebhookEndpointInput(Members):
+    """Parameters for creating a webhook endpoint. Omit `events` to receive all event types."""
+
+    url = Text(most=2000)
+    events = serializers.ListField(
+        child=Choice(FOR_MERCHANTS),
+        required=False,
+        default=list,
+        max_length=20,
+        error_messages=OF_LISTS,
+    )
+
+
+class RedeliverInput(Members):
+    """Parameters for resending events. `since` is an RFC 3339 timestamp with an offset."""
+
+    since = Text(most=40)
+
+
+class NothingInput(Members):
+    """An empty object."""
+
+
+def validated(form: type[Members], body: Any) -> dict[str, Any]:
+    """Return the body's members. Raises DRF's `ValidationError`, an `invalid_request`."""
+    if body is None:  # what a member may be allowed to be
+        raise serializers.ValidationError(NO_OBJECT)
+    members: dict[str, Any] = _checker(form).run_validation(body)
+    return members
+
+
+@lru_cache
+def _checker(form: type[Members]) -> Members:
+    """Return the form without a body, for all requests: making one copies each of its fields."""
+    return form()

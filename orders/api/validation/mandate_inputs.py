@@ -1,0 +1,74 @@
+"""The request body that creates a mandate."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from typing import Any
+
+from django.utils.dateparse import parse_datetime
+from drf_spectacular.utils import extend_schema_field
+from rest_framework import serializers
+
+from orders.api.validation.inputs import (
+    OF_LISTS,
+    Amount,
+    Currency,
+    Integer,
+    Members,
+    Text,
+    Truth,
+    validated,
+)
+from orders.mandates.create_mandate import Terms
+
+
+@extend_schema_field({"type": "string", "format": "date-time"})
+class Time(Text):
+    """An RFC 3339 time with an offset."""
+
+    def run_validation(self, data: Any = serializers.empty) -> Any:
+        """Return the time in UTC, after the checks for text."""
+        text = super().run_validation(data)
+        if text is None:
+            return None
+        try:
+            moment: datetime | None = parse_datetime(text.upper())
+            if moment and moment.tzinfo:
+                return moment.astimezone(UTC)
+        except (ValueError, OverflowError):
+            pass
+        raise serializers.ValidationError(
+            "Must be an RFC 3339 time with an offset, such as 2027-01-31T23:59:59Z."
+        )
+
+
+def _names(*, longest: int) -> serializers.ListField:
+    return serializers.ListField(
+        child=Text(most=longest), required=False, max_length=1000, error_messages=OF_LISTS
+    )
+
+
+class MandateInput(Members):
+    """Parameters for creating a mandate. Omit a limit to set none."""
+
+    agent = Text(most=100)
+    currency = Currency()
+    description = Text(required=False, allow_blank=True, most=200)
+    max_per_purchase = Amount(required=False, allow_null=True, least=1)
+    max_per_day = Amount(required=False, allow_null=True, least=1)
+    max_per_week = Amount(required=False, allow_null=True, least=1)
+    max_per_month = Amount(required=False, allow_null=True, least=1)
+    max_total = Amount(required=False, allow_null=True, least=1)
+    max_purchases = Integer(required=False, allow_null=True, least=1, most=1_000_000_000)
+    skus = _names(longest=100)
+    handlers = _names(longest=40)
+    beneficiaries = _names(longest=40)
+    refunds_restore = Truth(required=False)
+    not_before = Time(required=False, allow_null=True, most=40)
+    expires_at = Time(required=False, allow_null=True, most=40)
+    replaces = Text(required=False, allow_null=True, most=40, source="replaces_id")
+
+
+def terms_from(body: Any) -> Terms:
+    """Return a body's terms. Raises DRF's `ValidationError`."""
+    return Terms(**validated(MandateInput, body))

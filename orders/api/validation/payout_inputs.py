@@ -1,0 +1,87 @@
+"""Request bodies for beneficiaries and payouts."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from rest_framework import serializers
+
+from orders.api.validation.inputs import (
+    Amount,
+    Email,
+    Matching,
+    Members,
+    ReturnUrl,
+    Text,
+    validated,
+)
+from orders.base.actor_names import has_unseen, is_one_line
+from orders.payouts.create_beneficiary import BeneficiaryDetails, checked_destination
+
+RETURN_URL = (
+    "Where the recipient goes after onboarding, or when the link has expired. Defaults to a page of"
+    " this server."
+)
+
+
+class Line(Text):
+    """Text without invisible differences, so two values that look the same are the same."""
+
+    def to_internal_value(self, data: Any) -> str:
+        text = super().to_internal_value(data)
+        if not is_one_line(text) or has_unseen(text):
+            message = "Must be one line of visible text, without spaces around it."
+            raise serializers.ValidationError(message)
+        return text
+
+
+class BeneficiaryInput(Members):
+    """A recipient of payouts."""
+
+    handler = Text(most=40, help_text="`stripe` or `paypal`.")
+    name = Line(most=200)
+    destination = Text(
+        required=False,
+        most=255,
+        help_text=(
+            "A Stripe connected account's id, or a PayPal email address, phone number or id. Omit"
+            " it to create a Stripe account."
+        ),
+    )
+    email = Email(required=False, max_length=254, help_text="For a new account only.")
+    country = Matching(
+        r"[A-Z]{2}",
+        "Must be an ISO 3166-1 alpha-2 code, such as US.",
+        required=False,
+        most=2,
+        help_text="For a new account only. Defaults to the country of the merchant's account.",
+    )
+    return_url = ReturnUrl(required=False, most=2000, help_text=RETURN_URL)
+
+
+class OnboardingLinkInput(Members):
+    """Options for an onboarding link."""
+
+    return_url = ReturnUrl(required=False, most=2000, help_text=RETURN_URL)
+
+
+class ExecutionInput(Members):
+    """A payout under a mandate."""
+
+    beneficiary = Line(most=40, help_text="The id of a beneficiary that the mandate lists.")
+    amount = Amount(least=1, help_text="In minor units of the mandate's currency.")
+    reference = Line(
+        most=255,
+        help_text=(
+            "What is being paid, such as an invoice number. A beneficiary is paid at most once for"
+            " each reference. Case-sensitive. The recipient may see it."
+        ),
+    )
+
+
+def beneficiary_details(body: Any) -> BeneficiaryDetails:
+    """Validate a body that creates a beneficiary, as far as that needs no query."""
+    fields = validated(BeneficiaryInput, body)
+    details = BeneficiaryDetails(**{name: fields[name] for name in fields if name != "return_url"})
+    checked_destination(details)
+    return details

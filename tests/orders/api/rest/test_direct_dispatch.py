@@ -1,0 +1,113 @@
+"""A POST gets the same response with and without the REST framework's dispatch."""
+
+from __future__ import annotations
+
+import json
+from unittest import mock
+
+import pytest
+from django.test import Client
+from django.utils import timezone
+from rest_framework.views import APIView
+
+from idempotency import redis_commands, request_log
+from idempotency.models import Arrival
+from orders.api.rest import endpoints
+from orders.api.rest.endpoints import DirectEndpoint
+from orders.merchants.merchants import revoke_api_key
+from tests.shop import new_key
+from tests.signing import Signer, row_of
+
+PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
+TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
+LOGGED = ("key", "route", "subject", "actor", "traceparent", "fingerprint", "outcome")
+
+
+def bearer(token):
+    return {"Authorization": f"Bearer {token}"}
+
+
+def send(path, body, headers, *, method="POST", content_type="application/json", **changes):
+    headers = {name: value for name, value in (headers | changes).items() if value is not None}
+    response = Client().generic(method, path, body, content_type=content_type, headers=headers)
+    return response.status_code, dict(response.headers), response.content
+
+
+def variations(shop, rival, path, body, role):
+    """Return the expected status of each change to a request that has already succeeded."""
+    revoked, signing = shop.another_key(role, "revoked"), shop.another_key(role, "signing")
+    revoke_api_key(prefix=row_of(revoked).prefix, actor="system:test", now=timezone.now())
+    Signer().register(signing)
+    is_scoped = path.startswith("/merchants/")
+    return {
+        "retry": (200, {}),
+        "respaced": (200, {"body": json.dumps(body, indent=2)}),
+        "charset": (200, {"content_type": "application/json; charset=UTF-8"}),
+        "slash": (200, {"path": f"{path}/"}),
+        "accept": (200, {"Accept": "text/html"}),
+        "async": (200, {"Prefer": "respond-async"}),
+        "host": (200, {"Host": "elsewhere.example"}),
+        "no-api-key": (401, {"Authorization": None}),
+        "wrong-api-key": (401, bearer("svx_agent_00000000_wrong")),
+        "revoked": (401, bearer(revoked)),
+        "unsigned": (401, bearer(signing)),
+        "role": (403, bearer(shop.keys["operator"])),
+        "merchant": (404, bearer(rival.keys[role])),
+        "merchant-and-role": (404 if is_scoped else 403, bearer(rival.keys["operator"])),
+        "actor": (409, bearer(shop.another_key(role, "other"))),
+        "no-key": (400, {"Idempotency-Key": None}),
+        "reserved-key": (400, {"Idempotency-Key": "sarvex:1"}),
+        "query": (400, {"path": f"{path}?amount=1"}),
+        "method": (405, {"method": "PUT"}),
+        "media": (415, {"content_type": "text/plain"}),
+        "encoding": (415, {"Content-Encoding": "gzip"}),
+        "size": (413, {"body": json.dumps(body) + " " * 2**18}),
+        "empty": (400, {"body": ""}),
+        "malformed": (400, {"body": "{"}),
+        "duplicate-field": (400, {"body": '{"a": 1, "a": 1}'}),
+        "unknown-field": (400, {"body": json.dumps(body | {"a": 1})}),
+    }
+
+
+@pytest.mark.parametrize("route", ["complete", "refund"])
+def test_responses_and_logged_requests_are_the_same(acme, rival, route):
+    if route == "complete":
+        path, role = f"/checkout/{acme.checkout()}/complete", "agent"
+        body, other_body = PAYMENT, PAYMENT | {"expected_amount_total": 3500}
+    else:
+        path, role = f"/merchants/{acme.id}/orders/{acme.bought()}/refund", "merchant"
+        body, other_body = {"amount": 100}, {"amount": 200}
+    headers = bearer(acme.keys[role]) | {"Idempotency-Key": new_key(), "traceparent": TRACE}
+    original = {"path": path, "body": json.dumps(body), "headers": headers}
+    assert send(**original)[0] == 200
+    cases = variations(acme, rival, path, body, role)
+    cases["other-body"] = (409, {"body": json.dumps(other_body)})
+
+    statuses = {}
+    for name, (_, changes) in cases.items():
+        request = original | changes | {"Request-Id": f"{acme.id}-{name}"}
+        direct = send(**request)
+        with mock.patch.object(DirectEndpoint, "dispatch", APIView.dispatch):
+            assert send(**request) == direct, name
+        statuses[name] = direct[0]
+
+    assert statuses == {name: status for name, (status, _) in cases.items()}
+    request_log.flush_and_wait()
+    for name, status in statuses.items():
+        logged = list(Arrival.objects.filter(request_id=f"{acme.id}-{name}").values(*LOGGED))
+        assert logged == logged[:1] * 2, name
+        assert logged or status not in {200, 409}, name
+
+
+def test_a_purchase_and_its_replay_each_authenticate_and_read_the_cache_once(acme):
+    checkout_id, key = acme.checkout(), new_key()
+    with (
+        mock.patch.object(APIView, "dispatch") as dispatch,
+        mock.patch.object(endpoints, "principal_of", wraps=endpoints.principal_of) as authenticate,
+        mock.patch.object(redis_commands, "execute", wraps=redis_commands.execute) as execute,
+    ):
+        first, again = acme.complete(checkout_id, key), acme.complete(checkout_id, key)
+
+    assert (first.replayed, again.replayed, again.content) == (False, True, first.content)
+    assert (dispatch.call_count, authenticate.call_count) == (0, 2)
+    assert [call.args[0] for call in execute.call_args_list] == [b"GET", b"SET", b"GET"]

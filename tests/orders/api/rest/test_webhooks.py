@@ -1,0 +1,194 @@
+"""Webhook endpoints, deliveries and events, as a merchant's shop uses them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from django.conf import settings
+from standardwebhooks import Webhook
+
+from orders.api.openapi.webhook_payloads import payload
+from orders.core.events import FOR_MERCHANTS
+from orders.sandbox.client import SandboxControl
+from orders.webhooks.publish import publish_events
+from tests.cards import new_card
+from tests.described import validate
+from tests.orders.api.problems import problem
+from tests.orders.webhooks.receivers import receiver
+from tests.orders.webhooks.sending import send_due
+from tests.payouts import new_payee
+from tests.shop import Reply, Shop, new_key
+
+pytestmark = pytest.mark.usefixtures("alone")
+
+
+def ask(shop: Shop, path: str, body: Any = None, *, method: str = "POST") -> Reply:
+    """Ask something of a merchant's webhooks."""
+    return shop.call(method, f"/merchants/{shop.id}/{path}", body, role="merchant")
+
+
+def created(shop: Shop, **fields: Any) -> dict[str, Any]:
+    """Create an endpoint and return it with its secret."""
+    answer = ask(shop, "webhook-endpoints", {"url": "https://shop.invalid/", **fields})
+    assert answer.status == 201, answer.content
+    endpoint: dict[str, Any] = answer.json()
+    return endpoint
+
+
+def listed(shop: Shop, path: str) -> list[dict[str, Any]]:
+    """Return the first page of a list."""
+    rows: list[dict[str, Any]] = shop.get(f"{{m}}/{path}").json()["data"]
+    return rows
+
+
+class TestAnEndpoint:
+    def test_shows_its_secret_once(self, acme: Shop) -> None:
+        endpoint = created(acme, events=["sync.order.updated", "sync.order.created"])
+
+        secret = endpoint.pop("secret")
+        assert secret.startswith("whsec_")
+        assert endpoint["events"] == ["sync.order.created", "sync.order.updated"]
+        assert listed(acme, "webhook-endpoints") == [endpoint]
+
+    @pytest.mark.parametrize(
+        ("body", "member"),
+        [
+            ({}, "url"),
+            ({"url": 1}, "url"),
+            ({"url": "http://shop.invalid/"}, "url"),
+            ({"url": "https://10.0.0.1/"}, "url"),
+            ({"url": "https://shop.invalid/", "events": ["order.created"]}, "events.0"),
+            ({"url": "https://shop.invalid/", "events": "sync.order.created"}, "events"),
+            ({"url": "https://shop.invalid/", "event": []}, "event"),
+        ],
+    )
+    def test_is_refused_where_something_is_wrong(
+        self, acme: Shop, monkeypatch: pytest.MonkeyPatch, body: dict[str, Any], member: str
+    ) -> None:
+        monkeypatch.setattr(settings, "SARVEX_WEBHOOK_ALLOW_PRIVATE", False)
+
+        refused = problem(ask(acme, "webhook-endpoints", body), "invalid_request")
+
+        assert list(refused["errors"]) == [member]
+
+    def test_is_one_of_sixteen_at_the_most(self, acme: Shop) -> None:
+        for _ in range(16):
+            created(acme)
+
+        problem(ask(acme, "webhook-endpoints", {"url": "https://a.example"}), "invalid_request")
+
+    def test_can_be_tried_rotated_and_deleted(self, acme: Shop) -> None:
+        with receiver() as shop:
+            endpoint = created(acme, url=shop.url)
+            path = f"webhook-endpoints/{endpoint['id']}"
+            tried = ask(acme, f"{path}/test")
+            rotated = ask(acme, f"{path}/rotate-secret")
+            send_due()
+            deleted = ask(acme, path, method="DELETE")
+            acme.bought()
+            send_due()
+
+        assert (tried.status, rotated.status, deleted.status) == (202, 200, 200)
+        [received] = shop.received
+        for secret in (endpoint["secret"], rotated.json()["secret"]):
+            event = Webhook(secret).verify(received.body, received.headers)
+        assert (event["type"], event["data"]["sequence"]) == ("webhook.test", None)
+        assert received.headers["webhook-id"] == tried.json()["event_id"]
+        assert deleted.json() == {
+            "object": "webhook_endpoint",
+            "id": endpoint["id"],
+            "deleted": True,
+        }
+        assert listed(acme, "webhook-endpoints") == []
+        [delivery] = listed(acme, "webhook-deliveries")
+        assert delivery["status"] == "delivered"
+        problem(ask(acme, f"{path}/test"), "not_found")
+
+    def test_that_was_gone_gets_what_it_missed_when_it_is_enabled(self, acme: Shop) -> None:
+        with receiver(status=410) as shop:
+            endpoint = created(acme, url=shop.url)
+            acme.bought()
+            send_due()
+            [disabled] = listed(acme, "webhook-endpoints")
+            shop.status = 200
+            shop.received.clear()
+            enabled = ask(acme, f"webhook-endpoints/{endpoint['id']}/enable")
+            send_due()
+
+        assert (disabled["status"], disabled["disabled_reason"]) == ("disabled", "gone")
+        assert (enabled.status, enabled.json()["status"]) == (200, "enabled")
+        assert len(shop.received) == len(listed(acme, "events"))
+
+
+class TestADelivery:
+    def test_tells_what_was_answered_and_can_be_sent_again(self, acme: Shop) -> None:
+        with receiver(status=422, body=b"unknown order") as shop:
+            endpoint = created(acme, url=shop.url, events=["sync.order.created"])
+            acme.bought()
+            send_due()
+            [failed] = listed(acme, f"webhook-deliveries?webhook_endpoint_id={endpoint['id']}")
+            shop.status = 200
+            again = ask(acme, f"webhook-deliveries/{failed['id']}/redeliver")
+            send_due()
+
+        assert (failed["status"], failed["event_type"]) == ("pending", "sync.order.created")
+        assert failed["next_attempt_at"] > failed["created_at"]
+        [attempt] = failed["attempts"]
+        assert (attempt["response_status"], attempt["response_body"]) == (422, "unknown order")
+        assert again.status == 202
+        [delivered] = listed(acme, f"webhook-deliveries?event_id={failed['event_id']}")
+        assert (delivered["status"], len(delivered["attempts"])) == ("delivered", 2)
+        assert listed(acme, "webhook-deliveries?status=pending") == []
+
+
+class TestEvents:
+    def test_are_read_in_order_from_where_one_stopped(self, acme: Shop, rival: Shop) -> None:
+        for shop in (acme, rival):
+            for _ in range(3):
+                shop.ask(shop.bought(), "ship")
+        while publish_events():
+            pass
+
+        last, seen = 0, []
+        while events := listed(acme, f"events?after={last}&limit=2"):
+            seen += events
+            last = events[-1]["sequence"]
+
+        assert [event["sequence"] for event in seen] == list(range(1, last + 1))
+        assert {event["data"]["merchant_id"] for event in seen} == {acme.id}
+        assert seen == listed(acme, "events?limit=100")
+
+    @pytest.mark.parametrize("after", ["-1", "x", "1.0", "9" * 30])
+    def test_come_after_a_number(self, acme: Shop, after: str) -> None:
+        problem(acme.get(f"{{m}}/events?after={after}"), "invalid_request")
+
+    def test_say_what_the_openapi_document_says(self, acme: Shop, stripe: SandboxControl) -> None:
+        order_id = acme.bought()
+        assert acme.ask(order_id, "refund", {"amount": 500}).status == 200
+        acme.refund_at_the_desk(stripe, order_id, 500)
+        acme.hear_all(stripe)
+        assert acme.complete(acme.checkout(), new_key(), "pm_sandbox_drop_before").status == 202
+        assert acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined").status == 402
+        payee = new_payee(acme)
+        payee.pay()
+        new_card(acme, payee.mandate)
+        while publish_events():
+            pass
+
+        events = listed(acme, "events?limit=100")
+
+        assert {event["type"] for event in events} == set(FOR_MERCHANTS)
+        kinds = {event["data"]["object"] for event in events}
+        assert kinds == {
+            "order",
+            "operation",
+            "external_movement",
+            "mandate",
+            "card",
+            "beneficiary",
+            "payout",
+        }
+        for event in events:
+            body = {name: event[name] for name in ("type", "timestamp", "data")}
+            validate(body, payload(event["type"]), name=event["type"])
