@@ -6,7 +6,8 @@
         checked: bool = GIVEN                     # what `Shipment.of(row, checked=True)` says
         note: str = OPTIONAL                      # the same, and left out when it is not said
 
-`orders.api.openapi.document_schemas` makes the schemas of the OpenAPI document from the same declarations:
+`orders.api.openapi.document_schemas` makes the schemas of the OpenAPI document from the same
+declarations:
 `Annotated[int, "In minor units."]` describes a member there.
 """
 

@@ -88,7 +88,8 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
     client_data = models.JSONField(null=True)
     # Counts the changes to a store-priced checkout.
     version = models.IntegerField(default=0, db_default=0)
-    # How many of its charges were declined, and when the last was (`orders.core.rules.decline_limits`).
+    # How many of its charges were declined, and when the last was
+    # (`orders.core.rules.decline_limits`).
     declines = models.IntegerField(default=0, db_default=0)
     declined_at = models.DateTimeField(null=True)
     # The search vector (`orders.search.searchable_fields`), kept until there is an order.

@@ -4,7 +4,8 @@ A purchase has signs: what is true of it (`orders.purchases.purchase_facts` read
 be true at once. The first member of `Sign` that is true is the state that matters most, everywhere:
 on pages, in lists and their filters, in files, and as `status_detail` in the API.
 
-To add a state: a member of `Sign` at its place, its words in `orders.core.purchase_status.labels`, its row
+To add a state: a member of `Sign` at its place, its words in `orders.core.purchase_status.labels`,
+its row
 in `STATES`, its condition in `orders.purchases.purchase_facts`, and its row in the table of
 `tests/orders/core/test_purchase_states.py`.
 """
