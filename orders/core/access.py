@@ -1,4 +1,4 @@
-"""What an actor of one merchant may reach; everything else does not exist for it."""
+"""Queries scoped to the caller. An object outside that scope is reported as not found."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from orders.models import ApiKey, CheckoutSession, Mandate, Operation, Order
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Principal:
-    """Who asks: a merchant's machine with a role. `actor` is how it is named in every record."""
+    """An authenticated API client of a merchant. `actor` identifies it in every record."""
 
     merchant_id: str
     role: str
@@ -26,7 +26,7 @@ class Principal:
 
     @property
     def is_agent(self) -> bool:
-        """Whether the caller acts for a buyer, and so sees only what it did itself."""
+        """Whether the caller acts for a buyer, and so sees only its own activity."""
         return self.role == ApiKey.Role.AGENT
 
 
@@ -53,10 +53,10 @@ def orders(principal: Principal) -> QuerySet[Order]:
 
 def order(principal: Principal, order_id: str) -> Order:
     """Return one order that the caller may see. Raises `NotFound`."""
-    rows = orders(principal).filter(id=order_id).first()
-    if rows is None:
+    row = orders(principal).filter(id=order_id).first()
+    if row is None:
         raise NotFound("No such order.")
-    return rows
+    return row
 
 
 def operations(principal: Principal) -> QuerySet[Operation]:
@@ -67,10 +67,10 @@ def operations(principal: Principal) -> QuerySet[Operation]:
 
 def operation(principal: Principal, operation_id: str) -> Operation:
     """Return one operation that the caller may see. Raises `NotFound`."""
-    rows = operations(principal).filter(id=operation_id).first()
-    if rows is None:
+    row = operations(principal).filter(id=operation_id).first()
+    if row is None:
         raise NotFound("No such operation.")
-    return rows
+    return row
 
 
 def mandates(principal: Principal) -> QuerySet[Mandate]:
@@ -83,7 +83,7 @@ def mandates(principal: Principal) -> QuerySet[Mandate]:
 
 def mandate(principal: Principal, mandate_id: str) -> Mandate:
     """Return one mandate that the caller may see. Raises `NotFound`."""
-    visible = mandates(principal).filter(id=mandate_id).first()
-    if visible is None:
+    row = mandates(principal).filter(id=mandate_id).first()
+    if row is None:
         raise NotFound("No such mandate.")
-    return visible
+    return row

@@ -1,4 +1,4 @@
-"""A checkout session as its reader may see it."""
+"""Read a checkout session and render it for the caller's role."""
 
 from __future__ import annotations
 
@@ -20,10 +20,11 @@ COMPLETING = "complete_checkout"
 
 
 def read_checkout(checkout: CheckoutSession) -> CheckoutSeen:
-    """Return a checkout with what stands in the way of paying for it or canceling it."""
+    """Return a checkout with the order or charge that blocks completing or cancelling it."""
     order_id = operation = None
     if checkout.status == CheckoutSession.Status.COMPLETED:
-        # Of one that was bought again after a release, the purchase that stands.
+        # A checkout can be paid again after the provider releases its authorisation, so use the
+        # latest order.
         order_id = checkout.orders.order_by("-created_at").values_list("id", flat=True).first()
     elif checkout.status == CheckoutSession.Status.COMPLETING:
         operation = Operation.speaking_for(checkout).first()
@@ -33,13 +34,12 @@ def read_checkout(checkout: CheckoutSession) -> CheckoutSeen:
 
 
 def checkout_as_seen_by(principal: Principal, checkout_id: str, *, now: datetime) -> dict[str, Any]:
-    """Return the session, its order or operation, and for the merchant every try to complete it.
+    """Render a checkout with its order or operation.
 
-    An agent sees its own operation only.
+    An agent sees only its own operation. Other roles also see the completion attempts.
 
-    Raises:
-        NotFound
-        ClosedAfterRestore: it is open as far as is known, and may have been paid for.
+    Raises `NotFound`, or `ClosedAfterRestore` if the checkout is open in a restored database and
+    may already have been paid.
     """
     checkout = access.checkout(principal, checkout_id)
     if checkout.status == CheckoutSession.Status.OPEN:
@@ -53,7 +53,7 @@ def checkout_as_seen_by(principal: Principal, checkout_id: str, *, now: datetime
 def checkout_as_it_stands(
     checkout: CheckoutSession, *, actor: str, now: datetime
 ) -> dict[str, Any]:
-    """Return the session with its order or operation; an agent is shown its own only."""
+    """Render a checkout's current state. An agent sees only its own order or operation."""
     operation = Operation.speaking_for(checkout).first()
     is_agent = actor.startswith("agent:")
     if operation is not None and is_agent and operation.actor != actor:
@@ -68,17 +68,17 @@ def checkout_as_it_stands(
 
 
 def complete_attempts(merchant_id: str, checkout_id: str) -> list[dict[str, Any]]:
-    """Return who tried to complete a checkout, under which key and with what outcome, oldest first.
+    """Return the actor, idempotency key and outcome of each completion request, oldest first.
 
-    The first request of each key stands in its record; the ones after it are arrivals.
+    A key's first request comes from its idempotency record, and the rest from the request log.
     """
     records = IdempotencyRecord.objects.filter(
         merchant=merchant_id, subject=checkout_id, route=COMPLETING
     ).order_by("id")[:MOST_ATTEMPTS]
-    # Arrivals from before their routes were kept have none, and are shown rather than lost.
-    later = Arrival.objects.filter(
+    # Older log entries have no route. Include them so that no attempt is missed.
+    logged_requests = Arrival.objects.filter(
         merchant=merchant_id, subject=checkout_id, route__in=[COMPLETING, ""]
     ).order_by("id")
-    requests = [*map(first_request, records), *later[:MOST_ATTEMPTS]]
+    requests = [*map(first_request, records), *logged_requests[:MOST_ATTEMPTS]]
     requests.sort(key=lambda request: request.arrived_at)
     return [CompleteAttemptDocument.of(request, **sender_fields(request)) for request in requests]

@@ -1,9 +1,11 @@
 """Row locks, always taken in the order mandate, key, subject, operation, order, stock.
 
-An operation's subject is its checkout, card, beneficiary or payout.
+The key is the idempotency record. An operation's subject is its checkout, card, beneficiary or
+payout.
 
-They are NO KEY locks: a row that is written elsewhere and refers to a locked one (an operation to
-its checkout) shares its key, which nobody changes, and does not wait. It would wait out of order.
+The locks are `FOR NO KEY UPDATE`. Writing a row that references a locked row (an operation
+references its checkout) takes a `KEY SHARE` lock, which does not conflict with them. With `FOR
+UPDATE`, that write would wait for a lock out of order.
 """
 
 from __future__ import annotations
@@ -32,13 +34,13 @@ from orders.models import (
     RefundRequest,
 )
 
-# What the statements are compiled with, in the place of ids.
+# Placeholders in the compiled statements, replaced with ids at execution.
 CHECKOUT, MERCHANT, OPERATION, PLANNED_ORDER = ":checkout", ":merchant", ":operation", ":order"
 HANDLER, MANDATE = ":handler", ":mandate"
 
 
 def limit_waiting(timeout: timedelta | None) -> None:
-    """Make the open transaction fail rather than wait longer than this for a lock."""
+    """Set `lock_timeout` for the current transaction. None leaves it unchanged."""
     if timeout is None:
         return
     with connection.cursor() as cursor:
@@ -57,7 +59,7 @@ def mandate(*, merchant_id: str, mandate_id: str) -> Mandate | None:
 def merchant(merchant_id: str) -> Merchant | None:
     """Lock a merchant's settings and keys; None when there is no such merchant.
 
-    Its orders go on: rows that point to it need no more than that it stays.
+    This does not block writes to rows that only reference the merchant, such as its orders.
     """
     rows = Merchant.objects.select_for_update(of=("self",), no_key=True)
     locked = rows.filter(id=merchant_id).first()
@@ -65,10 +67,10 @@ def merchant(merchant_id: str) -> Merchant | None:
 
 
 def order_payments(merchant_id: str) -> str:
-    """Return how many payments a merchant takes for one order of its shop, until we are done.
+    """Read a merchant's `order_payments` setting under a shared lock.
 
-    Whoever changes that waits for this transaction, and then sees what it has written. Charges do
-    not wait for one another. After the checkout's lock.
+    A change to the setting waits for this transaction and then sees its writes. Charges do not
+    block one another. Call this after locking the checkout.
     """
     with connection.cursor() as cursor:
         cursor.execute(
@@ -80,10 +82,10 @@ def order_payments(merchant_id: str) -> str:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CheckoutToPay:
-    """A locked checkout, and what else was so at that moment.
+    """A locked checkout, with two facts read by the locking statement.
 
-    `is_order_id_taken` tells whether some order already has the planned id, and
-    `merchant_has_orphans` whether there are charges of the merchant whose orders were lost.
+    `is_order_id_taken` is true if an order already has the planned id. `merchant_has_orphans` is
+    true if the merchant has charges whose orders were lost.
     """
 
     checkout: CheckoutSession
@@ -103,11 +105,13 @@ def checkout_to_pay(
     if values is None:
         return None
     locked = next_object(CheckoutSession, values)
-    is_taken, has_orphans, credential_id, sealed, version = islice(values, 5)
+    is_taken, has_orphans, credential_id, encrypted_json, version = islice(values, 5)
     locked.merchant = next_object(Merchant, values, version=version)
     if handler:
-        stored = orjson.loads(sealed or "{}")
-        ProviderCredential(id=credential_id, handler=handler, sealed=stored).pin_to(locked.merchant)
+        secrets = orjson.loads(encrypted_json or "{}")
+        ProviderCredential(id=credential_id, handler=handler, sealed=secrets).pin_to(
+            locked.merchant
+        )
     return CheckoutToPay(
         checkout=locked, is_order_id_taken=is_taken, merchant_has_orphans=has_orphans
     )
@@ -129,7 +133,7 @@ def operation(operation_id: str) -> Operation:
     if values is None:
         return _operation_without_checkout(operation_id)
     locked = next_object(Operation, values)
-    # In the order in which the model names them: that is how the ORM selects them.
+    # The ORM selects related rows in the order of the model's fields.
     locked.merchant = next_object(Merchant, values)
     locked.checkout = next_object(CheckoutSession, values)
     locked.record = next_object(IdempotencyRecord, values)

@@ -1,4 +1,4 @@
-"""How much of a mandate is used and left.
+"""Mandate usage and remaining limits.
 
 Periods are calendar days, weeks (from Monday) and months in UTC.
 """
@@ -20,7 +20,7 @@ PER_PURCHASE, TOTAL, PURCHASES = "max_per_purchase", "max_total", "max_purchases
 SCHEDULED, EXPIRED, EXHAUSTED = "scheduled", "expired", "exhausted"
 STATUSES = (*Mandate.Status.values, SCHEDULED, EXPIRED, EXHAUSTED)
 
-# A period has no upper bound here, so a clock that is set back frees nothing.
+# Periods have no upper bound in this query, so setting the clock back frees no budget.
 _USAGE = """
 SELECT mandate_id, sum(held), sum(spent), sum(purchases),
     sum(held) FILTER (WHERE day >= %(max_per_day)s),
@@ -31,7 +31,8 @@ SELECT mandate_id, sum(held), sum(spent), sum(purchases),
     sum(spent) FILTER (WHERE day >= %(max_per_month)s)
 FROM orders_mandateday WHERE mandate_id = {} GROUP BY mandate_id
 """
-# Every spend runs the first. PostgreSQL would plan the second anew for each array.
+# Every spend reads one mandate. That case has its own statement because PostgreSQL would replan the
+# `ANY` form for each array.
 _USAGE_OF_ONE, _USAGE_OF_MANY = _USAGE.format("%(ids)s"), _USAGE.format("ANY(%(ids)s)")
 
 
@@ -59,7 +60,7 @@ class Usage:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Limit:
-    """One limit and its use. `max_purchases` is a count; the others are in minor units."""
+    """A limit and its usage. `max_purchases` is a count; the others are in minor units."""
 
     type: str
     limit: int
@@ -92,7 +93,7 @@ def read_usages(mandate_ids: Iterable[str], *, now: datetime) -> dict[str, Usage
     """Return the committed usage of each mandate, with one query.
 
     To decide on a spend, call it after locking the mandate: a sum inside the locking statement
-    would miss what the previous holder of the lock committed.
+    would miss the reservations that the previous lock holder committed.
     """
     ids = list(mandate_ids)
     starts = {name: start for name, (start, _) in periods(now).items()}
@@ -142,7 +143,7 @@ def limits_of(mandate: Mandate, usage: Usage) -> list[Limit]:
 
 
 def amount_left(mandate: Mandate, usage: Usage) -> int | None:
-    """Return how much the limits still allow over all purchases; None if they do not cap that."""
+    """Return the amount still available across all purchases; None if no limit caps it."""
     limits = {limit.type: limit.left for limit in limits_of(mandate, usage)}
     per_purchase, purchases = limits.pop(PER_PURCHASE, None), limits.pop(PURCHASES, None)
     if purchases == 0:
@@ -153,7 +154,7 @@ def amount_left(mandate: Mandate, usage: Usage) -> int | None:
 
 
 def status_of(mandate: Mandate, usage: Usage) -> str:
-    """Return the status for clients and people: one of `STATUSES`."""
+    """Return the status shown in the API and the UI: one of `STATUSES`."""
     if mandate.status == Mandate.Status.REVOKED:
         return str(mandate.status)
     if mandate.expires_at and mandate.expires_at <= usage.at:
@@ -162,5 +163,5 @@ def status_of(mandate: Mandate, usage: Usage) -> str:
         return str(mandate.status)
     if mandate.not_before and usage.at < mandate.not_before:
         return SCHEDULED
-    lasting = (limit for limit in limits_of(mandate, usage) if limit.type in (TOTAL, PURCHASES))
-    return str(mandate.status) if all(limit.left for limit in lasting) else EXHAUSTED
+    lifetime = (limit for limit in limits_of(mandate, usage) if limit.type in (TOTAL, PURCHASES))
+    return str(mandate.status) if all(limit.left for limit in lifetime) else EXHAUSTED

@@ -1,4 +1,4 @@
-"""Checkout sessions: priced baskets that are completed once, or not at all."""
+"""Checkout sessions: priced carts that can be paid for at most once."""
 
 from __future__ import annotations
 
@@ -21,33 +21,33 @@ from orders.models.merchants import Merchant
 
 
 class MerchantOrderId(Func):
-    """The merchant's own id of the purchase, out of `metadata`; NULL where there is none."""
+    """Extract `merchant_order_id` from `metadata`; NULL if it is absent."""
 
     template = "(%(expressions)s ->> 'merchant_order_id')"
     output_field: Field = models.TextField()  # type: ignore[type-arg]
 
 
 def new_checkout_id() -> str:
-    """Name a checkout; names sort by the time at which they were made."""
+    """Generate a checkout id. Ids sort by creation time."""
     return f"cs_{uuid6.uuid7().hex}"
 
 
-# It names no other column: a change of status must remain an update that touches no index.
+# This index condition uses no other column, so that a status change touches no index.
 AWAITS_INDEXING = Q(
     Func(F("search"), template="%(expressions)s = ''::tsvector", output_field=models.BooleanField())
 )
 
 
 class CheckoutSession(ConcurrentTransitionMixin, models.Model):
-    """A priced basket, and how far its purchase has come.
+    """A priced cart and the status of its purchase.
 
     The price changes only if the store sets it, and only while the session is open. Amounts are
-    integers in minor units of `currency`. `expired` follows from the clock as long as nobody
-    completes the session; a session that is being completed does not expire.
+    integers in minor units of `currency`. `expired` is derived from the current time for open
+    sessions; a session that is being completed does not expire.
     """
 
     class Status(models.TextChoices):
-        """open → completing → completed; back to open when nothing is charged, or no longer."""
+        """open → completing → completed; back to open if the charge fails or is released."""
 
         OPEN = "open"
         COMPLETING = "completing"
@@ -56,12 +56,12 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
         EXPIRED = "expired"
 
     class Capture(models.TextChoices):
-        """Whether completing takes the money or only reserves it."""
+        """Whether completion captures the payment or only authorises it."""
 
         AUTOMATIC = "automatic"
         MANUAL = "manual"
 
-    # What changes when it begins or opens again.
+    # The fields that change when completion begins or the checkout reopens.
     MOVING = ("status", "pays_merchant_order")
 
     id = models.CharField(primary_key=True, max_length=40)
@@ -88,15 +88,15 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
     client_data = models.JSONField(null=True)
     # Counts the changes to a store-priced checkout.
     version = models.IntegerField(default=0, db_default=0)
-    # How many of its charges were declined, and when the last was
+    # The number of declined charges and the time of the latest
     # (`orders.core.rules.decline_limits`).
     declines = models.IntegerField(default=0, db_default=0)
     declined_at = models.DateTimeField(null=True)
     # The search vector (`orders.search.searchable_fields`), kept until there is an order.
     # It is empty while the checkout awaits indexing.
     search = SearchVectorField(null=True)
-    # The merchant's own order that money of this checkout is, or may be, there for; empty where
-    # there is none, and for merchants that take many payments for one order.
+    # The merchant order that this checkout has paid or may have paid. NULL if there is none, or if
+    # the merchant accepts several payments per order.
     pays_merchant_order = models.CharField(max_length=500, null=True)  # noqa: DJ001 (null is none)
     expires_at = models.DateTimeField()
     created_at = models.DateTimeField(db_default=Now())
@@ -161,15 +161,16 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
 
     @classmethod
     def being_paid_for(cls, merchant_id: str, merchant_order_id: str) -> QuerySet[CheckoutSession]:
-        """Return the checkouts that are being paid for, with this order id of the shop's own.
+        """Return the checkouts for a merchant order that are being completed.
 
-        In no order, and to be read whole: to find the first one, PostgreSQL may walk through all.
+        The result is unordered. Fetch all of it: with `first()`, PostgreSQL may scan every
+        checkout.
         """
         condition = Exact(MerchantOrderId("metadata"), merchant_order_id)
         return cls.objects.filter(condition, merchant_id=merchant_id, status=cls.Status.COMPLETING)
 
     def status_at(self, now: datetime) -> str:
-        """Return the status as the clock has it: an open session past its time is expired."""
+        """Return the effective status at `now`: an open session past `expires_at` is expired."""
         if self.status == self.Status.OPEN and now >= self.expires_at:
             return self.Status.EXPIRED
         return str(self.status)
@@ -180,30 +181,30 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
 
     @property
     def merchant_order_id(self) -> str | None:
-        """The merchant's own name for what is bought, if it gave one."""
+        """The order's id in the merchant's system, if the merchant supplied one."""
         return self.metadata.get("merchant_order_id") or None
 
     @property
     def exclusive_order_id(self) -> str | None:
-        """The merchant's own order that no other checkout may pay for beside this one, if any."""
+        """The merchant order id, if the merchant allows only one checkout to pay for it."""
         takes_many = self.merchant.order_payments == Merchant.OrderPayments.MANY
         return None if takes_many else self.merchant_order_id
 
     @property
     def shop_order_digits(self) -> str:
-        """A digest that a payment carries of the merchant's own order, or else of its cart.
+        """A digest of the merchant order id, or else of the store-priced cart; empty if neither.
 
-        After a restore it shows what a payment was for. Empty if there is neither.
+        The provider stores it with the payment, so it identifies the purchase after a restore.
         """
         if self.merchant_order_id is not None:
-            name = f"{self.merchant_id}:{self.merchant_order_id}".encode()  # ids have no colon
+            identity = f"{self.merchant_id}:{self.merchant_order_id}".encode()  # ids have no colon
         elif self.pricing is not None:
             option = self.pricing["quote"]["shipping_option"]
             cart = [self.id, self.line_items, self.buyer, self.shipping_address, option]
-            name = orjson.dumps(cart, option=orjson.OPT_SORT_KEYS)
+            identity = orjson.dumps(cart, option=orjson.OPT_SORT_KEYS)
         else:
             return ""
-        return sha256(name).hexdigest()[:16]
+        return sha256(identity).hexdigest()[:16]
 
     def has_other_cart_than(self, shop_order_digits: str) -> bool:
         """Whether a payment was for this checkout after a change that the database has lost."""
@@ -230,9 +231,10 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
         return [item.get("sku", "") for item in self.line_items]
 
     def provider_metadata(self, request_digits: str) -> dict[str, str]:
-        """Return what a provider keeps with a movement of the checkout's money, besides its names.
+        """Return the metadata that the provider stores with each of the checkout's operations.
 
-        By it the movement is recognised where the database has lost its rows.
+        It is sent along with the operation's own identifiers, and lets Sarvex recognise the
+        operation if the database has lost its rows.
         """
         shop_order = self.shop_order_digits
         return {
@@ -243,18 +245,18 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
 
     @transition(field=status, source=Status.OPEN, target=Status.COMPLETING)
     def begin(self) -> None:
-        """A charge for the session is about to be sent."""
+        """Mark the session as completing, before its charge is submitted."""
 
     @transition(field=status, source=Status.COMPLETING, target=Status.COMPLETED)
     def complete(self) -> None:
-        """The charge is made, and its order stands."""
-        self.search = None  # the order has its own
+        """Record that the charge succeeded and the order exists."""
+        self.search = None  # the order has its own search vector
 
     @transition(field=status, source=[Status.COMPLETING, Status.COMPLETED], target=Status.OPEN)
     def reopen(self) -> None:
-        """The charge is known not to have been made, or was given up by the provider."""
+        """Reopen after the charge definitely failed or the provider released it."""
         self.pays_merchant_order = None
 
     @transition(field=status, source=Status.OPEN, target=Status.CANCELED)
     def cancel(self) -> None:
-        """Nobody will buy this."""
+        """Close an open session so that it cannot be paid."""

@@ -1,4 +1,4 @@
-"""What the state of a checkout allows, and the refusals that say what it does not."""
+"""Preconditions for completing or cancelling a checkout, and their errors."""
 
 from __future__ import annotations
 
@@ -15,49 +15,49 @@ from orders.models import CheckoutSession, Operation
 
 
 class CheckoutAlreadyCompleted(Refusal):
-    """The checkout has its order; `order_id` names it."""
+    """The checkout already has an order, given in `order_id`."""
 
     code = "checkout_already_completed"
 
 
 class CheckoutCanceled(Refusal):
-    """The checkout was canceled before anybody completed it."""
+    """The checkout was cancelled before it was completed."""
 
     code = "checkout_canceled"
 
 
 class PaidAndCanceled(CheckoutCanceled):
-    """The checkout was canceled or changed, and money came for it after all."""
+    """A late charge succeeded after the checkout was cancelled or changed."""
 
     code = "checkout_in_progress"
 
 
 class CheckoutExpired(Refusal):
-    """The checkout's time has passed."""
+    """The checkout is past its `expires_at`."""
 
     code = "checkout_expired"
 
 
 class CheckoutInProgress(Refusal):
-    """Another key is completing the checkout, or its outcome is unknown; `operation` tells."""
+    """Another request's charge is in progress or has an unknown outcome; see `operation`."""
 
     code = "checkout_in_progress"
 
 
 class MerchantOrderAlreadyPaid(Refusal):
-    """Another checkout has paid for the merchant's own order; `order_id` is that one's order."""
+    """Another checkout has paid for the same merchant order; `order_id` is its order."""
 
     code = "merchant_order_already_paid"
 
 
 class AmountChanged(Refusal):
-    """The caller expects another total than the checkout has."""
+    """The checkout's total differs from the total that the caller expects."""
 
     code = "amount_changed"
 
 
 class OutOfStock(Refusal):
-    """The store has fewer items than the checkout buys; `errors` names the lines."""
+    """The store has too little stock; `errors` lists the affected line items."""
 
     code = "out_of_stock"
 
@@ -69,7 +69,7 @@ class CheckoutNotReady(Refusal):
 
 
 class NotYourCart(Refusal):
-    """The contents of the checkout are another agent's choice, or the merchant's."""
+    """Another agent or the merchant controls the checkout's contents."""
 
     code = "forbidden"
 
@@ -83,7 +83,7 @@ PRECONDITIONS = (
 )
 PASSED: list[dict[str, Any]] = [{"name": name, "passed": True} for name in PRECONDITIONS]
 
-# Which of them a refusal says is broken.
+# Error code -> the precondition that failed.
 BROKEN_BY: dict[str, str] = {
     "checkout_already_completed": "no_live_charge",
     "checkout_in_progress": "no_live_charge",
@@ -97,10 +97,10 @@ BROKEN_BY: dict[str, str] = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CheckoutSeen:
-    """A checkout, and what stands in the way of whoever would pay for it or cancel it.
+    """A snapshot of a checkout, with the order or charge that blocks completing or cancelling it.
 
-    `order_id` is the purchase that stands, of a completed one. `operation` is the charge that holds
-    it, or the one that moved money after it was canceled.
+    `order_id` is a completed checkout's latest order. `operation` is the charge in progress, or a
+    late charge that succeeded after the checkout was cancelled.
     """
 
     checkout: CheckoutSession
@@ -109,7 +109,7 @@ class CheckoutSeen:
 
 
 def refuse_unless_open(seen: CheckoutSeen, *, actor: str, now: datetime) -> None:
-    """Raise the refusal that fits unless the locked checkout may be completed or canceled."""
+    """Raise the error for the locked checkout's status unless it is open."""
     status, operation = seen.checkout.status_at(now), seen.operation
     if status == CheckoutSession.Status.COMPLETED:
         raise CheckoutAlreadyCompleted(
@@ -120,7 +120,7 @@ def refuse_unless_open(seen: CheckoutSeen, *, actor: str, now: datetime) -> None
         raise CheckoutInProgress(
             "Another request is completing the checkout, or its outcome is not known yet. This"
             " request was not processed.",
-            operation=_as_seen_by(actor, operation) if operation else None,
+            operation=_render_operation(actor, operation) if operation else None,
         )
     if status == CheckoutSession.Status.CANCELED:
         if operation is not None:
@@ -133,28 +133,28 @@ def refuse_unless_open(seen: CheckoutSeen, *, actor: str, now: datetime) -> None
 def refuse_second_payment(
     checkout: CheckoutSession, paid_by: CheckoutSeen | None, *, actor: str
 ) -> None:
-    """Raise the refusal that fits where another checkout pays for the same order of the shop."""
+    """Raise if another checkout has paid, or is paying, for the same merchant order."""
     if paid_by is None:
         return
-    merchants_order, operation = (
+    merchant_order, operation = (
         f"merchant order {checkout.merchant_order_id}",
         paid_by.operation,
     )
     if paid_by.checkout.status == CheckoutSession.Status.COMPLETED:
         raise MerchantOrderAlreadyPaid(
-            f"Another checkout has already paid for {merchants_order}. Its order is"
+            f"Another checkout has already paid for {merchant_order}. Its order is"
             f" {paid_by.order_id}. Nothing was charged by this request.",
             order_id=paid_by.order_id,
         )
     raise CheckoutInProgress(
-        f"Another checkout has a payment for {merchants_order} that is in progress or has an"
+        f"Another checkout has a payment for {merchant_order} that is in progress or has an"
         " unknown outcome. This request was not processed.",
-        operation=_as_seen_by(actor, operation) if operation else None,
+        operation=_render_operation(actor, operation) if operation else None,
     )
 
 
 def paid_and_canceled(payment: str) -> PaidAndCanceled:
-    """Return the refusal about a checkout that was canceled, and that money came for after all."""
+    """Return the error for a late payment on a cancelled checkout."""
     return PaidAndCanceled(
         f"The checkout was canceled, but the provider still created payment {payment} for it. Do"
         " not pay again in another checkout. The merchant must review this payment.",
@@ -172,7 +172,7 @@ def paid_before_change(payment: str) -> PaidAndCanceled:
 
 
 def paid_and_lost(payment: str) -> CheckoutInProgress:
-    """Return the refusal about a purchase that is not here, and that the provider has money for."""
+    """Return the error for a payment that exists at the provider but was lost from the database."""
     return CheckoutInProgress(
         f"The provider has payment {payment} for this purchase, but its record was lost from the"
         " database. Do not pay again in another checkout. The merchant must review this payment.",
@@ -180,15 +180,15 @@ def paid_and_lost(payment: str) -> CheckoutInProgress:
     )
 
 
-def _as_seen_by(actor: str, operation: Operation) -> dict[str, Any]:
-    """Return what another agent may know of an operation: that it is there, and how it stands."""
+def _render_operation(actor: str, operation: Operation) -> dict[str, Any]:
+    """Render an operation for `actor`. Agents get only a summary of other actors' operations."""
     if operation.actor == actor or not actor.startswith("agent:"):
         return operation_document(operation)
     return OperationSummaryDocument.of(operation)
 
 
 def refuse_others_cart(checkout: CheckoutSession, *, actor: str) -> None:
-    """Raise `NotYourCart` if another agent may have changed what the caller means to pay for."""
+    """Raise `NotYourCart` if another agent may have changed the cart that the caller is paying."""
     if checkout.version > 1 and checkout.belongs_to_other_agent_than(actor):
         raise NotYourCart(
             "Another agent has changed this checkout, so only that agent or the merchant can"
@@ -197,13 +197,13 @@ def refuse_others_cart(checkout: CheckoutSession, *, actor: str) -> None:
 
 
 def refuse_other_amount(checkout: CheckoutSession, expected: int | None) -> None:
-    """Raise `AmountChanged` when the caller expects another total."""
+    """Raise `AmountChanged` if the caller expects a different total."""
     if expected is not None and expected != checkout.amount_total:
-        total, other = (
+        total, expected_total = (
             format_amount(amount, checkout.currency) for amount in (checkout.amount_total, expected)
         )
         raise AmountChanged(
-            f"The checkout's total is {total}, not {other}. Nothing was charged.",
+            f"The checkout's total is {total}, not {expected_total}. Nothing was charged.",
             amount_total=checkout.amount_total,
             expected_amount_total=expected,
         )

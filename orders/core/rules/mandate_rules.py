@@ -24,7 +24,7 @@ PERIODS = {
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Spend:
-    """What an operation uses its mandate for, beyond its amount, currency and handler."""
+    """The details that a mandate checks besides an operation's amount, currency and handler."""
 
     # One for each line item, empty for an item without a SKU. None if there are no line items.
     skus: Collection[str] | None = None
@@ -36,7 +36,7 @@ class Spend:
 
 
 class MandateError(Refusal):
-    """The mandate does not allow the request. Nothing was begun, and the key is free."""
+    """The mandate does not allow the request. No operation started, so the key can be reused."""
 
     def __init__(self, reason: str, **members: Any) -> None:
         super().__init__(f"{reason} Nothing was spent. {ASK}", **members)
@@ -100,7 +100,7 @@ def may_use(mandate: Mandate, actor: str) -> bool:
 
 
 def why_unusable(mandate: Mandate, *, now: datetime) -> MandateError | None:
-    """Return why nothing new is allowed under the mandate, or None."""
+    """Return the error that blocks all new spending under the mandate, or None."""
     if mandate.status == Mandate.Status.REVOKED:
         return MandateRevoked("The mandate was revoked.", mandate_id=mandate.id)
     if mandate.expires_at and mandate.expires_at <= now:
@@ -144,7 +144,7 @@ def refuse_out_of_scope(mandate: Mandate, spend: Spend, *, currency: str, handle
 
 
 def refuse_over_limit(mandate: Mandate, usage: Usage, spend: Spend, *, amount: int) -> None:
-    """Raise `MandateLimitExceeded` for the tightest limit that the amount does not fit in."""
+    """Raise `MandateLimitExceeded` for the tightest limit that the spend exceeds."""
     needed = {PURCHASES: 0 if spend.increases else 1, PER_PURCHASE: spend.increases + amount}
     exceeded = [
         limit for limit in limits_of(mandate, usage) if needed.get(limit.type, amount) > limit.left
