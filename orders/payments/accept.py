@@ -1,6 +1,6 @@
-"""Accept: from a claimed key to one movement of money and one answer, however often asked.
+"""Accept a money request: claim its idempotency key and commit one operation for it.
 
-What is asked for says what it reads and how it decides; everything else is the same for all.
+Each `MoneyRequest` supplies its own `read` and `decide` steps. The rest of the flow is shared.
 """
 
 from __future__ import annotations
@@ -35,49 +35,50 @@ from orders.payments.submit import submit
 
 Seen = TypeVar("Seen")
 
-# A released key may be taken by another equal request just before us; then there is an owner to
-# wait for. More rounds than this means that every one of them was not sent.
+# A concurrent retry may claim a released key first, and this request then waits for that retry. The
+# rounds run out only if every such attempt ended as not sent.
 MOST_ROUNDS = 3
 
 
 def move_money(
     request: MoneyRequest[Seen], claim: Claim, *, respond_async: bool = False, now: datetime
 ) -> Answer:
-    """Bring a claim to its answer: accept what it asks for, send it, or tell how it stands already.
+    """Run a money request once: accept and submit it, or return an earlier attempt's result.
 
-    With `respond_async` nobody waits: the operation is accepted, and a worker sends it.
+    With `respond_async`, return as soon as the operation is accepted. A worker submits it.
 
     Raises:
-        KeyReused, RequestInProgress: the key stands for something else; its owner is not done.
-        What `read` and `decide` raise: nothing was begun, and the key is free.
+        KeyReused: the key was used for a different request.
+        RequestInProgress: the request that owns the key has not finished.
+        Any error from `read` or `decide`: no operation was created, and the key stays free.
     """
     waited = timedelta(0)
-    if not respond_async and (first := flight_of(claim)):
-        began = Stopwatch.now()
-        if answer := follow(claim, first, now=now):
-            return answer
-        waited = began.ago()
+    if not respond_async and (original := flight_of(claim)):
+        wait_started = Stopwatch.now()
+        if response := follow(claim, original, now=now):
+            return response
+        waited = wait_started.ago()
     with new_flight(claim) as flight:
         for _ in range(MOST_ROUNDS):
             try:
                 accepted = accept(request, claim, respond_async=respond_async, now=now)
-            except Refusal as refusal:
-                request.note(claim, refusal)
+            except Refusal as error:
+                request.note(claim, error)
                 raise
             if isinstance(accepted, ClaimedKey):
-                answer = answer_equal_request(
+                response = answer_equal_request(
                     claim, accepted, patient=not respond_async, waited=waited, now=now
                 )
             else:
                 operation = accepted.operation
                 if operation.retry_count:
-                    again = "taken_up" if operation.reference else "sent_again"
-                    request_log.remember(claim, again, now=now)
+                    log_outcome = "taken_up" if operation.reference else "sent_again"
+                    request_log.remember(claim, log_outcome, now=now)
                 if operation.status == Operation.Status.ACCEPTED:
                     return under_way(operation)
-                answer = submit(accepted, actor=claim.actor)
-            if answer is not None:
-                flight.answer = keys.cache_answer(claim, answer, now=now)
+                response = submit(accepted, actor=claim.actor)
+            if response is not None:
+                flight.answer = keys.cache_answer(claim, response, now=now)
                 return flight.answer
     raise keys.RequestInProgress(
         "Concurrent attempts at this request could not be sent to the provider. Retry the request"
@@ -93,10 +94,11 @@ def accept(
     lock_timeout: timedelta | None = None,
     now: datetime,
 ) -> Intent | ClaimedKey:
-    """Lock, decide, write: the intent stands before any money moves. Or say how the key stands.
+    """Commit the operation before any money moves, or return the key if another request owns it.
 
-    The operation is `submitting` already when the caller is about to send it, and `accepted` when a
-    worker will. Where the answer to COMMIT was lost, what was committed is read and not guessed.
+    The operation starts as `submitting` if the caller will send it, and as `accepted` if a worker
+    will. If the connection breaks during COMMIT, the operation is read back to check that it was
+    saved.
 
     A request with `read_unlocked` is first decided without locks, and committed by one guarded
     statement. If that loses a race, the request is decided again under locks.
@@ -124,7 +126,7 @@ def accept(
                 )
             with transaction.atomic(durable=True):
                 locks.limit_waiting(lock_timeout)
-                turn = _take_turn(claim, operation_id, mandate_id=request.mandate_id)
+                turn = _acquire_key(claim, operation_id, mandate_id=request.mandate_id)
                 if isinstance(turn, ClaimedKey):
                     return turn
                 plan = request.decide(request.read(turn))
@@ -142,17 +144,17 @@ def accept(
             if read_unlocked is None:
                 raise
             read_unlocked = None
-        except AskFirst as missing:
+        except AskFirst as prerequisite:
             connection.close()
-            missing.ask()
+            prerequisite.ask()
         except IntegrityError as error:
             _raise_unless_lost_race(error)
         except (OperationalError, InterfaceError):
             connection.close()
-            return _read_again(operation_id, planned=operation, begun_at=begun_at)
+            return _recover_intent(operation_id, planned=operation, begun_at=begun_at)
 
 
-def _take_turn(claim: Claim, operation_id: str, *, mandate_id: str) -> Turn | ClaimedKey:
+def _acquire_key(claim: Claim, operation_id: str, *, mandate_id: str) -> Turn | ClaimedKey:
     """Lock the mandate and claim the key, or return the key if another request owns it."""
     mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
     key = claim_key(claim, operation_id=operation_id)
@@ -176,22 +178,23 @@ def _raise_unless_lost_race(error: IntegrityError) -> None:
         raise error
 
 
-def _read_again(operation_id: str, *, planned: Operation | None, begun_at: Stopwatch) -> Intent:
-    """Return the intent whose COMMIT was not answered, or say what is known of it.
+def _recover_intent(operation_id: str, *, planned: Operation | None, begun_at: Stopwatch) -> Intent:
+    """Read the operation back after a lost connection, or raise `ServiceUnavailable`.
 
-    It may be visible and not replicated yet. Committing a lock on it waits until it is.
+    The row may be visible but not yet replicated. Locking it and committing waits for replication.
     """
     try:
         with transaction.atomic(durable=True):
             operation = locks.operation(operation_id)
     except (Operation.DoesNotExist, OperationalError, InterfaceError) as error:
-        # What cannot be found may still be committed: the server can be at work on it yet.
+        # A missing row does not prove a rollback: the server may still be processing the COMMIT.
         raise ServiceUnavailable(
             "The database connection was lost while saving the request, so it is not known"
             " whether it was accepted. Retry the request with the same Idempotency-Key."
         ) from error
     if planned is not None and planned.status == Operation.Status.ACCEPTED:
-        # A worker may have begun sending it since, which must not look like our turn to send.
+        # A worker may have set it to `submitting` since. The caller must not see that status, or it
+        # would send the operation too.
         operation = planned
     handler = handler_for(operation.handler, operation.merchant)
     return Intent(operation=operation, handler=handler, begun_at=begun_at)

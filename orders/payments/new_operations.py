@@ -27,10 +27,10 @@ def plan_operation(
     Raises:
         ClosedAfterRestore, MandateError, AskFirst
     """
-    if not (plan.spend and plan.spend.is_unapproved):  # which sends nothing
+    if not (plan.spend and plan.spend.is_unapproved):  # unapproved spending sends no request
         refuse_after_restore(plan.target.merchant)
     handler = handler_for(plan.handler, plan.target.merchant)
-    operation = _operation(turn, plan, plan.target, handler, now=now)
+    operation = _build_operation(turn, plan, plan.target, handler, now=now)
     reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.told_at)
     if not (respond_async or plan.queued):
         begin_sending(operation, handler, at=turn.key.told_at, is_inbound=plan.inbound)
@@ -39,14 +39,18 @@ def plan_operation(
     return operation, handler, rows
 
 
-def _operation(
+def _build_operation(
     turn: Turn, plan: Plan, subject: Subject, handler: Handler, *, now: datetime
 ) -> Operation:
-    """Return the operation as a worker will send it."""
+    """Return an unsaved operation with everything that a worker needs to send it."""
     claim, key, earlier, merchant = turn.claim, turn.key, plan.earlier, subject.merchant
-    digits = request_digits(merchant=claim.merchant, key=claim.key, generation=key.generation)
+    request_digest = request_digits(
+        merchant=claim.merchant, key=claim.key, generation=key.generation
+    )
     metadata = (
-        plan.checkout.provider_metadata(digits) if plan.checkout else {"sarvex_request": digits}
+        plan.checkout.provider_metadata(request_digest)
+        if plan.checkout
+        else {"sarvex_request": request_digest}
     )
     metadata |= plan.handler_request.get("metadata", {}) if plan.subject else {}
     operation = Operation(
@@ -80,20 +84,20 @@ def _operation(
     if plan.checkout and handler.capabilities.exclusive_tokens:
         operation.token_digest = exclusive_tokens.digest(plan)
     if earlier is not None:
-        _go_on_from(earlier, operation, plan)
+        _link_retry(earlier, operation, plan)
     return operation
 
 
-def _go_on_from(earlier: Operation, operation: Operation, plan: Plan) -> None:
-    """Make an operation the next try of an earlier one: what the provider sees never changes."""
+def _link_retry(earlier: Operation, operation: Operation, plan: Plan) -> None:
+    """Make `operation` a retry of `earlier`, with the same provider key and metadata."""
     operation.root_id, operation.reference = earlier.root_id, earlier.contradicted_by
     operation.handler_key = earlier.handler_key or operation.handler_key
     operation.prepared = earlier.prepared
-    # Nothing for a key whose first try was sent without it, or was lost.
+    # Omit the metadata if the first attempt was sent without any, or was lost from the database.
     metadata = earlier.handler_request.get("metadata")
     operation.handler_request = {
         **plan.handler_request, **({"metadata": metadata} if metadata else {})
     }  # fmt: skip
-    tries = Operation.objects.filter(merchant=operation.merchant, handler=earlier.handler)
-    # Those that were taken back count too.
-    operation.retry_count = tries.filter(handler_key=operation.handler_key).count()
+    attempts = Operation.objects.filter(merchant=operation.merchant, handler=earlier.handler)
+    # Cancelled attempts count too.
+    operation.retry_count = attempts.filter(handler_key=operation.handler_key).count()

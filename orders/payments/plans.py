@@ -1,4 +1,4 @@
-"""What a movement of money is decided on, and what the decision is."""
+"""The `MoneyRequest` protocol, and the values passed between read, decide, accept and submit."""
 
 from __future__ import annotations
 
@@ -22,22 +22,22 @@ Seen = TypeVar("Seen")
 
 
 class AskFirst(Exception):
-    """A provider or store must be asked before the decision, which no transaction waits for.
+    """The decision needs a call to a provider or store, which must not run in a transaction.
 
-    The transaction is rolled back, `ask` called, and everything begun again.
+    The caller rolls back, calls `ask` and starts again.
     """
 
     def ask(self) -> None:
-        """Ask, and keep what is answered. May raise a refusal."""
+        """Make the remote call and keep its result for the next pass. May raise a `Refusal`."""
         raise NotImplementedError
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Turn:
-    """The caller's turn to act under a key: it is new, or `earlier` under it was not sent.
+    """A request's right to use an idempotency key: the key is new, or `earlier` was not sent.
 
-    `operation_id` is what the operation will be called. `mandate` is the request's mandate, locked;
-    None if it names none or the merchant has no such mandate.
+    `operation_id` is the id of the operation to create. `mandate` is the request's mandate, locked;
+    None if the request names none or the merchant has no such mandate.
     """
 
     claim: Claim
@@ -49,12 +49,12 @@ class Turn:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Plan:
-    """What is to be done, once nothing stands in its way.
+    """The operation to create for a request that has passed its checks.
 
     A plan has either a `checkout` or a `subject`, and `amount` is in minor units of its currency.
-    `changed` is written with the operation: the checkout that is being paid for, the balance that
-    holds a refund. `earlier` is the previous attempt, which has the same subject; if the provider
-    made it after all, the operation takes it over and is not sent.
+    The rows in `changed` are written with the operation, such as the checkout being paid or the
+    order with a pending refund. `earlier` is the previous attempt for the same subject. If the
+    provider executed that attempt after all, the operation recovers its result and is not sent.
     """
 
     type: Operation.Type
@@ -68,24 +68,24 @@ class Plan:
     planned_order_id: str = ""
     order: Order | None = None
     earlier: Operation | None = None
-    # The locked mandate that allows it. With `spend`, accept checks it and reserves the amount.
+    # The request's mandate, locked. With `spend`, accept checks its rules and reserves the amount.
     mandate: Mandate | None = None
     spend: Spend | None = None
-    # A worker submits it, even if the caller is waiting.
+    # A worker submits the operation, even if the caller is waiting.
     queued: bool = False
     # The provider is the caller: the operation starts in `submitting`, and nothing is sent.
     inbound: bool = False
 
     @property
     def target(self) -> Subject:
-        """The operation's subject, of whichever kind."""
+        """The operation's checkout, card, beneficiary or payout."""
         target = self.checkout or self.subject
         assert target is not None, "a plan has a checkout or another subject"
         return target
 
 
 class MoneyRequest(Protocol, Generic[Seen]):
-    """What somebody asks to be done with money."""
+    """A request that creates an operation, such as a charge or refund. `Seen` is its snapshot."""
 
     @property
     def mandate_id(self) -> str:
@@ -93,18 +93,18 @@ class MoneyRequest(Protocol, Generic[Seen]):
         ...
 
     def read(self, turn: Turn) -> Seen:
-        """Lock what the request is about, and read what its decision needs; writes nothing."""
+        """Lock the request's rows and return the snapshot that `decide` needs. Writes nothing."""
         ...
 
     def decide(self, seen: Seen) -> Plan:
-        """Return what to do, or raise the refusal that stands in the way.
+        """Return the plan, or raise a `Refusal` if the request is not allowed.
 
-        Changes what was read, and asks neither the database nor a clock.
+        May modify the snapshot in memory. Must not query the database or read a clock.
         """
         ...
 
     def note(self, claim: Claim, refusal: Refusal) -> None:
-        """Put a refusal into the trail, in a transaction of its own."""
+        """Record a rejected request in the audit log, in a separate transaction."""
         ...
 
 
@@ -124,13 +124,13 @@ ReadUnlocked = Callable[[Claim, str], UnlockedRead[Seen] | ClaimedKey]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Intent:
-    """An operation that is committed, and with what it is sent.
+    """A committed operation and the handler that will send it.
 
-    `begun_at` is from before the commit: whoever is too late after it sends nothing any more.
+    `begun_at` is taken before the commit. The submission deadline is measured from it.
     """
 
     operation: Operation
     handler: Handler
     begun_at: Stopwatch
-    # The operation's key as accept left it, if settle may decide on the rows in memory.
+    # The idempotency record as accept wrote it. If set, settle may use the rows in memory.
     record: IdempotencyRecord | None = None

@@ -1,7 +1,7 @@
-"""What happens to a locked order's money and status, and what is said of it.
+"""Update an order's amounts and status, and reopen checkouts that have no payment.
 
-Each function changes the order and returns the rows that are to be written: the order itself, the
-lines and the events that belong to the change. The caller's transaction holds the order's lock.
+The functions that change an order return the rows to write: the order, its audit entries and its
+events. The caller's transaction must hold the order's lock.
 """
 
 from __future__ import annotations
@@ -32,10 +32,10 @@ from orders.search.searchable_fields import shipping_search
 
 
 def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Rows:
-    """The reserved money is captured; the order is confirmed where that follows.
+    """Record a capture. With `confirm`, also confirm the order if it is in stock.
 
-    Money that is known to be captured changes nothing. All of it may have gone back already, at the
-    provider's own desk.
+    Does nothing if a capture is already recorded. The payment may have been fully refunded in the
+    provider's dashboard by now, and the order is then not confirmed.
     """
     if order.amount_captured:
         return []
@@ -45,11 +45,11 @@ def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Row
     if confirm and is_in_stock(order) and not all_money_is_back(order):
         steps.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=origin))
     receipt = mail_events.payment_captured(order, traceparent=origin.traceparent)
-    return [*steps, *_balanced(order, origin=origin), *receipt]
+    return [*steps, *_update_statuses(order, origin=origin), *receipt]
 
 
 def may_take_over(order: Order, amount: int) -> bool:
-    """Whether the amount captured at the provider can be the order's: our refunds must fit in."""
+    """Whether the provider's captured amount may replace the order's: it must cover our refunds."""
     refunded_by_us = (
         order.amount_refunded - order.amount_refunded_externally + order.amount_refund_pending
     )
@@ -57,20 +57,22 @@ def may_take_over(order: Order, amount: int) -> bool:
 
 
 def captured_amount_corrected(order: Order, amount: int, *, origin: Origin) -> Rows:
-    """Another amount is captured than was known: more was taken since, or a person had erred."""
+    """Correct the captured amount, after a further capture or a wrong manual resolution."""
     order.amount_captured = amount
     source = DailyRollup.Source.CAPTURES if order.captured_at else DailyRollup.Source.PAYMENTS
     DailyRollup.invalidate(order.merchant_id, source, since=order.captured_at or order.created_at)
-    return _balanced(order, origin=origin)
+    return _update_statuses(order, origin=origin)
 
 
 def confirm(order: Order, *, origin: Origin) -> Rows:
-    """The merchant stands by the order."""
-    return _by_hand(order, order.confirm, Order.Status.CONFIRMED, "confirm", origin=origin)
+    """Confirm the order on the merchant's behalf."""
+    return _manual_transition(
+        order, order.confirm, Order.Status.CONFIRMED, "confirm", origin=origin
+    )
 
 
 def tell_stock(order: Order, available: bool, *, origin: Origin) -> Rows:
-    """The merchant says whether the goods are there, which counts while the order is created."""
+    """Record whether the merchant has the goods in stock. Applies only to a `created` order."""
     if order.status != Order.Status.CREATED or order.stock_available == available:
         return []
     order.stock_available = available
@@ -78,30 +80,35 @@ def tell_stock(order: Order, available: bool, *, origin: Origin) -> Rows:
 
 
 def ship(order: Order, carrier: str | None, tracking_number: str | None, *, origin: Origin) -> Rows:
-    """The goods are on their way, with whom and under which number if that is known."""
+    """Mark the order as shipped, with the carrier and tracking number if known."""
     shipping = partial(order.ship, carrier=carrier, tracking_number=tracking_number)
-    rows = _by_hand(order, shipping, Order.Status.SHIPPED, "ship", origin=origin)
+    rows = _manual_transition(order, shipping, Order.Status.SHIPPED, "ship", origin=origin)
     order.search = shipping_search(order)
     return rows
 
 
-def _by_hand(
-    order: Order, transition: Callable[[], None], to: str, verb: str, *, origin: Origin
+def _manual_transition(
+    order: Order, transition: Callable[[], None], to_status: str, action: str, *, origin: Origin
 ) -> Rows:
-    before, checked = order.status, preconditions(order, to)
+    from_status, checks = order.status, preconditions(order, to_status)
     transition()
-    line = audit_lines.of_order(
-        order, verb, origin=origin, from_status=before, to_status=to, preconditions=checked
+    entry = audit_lines.of_order(
+        order,
+        action,
+        origin=origin,
+        from_status=from_status,
+        to_status=to_status,
+        preconditions=checks,
     )
-    return [line, *order_updated(order, origin=origin)]
+    return [entry, *order_updated(order, origin=origin)]
 
 
 def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
-    """The reserved money is released, and the order is off; done before, it changes nothing."""
+    """Record that the authorisation was released, and cancel the order. Safe to repeat."""
     if order.payment_status == Order.Payment.VOIDED:
         return []
     order.payment_status = Order.Payment.VOIDED
-    line = step(order, order.cancel, Order.Status.CANCELLED, origin=origin)
+    entry = step(order, order.cancel, Order.Status.CANCELLED, origin=origin)
     charge = Operation.objects.get(
         order=order, type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED
     )
@@ -112,15 +119,16 @@ def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
         stock.release(order.checkout)
     if order.mandate_id:
         follow_order(order)
-    return [line, *order_updated(order, origin=origin)]
+    return [entry, *order_updated(order, origin=origin)]
 
 
 def reopen(checkout: CheckoutSession) -> None:
-    """Let a checkout be bought again whose reserved money the provider gave up by itself.
+    """Reopen a checkout whose authorisation the provider released without a void from Sarvex.
 
-    After a restore the database may have lost a void, and the merchant does not sell it again.
-    Money that another charge has moved for it goes on holding it. A second payment under the name
-    of one that was made can have no order: with that the checkout stays completed.
+    The checkout stays completed after a restore, because the database may have lost a void, and a
+    voided purchase is not sold again. It also stays completed if a successful charge has a second
+    payment, which can never get an order. If another charge has paid or may have paid for the
+    checkout, it returns to `completing`.
     """
     if checkout.merchant.restored_since is not None:
         return
@@ -138,9 +146,9 @@ def reopen(checkout: CheckoutSession) -> None:
 
 
 def reopen_unless_held(checkout: CheckoutSession, *, ended_charge: Operation | None = None) -> None:
-    """Open a checkout again that was being paid for, unless money holds it or may do so.
+    """Reopen a `completing` checkout, unless a charge has paid for it or may have.
 
-    `ended_charge` moved nothing, which is not written to the database yet.
+    `ended_charge` has ended without moving money, but its new status may not be saved yet.
     """
     if checkout.status == CheckoutSession.Status.COMPLETING and not _is_held(
         checkout, ended_charge
@@ -151,50 +159,50 @@ def reopen_unless_held(checkout: CheckoutSession, *, ended_charge: Operation | N
 
 
 def give_up_lost_charges(checkout: CheckoutSession) -> None:
-    """Let the requests buy nothing more whose lost charges had been taken up for a checkout.
+    """Release a checkout's recovered orphan charges, so that their keys cannot buy again.
 
-    Where a person had made the order, no record of ours has the request's key.
+    If a user created the order, no idempotency record has the original request's key.
     """
-    taken_up = OrphanCharge.objects.filter(operation__checkout=checkout)
-    taken_up.update(operation=None, released_at=Now())
+    recovered = OrphanCharge.objects.filter(operation__checkout=checkout)
+    recovered.update(operation=None, released_at=Now())
 
 
 def _is_held(checkout: CheckoutSession, ended_charge: Operation | None = None) -> bool:
     """Whether a charge has paid for a checkout that is not completed, or may have."""
-    over = Q(status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED])
+    unsuccessful = Q(status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED])
     if ended_charge is not None:
-        over |= Q(id=ended_charge.id)
+        unsuccessful |= Q(id=ended_charge.id)
     charges = checkout.operations.filter(type=Operation.Type.CHARGE, released_at=None)
     return (
-        charges.exclude(over).exists()
+        charges.exclude(unsuccessful).exists()
         or Operation.stray_charges().filter(checkout=checkout).exists()
         or OrphanCharge.holds(checkout)
     )
 
 
 def refunded(order: Order, amount: int, *, origin: Origin) -> Rows:
-    """A refund that held its amount was made; with all the money back the order is refunded."""
+    """Move an amount from pending to refunded. A full refund marks the order as refunded."""
     order.amount_refund_pending -= amount
     order.amount_refunded += amount
-    return _balanced(order, origin=origin)
+    return _update_statuses(order, origin=origin)
 
 
 def refund_failed(order: Order, amount: int, *, origin: Origin) -> Rows:
-    """A refund that held its amount moved nothing."""
+    """Release the pending amount of a failed refund."""
     order.amount_refund_pending -= amount
     return order_updated(order, origin=origin)
 
 
 def refund_reversed(order: Order, amount: int, *, origin: Origin) -> Rows:
-    """A refund that was made has been turned back by the bank. The order's status stands."""
+    """Undo a successful refund that the bank has reversed. The order keeps its status."""
     order.amount_refunded -= amount
-    return _balanced(order, origin=origin)
+    return _update_statuses(order, origin=origin)
 
 
 def count_external(order: Order, *, origin: Origin) -> Rows:
-    """Bring the order's figures in line with what others sent or took back.
+    """Recompute the order's totals of external refunds and disputes.
 
-    What has no place in its figures is left out.
+    Only those that pass `ExternalMovement.counts_in` are included.
     """
     movements = [
         movement
@@ -214,11 +222,11 @@ def count_external(order: Order, *, origin: Origin) -> Rows:
         return []
     order.amount_refunded += refunded - order.amount_refunded_externally
     order.amount_refunded_externally, order.amount_disputed = refunded, disputed
-    return _balanced(order, origin=origin)
+    return _update_statuses(order, origin=origin)
 
 
-def _balanced(order: Order, *, origin: Origin) -> Rows:
-    """Tell the payment's status anew, and end the order once all its money is back for good."""
+def _update_statuses(order: Order, *, origin: Origin) -> Rows:
+    """Recompute the payment status, and mark the order as refunded once a full refund is final."""
     order.tell_payment_status()
     if order.mandate_id:
         follow_order(order)

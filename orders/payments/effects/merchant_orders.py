@@ -1,7 +1,7 @@
-"""One payment for one order of the merchant's own shop, whichever checkouts are opened for it.
+"""Allow one payment per `merchant_order_id`, however many checkouts are created for it.
 
-A checkout holds the merchant's order from before its charge is sent until all of its money is
-back. The rule of the database decides between two that want it at once.
+A checkout holds the merchant's order from before its charge is sent until its payment is fully
+returned. A unique constraint decides between concurrent checkouts.
 """
 
 from __future__ import annotations
@@ -20,15 +20,16 @@ ONE_PAYMENT = "one_paid_checkout_per_merchant_order"
 
 
 def paid_by_another(checkout: CheckoutSession) -> CheckoutSession | None:
-    """Return another checkout whose money is, or may be, there for a locked one's merchant's order.
+    """Return another checkout that paid, or may have paid, the locked checkout's merchant order.
 
-    One that was begun while its merchant took many payments, or before anything was held, holds
-    nothing; that does not say that nobody has paid. Nor does it that there is no order yet. So
-    those are read first that are being paid for: one that ends meanwhile has its order after that.
+    A checkout has no hold if it started while the merchant allowed multiple payments, or before
+    holds existed. It may still have paid, even if it has no order yet. Checkouts in progress are
+    therefore read before orders: if one completes in between, the second query finds its order.
     """
     merchant = checkout.merchant
     if checkout.merchant_order_id and merchant.order_payments == Merchant.OrderPayments.MANY:
-        # Holding nothing, this charge must be seen by the first one after a change to one payment.
+        # This charge takes no hold. Lock the setting, so that the first charge after a switch to
+        # single payments sees this one.
         merchant.order_payments = locks.order_payments(merchant.id)
     merchant_order_id = checkout.exclusive_order_id
     if merchant_order_id is None:
@@ -36,9 +37,9 @@ def paid_by_another(checkout: CheckoutSession) -> CheckoutSession | None:
     being_paid = CheckoutSession.being_paid_for(merchant.id, merchant_order_id).exclude(
         id=checkout.id
     )
-    under_way = list(being_paid)
+    in_progress = list(being_paid)
     orders = Order.objects.filter(merchant=merchant, merchant_order_id=merchant_order_id)
-    # A former store's numbers name other orders.
+    # The same number in a previously connected store is a different order.
     orders = orders.filter(Q(store_order=None) | Q(store_order__store=merchant.store_id))
     other_orders = (
         orders.exclude(checkout=checkout).select_related("checkout").order_by("created_at")
@@ -47,16 +48,16 @@ def paid_by_another(checkout: CheckoutSession) -> CheckoutSession | None:
     holders = CheckoutSession.objects.filter(
         merchant=merchant, pays_merchant_order=merchant_order_id
     )
-    return next(chain(paid_checkouts, under_way, holders.exclude(id=checkout.id)), None)
+    return next(chain(paid_checkouts, in_progress, holders.exclude(id=checkout.id)), None)
 
 
 def follow_money(checkout: CheckoutSession, changed: Order | None = None) -> Rows:
-    """Hold the merchant's order while money of the locked checkout is, or may be, there for it.
+    """Hold the merchant's order while the locked checkout may have funds, or else release it.
 
-    `changed` is an order of the checkout that has yet to be written. Returns what is to be written.
+    `changed` is an order of the checkout with unsaved changes. Returns the rows to write.
 
-    Money that comes back after another checkout has taken its place holds nothing; both payments
-    stand among the anomalies.
+    If funds return to the merchant after another checkout took the hold, that checkout keeps it.
+    Both payments are then listed as anomalies.
     """
     merchant_order_id = checkout.exclusive_order_id
     is_held = checkout.pays_merchant_order is not None
@@ -74,7 +75,7 @@ def _hold(checkout: CheckoutSession, merchant_order_id: str) -> None:
     """Save the checkout with its hold on the merchant's order, unless another has it."""
     checkout.pays_merchant_order = merchant_order_id
     try:
-        with transaction.atomic():  # a savepoint: the transaction goes on where it is refused
+        with transaction.atomic():  # a savepoint, so that the transaction survives a violation
             write([checkout])
     except IntegrityError as error:
         if violated_rule(error) != ONE_PAYMENT:
@@ -97,9 +98,9 @@ def _may_have_money(checkout: CheckoutSession, changed: Order | None = None) -> 
 
 
 def _is_money_left(order: Order) -> bool:
-    """Whether money of an order is with the merchant, or may come back to it.
+    """Whether the merchant has any of the order's funds, or may get them back.
 
-    A refund that the bank has not confirmed may fail, and a dispute that is open may be won.
+    A pending refund may still fail, and an open dispute may still be won.
     """
     if order.payment_status == Order.Payment.VOIDED:
         return bool(order.provider_differs)

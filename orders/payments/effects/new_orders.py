@@ -62,7 +62,7 @@ def create_order(
 
 
 def _may_have_had_order_since(charge: Operation, *, now: datetime) -> datetime | None:
-    """A late charge may have had its order, and a store a copy of it, before a restore."""
+    """Return since when a late charge may have had an order, and a store copy, before a restore."""
     if charge.root_id != charge.id:
         return charge.purchase.created_at
     is_late = charge.looks or now - charge.created_at > settings.SARVEX_STALE_AFTER

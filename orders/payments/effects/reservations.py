@@ -1,7 +1,7 @@
-"""Reserve part of a mandate when an operation is accepted, and follow its money afterwards.
+"""Reserve part of a mandate's limit for an accepted operation, and track how much it spends.
 
-Only `reserve` needs the mandate's lock. Later changes either make room or record money that has
-already moved, and the lock on the operation's subject guards them.
+Only `reserve` needs the mandate's lock. Later changes either free part of the limit or record money
+that has already moved, and the lock on the operation's subject guards them.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ def reserve(
 ) -> Rows:
     """Hold a new operation's amount under its locked mandate. `now` is the database's time.
 
-    An operation that takes over money that has already moved is never refused.
+    An operation that recovers an existing payment is never rejected.
 
     Raises:
         MandateError
@@ -73,15 +73,15 @@ def count_late(operation: Operation, amount: int) -> Rows:
 
 
 def follow_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
-    """Release a late payment that is voided or restored by a refund, or else count it again."""
+    """Count a late payment against its mandate, unless a retry, void or refund has released it."""
     if charge.mandate is None:
         return []
     attempts = Operation.objects.filter(root_id=charge.root_id).exclude(id=charge.id)
-    is_taken_over = attempts.filter(reference=charge.contradicted_by).exists()
+    is_recovered = attempts.filter(reference=charge.contradicted_by).exists()
     is_restored = payment.is_all_back and (
         charge.mandate.refunds_restore or payment.status == "voided"
     )
-    return count_late(charge, 0 if is_taken_over or is_restored else payment.amount)
+    return count_late(charge, 0 if is_recovered or is_restored else payment.amount)
 
 
 def follow_order(order: Order) -> None:
@@ -99,9 +99,9 @@ def follow_order(order: Order) -> None:
 
 
 def _change(operation: Operation, **amounts: int) -> Rows:
-    """Return an update of an operation's reservation that needs no read; none without one.
+    """Return an update of the operation's reservation, if it has one, without reading the row.
 
-    A statement can update a row only once, so later changes join one that is still unwritten.
+    A statement can update a row only once, so further changes are merged into the pending update.
     """
     if not operation.has_reservation:
         return []

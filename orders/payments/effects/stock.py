@@ -41,7 +41,7 @@ def lock_available(
             for sku in sorted(counts):
                 name = f"stock:{merchant.store_id}:{sku}"
                 cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])
-    # A separate statement, so that it sees the holds of whoever had the lock before.
+    # A separate statement, so that it sees the holds committed by the previous lock holder.
     return StockHold.available(merchant, counts, counted_at=counted_at)
 
 
@@ -71,14 +71,14 @@ def deduct(checkout: CheckoutSession, *, is_captured: bool) -> bool:
     for sku in counts:
         _add(checkout, sku, -wanted[sku])
     checkout.stock_holds.all().delete()
-    if not is_captured:  # a void must know what to put back
+    if not is_captured:  # record the quantities for a void to restock
         StockHold.objects.bulk_create(holds(checkout, counts))  # type: ignore[arg-type]
         checkout.stock_holds.update(taken_at=Now())
     return all(count >= wanted[sku] for sku, count in counts.items())
 
 
 def release(checkout: CheckoutSession) -> None:
-    """End the holds of a checkout that was not paid, and put back what the catalogue deducted."""
+    """Delete an unpaid checkout's holds, and restock the items deducted from the catalogue."""
     deducted = checkout.stock_holds.filter(store=None, taken_at__isnull=False)
     for sku, quantity in sorted(deducted.values_list("sku", "quantity")):
         _add(checkout, sku, quantity)

@@ -1,4 +1,4 @@
-"""Answer an equal request from how its key stands: replay, wait for the owner, or look it up."""
+"""Respond to a duplicate request: replay, wait for the original, or look up its operation."""
 
 from __future__ import annotations
 
@@ -25,24 +25,25 @@ from orders.payments.retries.replays import repeated_answer
 
 log = structlog.get_logger(__name__)
 
-# Then a duplicate polls instead: a provider's event may settle a call that hangs.
+# After this long a duplicate polls instead, because a webhook may settle a call that hangs.
 MAX_FOLLOW = timedelta(seconds=1)
 
 
 def follow(claim: Claim, first: Flight, *, now: datetime) -> Answer | None:
-    """Return the response of the original request in this process; None if it has none soon."""
-    connection.close()  # a waiter must hold nothing that its original needs
+    """Wait briefly for the original request in this process; return its response, or None."""
+    connection.close()  # the original request may need this connection
     first.ended.wait(min(MAX_FOLLOW, settings.SARVEX_DUPLICATE_WAIT).total_seconds())
     if first.answer is None:
         return None
     if first.answer.final:
-        return _of_owner(claim, replace(first.answer, replayed=True), now=now)
+        return _response_after_wait(claim, replace(first.answer, replayed=True), now=now)
     try:
         key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
         has_ended = key and key.fingerprint == claim.fingerprint and key.state != State.OPEN
-        return _of_owner(claim, key, now=now) if key and has_ended else None
+        return _response_after_wait(claim, key, now=now) if key and has_ended else None
     except (OperationalError, InterfaceError, Operation.DoesNotExist):
-        # "In progress" stays true without the database. "Not sent" may not: another could retry.
+        # A 202 is safe to repeat without the database. "Not sent" is not, because another request
+        # may have retried since.
         return first.answer if first.answer.status == HTTPStatus.ACCEPTED else None
 
 
@@ -54,75 +55,79 @@ def answer_equal_request(
     waited: timedelta = timedelta(0),
     now: datetime,
 ) -> Answer | None:
-    """Answer an equal request from how its key stands; None when the caller is to try again.
+    """Return the response to a duplicate, or None if the caller should claim the key again.
 
-    A caller that is not `patient` gets the present state at once. `waited` shortens the wait.
+    With `patient=False`, return the current state without waiting. `waited` is the time already
+    spent waiting, and counts towards the timeout.
     """
-    repeated = repeated_answer(key, actor=claim.actor, now=now)
-    if repeated is not None:
+    replay = repeated_answer(key, actor=claim.actor, now=now)
+    if replay is not None:
         request_log.remember(claim, "replayed", now=now)
-        return repeated
+        return replay
     if key.state == State.RELEASED:
         return None
     operation = Operation.objects.select_related("record").get(id=key.operation_id)
     try:
-        patience = settings.SARVEX_DUPLICATE_WAIT - waited if patient else None
-        return _of_operation(claim, key, operation, patience=patience, now=now)
+        timeout = settings.SARVEX_DUPLICATE_WAIT - waited if patient else None
+        return _wait_or_look_up(claim, key, operation, timeout=timeout, now=now)
     except (OperationalError, InterfaceError, Operation.DoesNotExist) as error:
-        # Something was begun under this key, whatever the database can say of it at this moment:
-        # one that has just taken over may lack it.
+        # An operation exists for this key even if it cannot be read now. After a failover, the new
+        # primary may not have its row.
         log.warning("standing_unreadable", operation=operation.id, error=type(error).__name__)
         return under_way(operation)
 
 
-def _of_operation(
+def _wait_or_look_up(
     claim: Claim,
     key: ClaimedKey,
     operation: Operation,
     *,
-    patience: timedelta | None,
+    timeout: timedelta | None,
     now: datetime,
 ) -> Answer | None:
-    is_for_a_person = operation.error_code == KEY_TAKEN_ELSEWHERE and not operation.is_final
-    if operation.status == Operation.Status.ACCEPTED or is_for_a_person or patience is None:
+    needs_review = operation.error_code == KEY_TAKEN_ELSEWHERE and not operation.is_final
+    if operation.status == Operation.Status.ACCEPTED or needs_review or timeout is None:
         request_log.remember(claim, "in_progress", now=now)
         return answer_of(operation)
     if key.state == State.UNRESOLVED or look_up.sender_is_gone(operation, now=database_now()):
         return _look_up(claim, key, now=now)
-    if owned := wait_for_owner(claim, at_most=patience):
-        return _of_owner(claim, owned, now=now)
-    answer = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
-    if answer.final:
+    if owner_result := wait_for_owner(claim, at_most=timeout):
+        return _response_after_wait(claim, owner_result, now=now)
+    response = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
+    if response.final:
         request_log.remember(claim, "waited", now=now)
-        return answer
+        return response
     request_log.remember(claim, "in_progress", now=now)
     raise keys.RequestInProgress(keys.STILL_IN_PROGRESS)
 
 
-def _of_owner(claim: Claim, ended: Answer | ClaimedKey, *, now: datetime) -> Answer:
-    """Return the response for a duplicate that has waited until the key's owner ended."""
-    answer = ended if isinstance(ended, Answer) else ended.answer
-    if answer is not None:
+def _response_after_wait(
+    claim: Claim, owner_result: Answer | ClaimedKey, *, now: datetime
+) -> Answer:
+    """Return the response to a duplicate that waited for the original request to finish."""
+    response = owner_result if isinstance(owner_result, Answer) else owner_result.answer
+    if response is not None:
         request_log.remember(claim, "waited", now=now)
-        return answer
-    assert isinstance(ended, ClaimedKey)
-    # The owner ended without a final answer; its waiters hear the same and do not pile in.
-    operation = Operation.objects.select_related("record").get(id=ended.operation_id)
-    request_log.remember(claim, _open_outcome(operation), now=now)
+        return response
+    assert isinstance(owner_result, ClaimedKey)
+    # The original has no final response. Report its state, so that the waiting duplicates do not
+    # all call the provider.
+    operation = Operation.objects.select_related("record").get(id=owner_result.operation_id)
+    request_log.remember(claim, _log_outcome(operation), now=now)
     return answer_of(operation)
 
 
 def _look_up(claim: Claim, key: ClaimedKey, *, now: datetime) -> Answer | None:
-    """Ask the provider; None when it shows that nothing was sent, so that the caller may send."""
-    answer = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
+    """Look up the key's operation. Return None if it was not sent, so the caller may retry."""
+    response = look_up.look_up(key.operation_id, actor=claim.actor, now=database_now())
     operation = Operation.objects.select_related("record").get(id=key.operation_id)
-    if operation.status == Operation.Status.FAILED and not answer.final:
-        # Nothing was sent: the key is free, or another equal request has it by now.
+    if operation.status == Operation.Status.FAILED and not response.final:
+        # Nothing was sent: the key is free, or another retry has already claimed it.
         return None
-    outcome = "replayed" if answer.final else _open_outcome(operation)
+    outcome = "replayed" if response.final else _log_outcome(operation)
     request_log.remember(claim, outcome, now=now)
-    return answer
+    return response
 
 
-def _open_outcome(operation: Operation) -> str:
+def _log_outcome(operation: Operation) -> str:
     return "in_progress" if operation.is_waiting else "indeterminate"

@@ -1,7 +1,8 @@
-"""Complete without a key: a key of ours names each try, and never stands in its caller's way.
+"""Complete a checkout without an Idempotency-Key, by generating a key for each attempt.
 
-Whoever sends no key cannot choose another one either. So what it sends is compared with its own
-earlier tries for the checkout: the same again is a retry, anything else is another try.
+Such a client cannot switch to a new key, so a generated key must never block it. Its request is
+compared with its earlier attempts for the checkout: an identical request is a retry, and any other
+is a new attempt.
 """
 
 from __future__ import annotations
@@ -23,56 +24,56 @@ from orders.payments.retries.replays import FIRST_REFUSAL
 
 State = IdempotencyRecord.State
 
-# A refusal is repeated for so long: a retry after a lost answer is no second try to pay.
+# How long a decline is replayed, so that a retry after a lost response is not a second attempt.
 SAME_TRY = timedelta(seconds=60)
-# Each further round means that another request of the caller began or ended just before.
+# Another round is needed only if a concurrent request from the client has just started or ended.
 MOST_ROUNDS = 5
-# Tries of a checkout that were lost and moved nothing, among which a lost purchase is looked for.
+# The search for an orphan charge's key allows for this many lost attempts that moved no money.
 MOST_LOST = 20
 
 
 def complete_without_key(
     claim: Claim, complete: Callable[[Claim], Answer], *, now: datetime
 ) -> Answer:
-    """Complete the claim's checkout under the key that fits, `sarvex:checkout:<id>:<n>` if new.
+    """Complete the checkout under an earlier attempt's key or a new `sarvex:checkout:<id>:<n>`.
 
-    While a try of the caller's has no known end, it gets that one's operation (202), whatever else
-    it asks for now.
+    While the client has an unresolved attempt, it gets that attempt's operation (202), even if the
+    new request differs.
 
     Raises:
-        RequestInProgress: the caller's requests keep overtaking one another.
-        What `complete` raises, but `KeyReused`.
+        RequestInProgress: the client's concurrent requests keep racing each other.
+        Any error from `complete`, except `KeyReused`.
     """
-    refused: set[str] = set()
+    rejected_keys: set[str] = set()
     for _ in range(MOST_ROUNDS):
-        tries = _tries(claim)
-        usable = (record for record in tries if record.key not in refused)
+        attempts = _attempts(claim)
+        usable = (record for record in attempts if record.key not in rejected_keys)
         retried = next((record for record in usable if _is_retried(record, claim)), None)
-        under_way = _under_way(tries, claim)
+        in_progress = _attempt_in_progress(attempts, claim)
         is_new = retried is None or retried.state == State.RELEASED  # either would be sent
-        if under_way is not None and is_new:
-            operation = _looked_up(under_way, actor=claim.actor)
+        if in_progress is not None and is_new:
+            operation = _refreshed_operation(in_progress, actor=claim.actor)
             if operation.is_final:
-                continue  # then this request is another try, or comes too late
-            request_log.remember(replace(claim, key=under_way.key), "in_progress", now=now)
+                continue  # this request is now a new attempt, or the checkout is already paid
+            request_log.remember(replace(claim, key=in_progress.key), "in_progress", now=now)
             return answer_of(operation)
-        key = retried.key if retried else _next_key(tries, claim)
+        key = retried.key if retried else _next_key(attempts, claim)
         try:
-            answer = complete(replace(claim, key=key))
+            response = complete(replace(claim, key=key))
         except keys.KeyReused:
-            # Another request without a key has taken this one meanwhile, or it has paid for what a
-            # person has given up since.
-            refused.add(key)
+            # A concurrent keyless request claimed this key, or the key belongs to an orphan charge
+            # that a user has since released.
+            rejected_keys.add(key)
             continue
-        if answer.status < FIRST_REFUSAL or not _is_of_a_lost_try(key, claim):
-            return answer
+        if response.status < FIRST_REFUSAL or not _is_lost_attempt(key, claim):
+            return response
     raise keys.RequestInProgress(
         "Other requests to complete this checkout are in progress. Retry the request."
     )
 
 
-def _tries(claim: Claim) -> list[IdempotencyRecord]:
-    """Return all tries to complete the claim's checkout, the newest first."""
+def _attempts(claim: Claim) -> list[IdempotencyRecord]:
+    """Return all attempts to complete the claim's checkout, newest first."""
     records = IdempotencyRecord.objects.filter(
         merchant=claim.merchant, subject=claim.subject, route=claim.route
     )
@@ -80,29 +81,30 @@ def _tries(claim: Claim) -> list[IdempotencyRecord]:
 
 
 def _is_retried(record: IdempotencyRecord, claim: Claim) -> bool:
-    """Whether the claim repeats this try, and does not begin another one.
+    """Whether the claim is a retry of this attempt rather than a new attempt.
 
-    It does while the try has no end, while its money stands, and where the merchant has given it
-    back or had not let it be sent; after a refusal for a minute only.
+    An identical request is a retry if the attempt is unresolved, its payment is still valid, or the
+    merchant voided it or cancelled it before submission. After a decline, it is a retry only within
+    `SAME_TRY`.
     """
     if record.fingerprint != claim.fingerprint:
         return False
     if record.answered_at is None or not record.operation_id:  # a free order has no operation
         return True
     charge = Operation.objects.get(id=record.operation_id)
-    # A mandate's cancellation has an error code, and lasts only as long as a decline.
+    # A charge cancelled by its mandate has an error code, and is treated like a decline.
     if charge.status == Operation.Status.CANCELLED and not charge.error_code:
         return True
     if charge.status != Operation.Status.SUCCEEDED:
-        is_young = record.answered_at + SAME_TRY > database_now()
-        return is_young and not charge.takes_up_a_lost_one
+        is_recent = record.answered_at + SAME_TRY > database_now()
+        return is_recent and not charge.takes_up_a_lost_one
     return charge.released_at is None or _was_voided(charge)
 
 
-def _is_of_a_lost_try(key: str, claim: Claim) -> bool:
-    """Whether what was refused under a key of ours is a try that the database had lost.
+def _is_lost_attempt(key: str, claim: Claim) -> bool:
+    """Whether the failed charge under a generated key recovered an attempt lost from the database.
 
-    Nobody knows with what that one was to be paid, so it says nothing of the claim.
+    That attempt's payment method is unknown, so its failure does not apply to this request.
     """
     charges = Operation.objects.filter(merchant_id=claim.merchant, idempotency_key=key)
     charge = charges.order_by("-id").first()
@@ -114,16 +116,18 @@ def _was_voided(charge: Operation) -> bool:
     return voids.filter(status=Operation.Status.SUCCEEDED).exists()
 
 
-def _under_way(tries: list[IdempotencyRecord], claim: Claim) -> IdempotencyRecord | None:
-    """Return the caller's own try whose end is not known."""
-    for record in tries:
+def _attempt_in_progress(
+    attempts: list[IdempotencyRecord], claim: Claim
+) -> IdempotencyRecord | None:
+    """Return the client's own open or unresolved attempt, if any."""
+    for record in attempts:
         if record.actor == claim.actor and record.state in (State.OPEN, State.UNRESOLVED):
             return record
     return None
 
 
-def _looked_up(record: IdempotencyRecord, *, actor: str) -> Operation:
-    """Return the operation of a try, asking the provider where nobody is sending it any more."""
+def _refreshed_operation(record: IdempotencyRecord, *, actor: str) -> Operation:
+    """Return an attempt's operation, after a look-up if no process is still sending it."""
     operations = Operation.objects.select_related("record")
     operation, now = operations.get(id=record.operation_id), database_now()
     if record.state == State.UNRESOLVED or look_up.sender_is_gone(operation, now=now):
@@ -132,14 +136,16 @@ def _looked_up(record: IdempotencyRecord, *, actor: str) -> Operation:
     return operation
 
 
-def _next_key(tries: list[IdempotencyRecord], claim: Claim) -> str:
-    """Return the first key of ours after all that were used for the checkout.
+def _next_key(attempts: list[IdempotencyRecord], claim: Claim) -> str:
+    """Return the next unused generated key for the checkout.
 
-    One whose purchase the database has lost is in no record. Where that purchase waits for its
-    order, its key is the one; where it was given up, its key buys nothing any more.
+    The key of an orphan charge has no idempotency record. If the orphan still awaits its order,
+    return its key to recover it. If it was released, skip its key, which can no longer be used.
     """
     prefix = f"sarvex:checkout:{claim.subject}:"
-    numbers = [record.key.removeprefix(prefix) for record in tries if record.key.startswith(prefix)]
+    numbers = [
+        record.key.removeprefix(prefix) for record in attempts if record.key.startswith(prefix)
+    ]
     first_number = 1 + max(map(int, numbers), default=0)
     orphans = {
         record.request_digits: record
@@ -150,10 +156,10 @@ def _next_key(tries: list[IdempotencyRecord], claim: Claim) -> str:
     if not orphans:
         return f"{prefix}{first_number}"
     unused = [f"{prefix}{first_number + offset}" for offset in range(len(orphans) + MOST_LOST)]
-    charges = {key: orphans.get(_digits(key, claim)) for key in unused}
-    waiting = [key for key, charge in charges.items() if charge is not None and charge.is_held]
-    return next(iter(waiting), None) or next(key for key in unused if charges[key] is None)
+    charges = {key: orphans.get(_request_digest(key, claim)) for key in unused}
+    held_keys = [key for key, charge in charges.items() if charge is not None and charge.is_held]
+    return next(iter(held_keys), None) or next(key for key in unused if charges[key] is None)
 
 
-def _digits(key: str, claim: Claim) -> str:
+def _request_digest(key: str, claim: Claim) -> str:
     return request_digits(merchant=claim.merchant, key=key, generation=0)

@@ -1,4 +1,4 @@
-"""What every verb does with the key that it was asked under, before and instead of its own work."""
+"""Shared idempotency key handling: cached replays, reuse checks and database-only changes."""
 
 from __future__ import annotations
 
@@ -31,31 +31,31 @@ STILL_IN_PROGRESS = (
 
 
 class KeyReused(Refusal):
-    """The key already stands for a request of another content, actor or resource."""
+    """The key was used for a request with a different body, actor or resource."""
 
     code = "idempotency_key_reused"
 
 
 class RequestInProgress(Refusal):
-    """The same request is still being worked on, by somebody who has not answered in time."""
+    """The original request with this key did not finish within the wait."""
 
     code = "idempotency_request_in_progress"
 
 
 def cached_answer(claim: Claim, *, now: datetime) -> Answer | None:
-    """Return the replay that the cache has for an equal request, noting that it arrived."""
+    """Return the cached response for a retry, if any, and log the replay."""
     if flight_of(claim) is not None:
-        return None  # the request that is running has missed the cache, and will share its response
-    answer = replay_cache.find(
+        return None  # the running original missed the cache, and will share its response
+    response = replay_cache.find(
         merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint, now=now
     )
-    if answer is not None:
+    if response is not None:
         request_log.remember(claim, "replayed", now=now)
-    return answer
+    return response
 
 
 def cache_answer(claim: Claim, answer: Answer, *, now: datetime) -> Answer:
-    """Cache a final answer for equal requests, and return it."""
+    """Cache the response for retries if it is final, and return it."""
     replay_cache.keep(
         merchant=claim.merchant,
         key=claim.key,
@@ -67,9 +67,9 @@ def cache_answer(claim: Claim, answer: Answer, *, now: datetime) -> Answer:
 
 
 def refuse_other_meaning(claim: Claim, key: ClaimedKey) -> None:
-    """Raise `KeyReused` when the key already means something else.
+    """Raise `KeyReused` if the key was used for a different request.
 
-    The merchant learns what the key stands for and who used it first; agents learn nothing.
+    For a merchant, the message names the original request and its actor. Agents get no details.
     """
     if key.fingerprint == claim.fingerprint:
         return
@@ -77,15 +77,15 @@ def refuse_other_meaning(claim: Claim, key: ClaimedKey) -> None:
     if claim.actor.startswith("merchant:"):
         key_record = IdempotencyRecord.objects.get(id=key.record_id)
         subject = key_record.subject or key_record.result_id
-        of_subject = f" for {subject}" if subject else ""
-        message += f": {key_record.route}{of_subject}, by {key_record.actor}"
+        subject_suffix = f" for {subject}" if subject else ""
+        message += f": {key_record.route}{subject_suffix}, by {key_record.actor}"
     raise KeyReused(
         f"{message}. Reuse a key only to retry the same request. Use a new key for a new purchase."
     )
 
 
 def origin(claim: Claim, key: ClaimedKey | None, *, now: datetime) -> Origin:
-    """Return where a change comes from that a claim asks for."""
+    """Return the audit context for the changes that a request makes."""
     return Origin(
         actor=claim.actor,
         request_id=claim.request_id,
@@ -98,9 +98,9 @@ def origin(claim: Claim, key: ClaimedKey | None, *, now: datetime) -> Origin:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Change:
-    """What a request has changed at once, and the answer to it.
+    """The rows and response of a request that completes in one transaction.
 
-    `result_id` is the object that it was about. A change of nothing leaves the key free.
+    `result_id` is the affected object's id. `is_nothing` marks a no-op, which leaves the key free.
     """
 
     answer: Answer
@@ -116,21 +116,22 @@ def change_once(
     mandate_id: str = "",
     now: datetime,
 ) -> Answer:
-    """Change something at most once for the claim's key, and answer; all in one transaction.
+    """Apply a change at most once per key, and store its response in the same transaction.
 
-    `change` is called with the key, or None for a claim without one. It locks, decides, and returns
-    what is to be written. A mandate that it locks must be named, to be locked before the key.
-    It is called again after it raises `AskFirst`.
+    `change` receives the claimed key, or None if the request has no key. It locks, decides and
+    returns the rows to write, and is called again after it raises `AskFirst`. If it locks a
+    mandate, pass `mandate_id`, because a mandate must be locked before the key.
 
     Raises:
-        KeyReused, and what `change` raises: then the key is free.
+        KeyReused: the key was used for a different request.
+        Any error from `change`: the key stays free.
     """
     while True:
         try:
             return _change_once(claim, change, mandate_id=mandate_id, now=now)
-        except AskFirst as missing:
+        except AskFirst as prerequisite:
             connection.close()
-            missing.ask()
+            prerequisite.ask()
 
 
 def _change_once(
@@ -141,20 +142,20 @@ def _change_once(
         key = claim_key(claim, operation_id="") if claim.key else None
         if key is not None:
             refuse_other_meaning(claim, key)
-            answer = repeated_answer(key, actor=claim.actor, now=now)
-            if answer is not None:
-                return answer
-        changed = change(key)
-        if changed.is_nothing:
+            response = repeated_answer(key, actor=claim.actor, now=now)
+            if response is not None:
+                return response
+        result = change(key)
+        if result.is_nothing:
             transaction.set_rollback(True)
-            return changed.answer
+            return result.answer
         if key is None:
-            write(changed.rows)
-            return changed.answer
+            write(result.rows)
+            return result.answer
         row = key_to_answer(key.record_id, min_window=claim.min_window)
-        answered(row, changed.answer, changed.result_id, settings.SARVEX_REPLAY_WINDOW)
-        write([*changed.rows, row])
-        return replace(changed.answer, final=True, expires_at=row.expires_at)
+        answered(row, result.answer, result.result_id, settings.SARVEX_REPLAY_WINDOW)
+        write([*result.rows, row])
+        return replace(result.answer, final=True, expires_at=row.expires_at)
 
 
 def respond_once(
@@ -164,7 +165,7 @@ def respond_once(
     mandate_id: str = "",
     now: datetime,
 ) -> Answer:
-    """Do `change_once` and `finish`, for a request whose errors need no audit entry."""
+    """Run `change_once` and `finish`, for a request whose errors need no audit entry."""
     try:
         response = change_once(claim, change, mandate_id=mandate_id, now=now)
     except Refusal as error:
@@ -174,7 +175,7 @@ def respond_once(
 
 
 def finish(claim: Claim, answer: Answer, *, now: datetime) -> Answer:
-    """Note a replay, cache the answer for the next equal request, and return it."""
+    """Log the request if it was a replay, cache the response for retries, and return it."""
     if not claim.key:
         return answer
     if answer.replayed:
@@ -190,9 +191,9 @@ def note_refusal(
     also_write: Callable[[], None] | None = None,
     now: datetime,
 ) -> None:
-    """Note a refused arrival, and in the trail what was refused; the key stays free.
+    """Log a rejected request and write its audit entry (`line`), if any. The key stays free.
 
-    `also_write` saves what must outlive the refusal, in the same transaction as the line.
+    `also_write` runs in the entry's transaction, and saves changes that must survive the error.
     """
     outcome = "mismatch" if isinstance(refusal, KeyReused) else f"refused:{refusal.code}"
     request_log.remember(claim, outcome, now=now)
@@ -206,15 +207,15 @@ def note_refusal(
 def note_checkout_refusal(
     claim: Claim, refusal: Refusal, *, mutation_type: str, order_id: str = "", now: datetime
 ) -> None:
-    """Note a refused arrival, and in the trail what the checkout's state refused.
+    """Log a rejected checkout request, with an audit entry for a state conflict or mandate error.
 
-    A wrong address is no mutation.
+    Other errors, such as an unknown checkout id, do not count as attempted mutations.
     """
-    line = None
+    entry = None
     if isinstance(refusal, MandateError):
-        line = audit_lines.denied_by_mandate(claim, refusal, mutation_type=mutation_type, now=now)
+        entry = audit_lines.denied_by_mandate(claim, refusal, mutation_type=mutation_type, now=now)
     elif refusal.code in BROKEN_BY:
-        line = audit_lines.refused(
+        entry = audit_lines.refused(
             claim,
             mutation_type=mutation_type,
             code=refusal.code,
@@ -223,4 +224,4 @@ def note_checkout_refusal(
             order_id=order_id,
             now=now,
         )
-    note_refusal(claim, refusal, line, now=now)
+    note_refusal(claim, refusal, entry, now=now)

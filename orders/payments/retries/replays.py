@@ -1,4 +1,4 @@
-"""What an equal request gets: the answer byte for byte, or after its window what is true by now."""
+"""Replay a stored response, or rebuild its body once the replay window has passed."""
 
 from __future__ import annotations
 
@@ -23,29 +23,29 @@ from orders.errors import problem
 from orders.models import Beneficiary, CheckoutSession, Mandate, Operation, Order
 from orders.payments.movements import SUBJECT_MOVEMENTS
 
-FIRST_REFUSAL = 400  # the lowest status that says that something was not done
+FIRST_REFUSAL = 400  # the lowest HTTP error status
 
 
 def repeated_answer(key: ClaimedKey, *, actor: str, now: datetime) -> Answer | None:
-    """Return what an equal request by `actor` gets instead of acting; None without a final answer.
+    """Return the replay for a retry by `actor`, or None if the key has no final response.
 
-    Within its window an answer is repeated as it was given. Later the status is the same, and the
-    document is the one that a reader would get now: the order may have been refunded since.
+    Within the replay window, the response is repeated byte for byte. Afterwards the status is the
+    same, but the body shows the current state: the order may have been refunded since.
     """
-    answer = key.answer
-    if answer is None or not key.is_past_window:
-        return answer
-    body = _document_now(key, answer, actor=actor, now=now)
-    return answer if body is None else replace(answer, body=body)
+    response = key.answer
+    if response is None or not key.is_past_window:
+        return response
+    body = _current_body(key, response, actor=actor, now=now)
+    return response if body is None else replace(response, body=body)
 
 
-def _document_now(key: ClaimedKey, answer: Answer, *, actor: str, now: datetime) -> bytes | None:
-    """Return the answer's document anew; None for what nothing can change."""
+def _current_body(key: ClaimedKey, response: Answer, *, actor: str, now: datetime) -> bytes | None:
+    """Rebuild the response body from the current state; None to keep the stored body."""
     operation = Operation.objects.select_related("order").filter(id=key.operation_id).first()
-    if operation is not None and answer.status >= FIRST_REFUSAL:
-        return _refusal_now(answer, operation)
+    if operation is not None and response.status >= FIRST_REFUSAL:
+        return _current_error(response, operation)
     if operation is not None:
-        return orjson.dumps(_success_now(operation))
+        return orjson.dumps(_current_success(operation))
     checkout = CheckoutSession.objects.filter(id=key.result_id).first()
     if checkout is not None:
         return orjson.dumps(checkout_as_it_stands(checkout, actor=actor, now=now))
@@ -57,8 +57,8 @@ def _document_now(key: ClaimedKey, answer: Answer, *, actor: str, now: datetime)
     return None if order is None else orjson.dumps(order_document(order))
 
 
-def _success_now(operation: Operation) -> dict[str, Any]:
-    """Return the order of a charge that was made, and in all other cases the operation."""
+def _current_success(operation: Operation) -> dict[str, Any]:
+    """Return a successful charge's order, a `SubjectMovement`'s object, or else the operation."""
     succeeded = operation.status == Operation.Status.SUCCEEDED
     if succeeded and operation.type == Operation.Type.CHARGE and operation.order is not None:
         return order_document(operation.order)
@@ -67,14 +67,14 @@ def _success_now(operation: Operation) -> dict[str, Any]:
     return operation_and_order_document(operation, operation.order)
 
 
-def _refusal_now(answer: Answer, operation: Operation) -> bytes:
-    """Return the provider's refusal as it was answered, with the operation in its present state.
+def _current_error(response: Answer, operation: Operation) -> bytes:
+    """Return the stored provider error, with the operation in its current state.
 
-    Earlier versions forgot refusals with their bodies: then the operation says what it knows.
+    Earlier versions discarded error bodies. In that case, the error is rebuilt from the operation.
     """
     document = operation_document(operation, for_merchant=not operation.actor.startswith("agent:"))
-    if answer.body:
-        return orjson.dumps({**orjson.loads(answer.body), "operation": document})
+    if response.body:
+        return orjson.dumps({**orjson.loads(response.body), "operation": document})
     return problem(
         "payment_declined",
         operation.error_message,
