@@ -1,4 +1,4 @@
-"""Cancel an operation: take back what was accepted and not sent yet."""
+"""Cancel an operation that has been accepted but not yet sent."""
 
 from __future__ import annotations
 
@@ -24,32 +24,32 @@ from orders.payments.movements import MOVEMENTS
 
 
 class AlreadySent(Refusal):
-    """The operation may have reached its provider: it cannot be taken back."""
+    """The operation may have reached its provider, so it cannot be cancelled."""
 
     code = "invalid_transition"
 
 
 def cancel_operation(*, operation_id: str, claim: Claim, now: datetime) -> Answer:
-    """Drop an accepted operation; it races the worker that would send it, and one of them wins.
+    """Cancel an accepted operation. This races the submitting worker, and exactly one wins.
 
-    The key it was asked under stays cancelled too: a late retry does not bring it back.
-    Cancelling twice changes nothing.
+    The cancellation is stored as the response for the operation's idempotency key, so a late retry
+    cannot revive the operation. Cancelling twice changes nothing.
 
     Raises:
-        AlreadySent: it was sent, or has ended.
-        ClosedAfterRestore: it may have been sent before the database was restored.
+        AlreadySent: the operation was sent, or has ended.
+        ClosedAfterRestore: the operation may have been sent before the database was restored.
     """
     try:
         return _cancel(operation_id, claim, now=now)
-    except AlreadySent as refusal:
+    except AlreadySent as error:
         with transaction.atomic(durable=True):
             record(
                 [
                     audit_lines.refused(
                         claim,
                         mutation_type="cancel_operation",
-                        code=refusal.code,
-                        reason=refusal.detail,
+                        code=error.code,
+                        reason=error.detail,
                         preconditions=[{"name": "not_sent", "passed": False}],
                         operation=Operation.objects.get(id=operation_id),
                         now=now,
@@ -99,7 +99,7 @@ def cancel_for_mandate(
 def _cancel_locked(operation: Operation, claim: Claim, *, now: datetime) -> Answer:
     operation.cancel()
     operation.settled_at = now
-    write([operation])  # before it is asked what else holds the checkout
+    write([operation])  # before `fail` queries which charges still hold the checkout
     rows = MOVEMENTS[operation.type].fail(operation, None, now=now)
     rows += reservations.release(operation)
     if operation.type != Operation.Type.REFUND:  # A refund has its own event.
@@ -107,8 +107,8 @@ def _cancel_locked(operation: Operation, claim: Claim, *, now: datetime) -> Answ
     decision = audit_lines.decided(
         claim, "cancel_operation", operation=operation, to_status=operation.status, now=now
     )
-    answer = done(operation_and_order_document(operation, operation.order))
-    key = answered(operation.record, answer, "", settings.SARVEX_REPLAY_WINDOW)
-    line = audit_lines.completed(operation, response={"cancelled_by": claim.actor})
-    write([key, decision, line, *rows])
-    return replace(answer, final=True, expires_at=key.expires_at)
+    response = done(operation_and_order_document(operation, operation.order))
+    key = answered(operation.record, response, "", settings.SARVEX_REPLAY_WINDOW)
+    entry = audit_lines.completed(operation, response={"cancelled_by": claim.actor})
+    write([key, decision, entry, *rows])
+    return replace(response, final=True, expires_at=key.expires_at)

@@ -1,7 +1,7 @@
-"""Tokens that are themselves one payment, such as an approved PayPal order.
+"""Tokens that represent a single payment, such as an approved PayPal order.
 
-A provider can answer a second request for such a token with the first payment. A unique index
-therefore gives the token to one live charge, across all merchants: they can share an account.
+A provider may respond to a second request for such a token with the first payment. A unique index
+therefore allows one live charge per token. It spans all merchants, since they can share an account.
 """
 
 from __future__ import annotations

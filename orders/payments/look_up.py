@@ -1,4 +1,4 @@
-"""Reconcile: look up operations whose outcome is not known.
+"""Resolve pending and unknown operations by querying the provider.
 
 No money request is sent from here. The only write to a provider cancels an unresolved charge.
 """
@@ -33,7 +33,8 @@ from orders.payments.settle import pause_before_look, settle, settle_locked
 
 log = structlog.get_logger(__name__)
 
-# A look is one or a few requests; should its owner die, another may look after this long.
+# A look-up makes only a few requests, so its lease is the provider timeout plus this margin. If its
+# process dies, another can look the operation up once the lease expires.
 LOOK_MARGIN = timedelta(seconds=5)
 # The longest that a buyer's payment goes unnoticed without a return or a webhook.
 HAND_OFF_POLL = timedelta(minutes=1)
@@ -48,27 +49,27 @@ STALE = Outcome(
 def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = "") -> Answer:
     """Look up an operation at the provider, settle the outcome, and return the operation's state.
 
-    Of several callers at once one asks the provider, the others get the present state. An operation
-    whose sender may still be at work is settled if the provider already knows its end, and is
-    otherwise left to its sender. `now` is the database's time; `reference` is the provider's id,
-    where the caller knows it.
+    Only one concurrent caller queries the provider; the others get the current state. While the
+    submitting process may still be running, only a success is settled, and any other outcome is
+    left to that process. `now` is the database's time. `reference` is the provider's id, if the
+    caller knows it.
     """
-    asking = _begin(operation_id, actor=actor, now=now, reference=reference)
-    if isinstance(asking, Answer):
-        return asking
-    request, operation, is_gone = asking
+    started = _begin(operation_id, actor=actor, now=now, reference=reference)
+    if isinstance(started, Answer):
+        return started
+    request, operation, is_sender_done = started
     connection.close()
     outcome = _outcome_for(operation, request, now=now)
-    if is_gone and hand_offs.must_cancel(operation, outcome, now=now):
-        # The look-up may have given it the name of a lost operation.
+    if is_sender_done and hand_offs.must_cancel(operation, outcome, now=now):
+        # The look-up may have set `root_id` to the id of a lost operation.
         operation.refresh_from_db(fields=["root_id"])
         connection.close()
         request = replace(request, operation_id=operation.root_id)
         outcome = hand_offs.cancel(operation, request, outcome)
     outcome = hand_offs.explain_expiry(operation, outcome, now=now)
     now = database_now()
-    if outcome.result is not Result.SUCCEEDED and not is_gone:
-        # Whoever is still sending it may have more to come: only what is done is done.
+    if outcome.result is not Result.SUCCEEDED and not is_sender_done:
+        # The submission may still be in progress, so only a success is conclusive.
         return _leave_to_sender(operation_id)
     if outcome.code == absences.TIME_UNKNOWN and outcome.absent_at:
         # This look-up bounds the send time, so the next one can decide: skip the backoff.
@@ -76,28 +77,28 @@ def look_up(operation_id: str, *, actor: str, now: datetime, reference: str = ""
         Operation.objects.filter(id=operation_id, next_look_at__gt=due_at).update(
             next_look_at=due_at
         )
-    answer = settle(operation_id, outcome, actor=actor, now=now)
-    if outcome.result is Result.SUCCEEDED and not answer.final:
+    response = settle(operation_id, outcome, actor=actor, now=now)
+    if outcome.result is Result.SUCCEEDED and not response.final:
         mismatches.refresh(operation_id)
-    return answer
+    return response
 
 
 def is_being_looked_up(operation: Operation, *, now: datetime) -> bool:
-    """Whether somebody is asking the provider about it at this moment."""
+    """Whether a process currently holds the operation's look-up lease."""
     return operation.looking_until is not None and operation.looking_until > now
 
 
 def sender_is_gone(operation: Operation, *, now: datetime) -> bool:
-    """Whether it was sent so long ago, by the database's clock, that nobody can be sending it."""
+    """Whether the submission is too old, by the database's clock, to still be in progress."""
     submitted_at = operation.submitted_at
     return submitted_at is not None and submitted_at + settings.SARVEX_STALE_AFTER <= now
 
 
 def look_up_what_is_due(*, actor: str, at_most: timedelta) -> Iterator[tuple[str, str]]:
-    """Look up each operation that is due for it, and yield its id and status, until none is left.
+    """Look up every operation that is due, and yield its id and status.
 
-    Stops early when the time is up. One that cannot be looked up says so in the log and holds up
-    no other. Several of these at once ask once each: what one has looked at is no longer due.
+    Stops after `at_most`. A failed look-up is logged and skipped. Concurrent callers do not repeat
+    each other's work, because an operation is no longer due once its look-up starts.
     """
     deadline = time.monotonic() + at_most.total_seconds()
     failed: list[str] = []
@@ -109,19 +110,19 @@ def look_up_what_is_due(*, actor: str, at_most: timedelta) -> Iterator[tuple[str
         try:
             look_up(operation_id, actor=actor, now=now)
         except Exception:
-            # One that cannot be looked at holds up no other.
+            # One failing operation must not block the rest.
             log.exception("look_up_failed", operation=operation_id)
             failed.append(operation_id)
         yield operation_id, Operation.objects.values_list("status", flat=True).get(id=operation_id)
 
 
 def _due(now: datetime) -> QuerySet[Operation]:
-    """Return what is due for a look and is not being looked at, the longest overdue first."""
-    stale = now - settings.SARVEX_STALE_AFTER
+    """Return the operations that are due for a look-up and not leased, most overdue first."""
+    stale_cutoff = now - settings.SARVEX_STALE_AFTER
     return (
         Operation.objects.filter(
             Q(status=Operation.Status.INDETERMINATE, next_look_at__lte=now)
-            | Q(status=Operation.Status.SUBMITTING, submitted_at__lte=stale)
+            | Q(status=Operation.Status.SUBMITTING, submitted_at__lte=stale_cutoff)
         )
         .exclude(looking_until__gt=now)
         .order_by("next_look_at", "id")
@@ -132,16 +133,16 @@ def _due(now: datetime) -> QuerySet[Operation]:
 def _begin(
     operation_id: str, *, actor: str, now: datetime, reference: str
 ) -> Answer | tuple[LookUpRequest, Operation, bool]:
-    """Take the look; a vanished sender's operation becomes `indeterminate` before it."""
+    """Take the look-up lease. A stale `submitting` operation first becomes `indeterminate`."""
     operation = locks.operation(operation_id)
     if operation.is_final or operation.submitted_at is None:
         return answer_of(operation)
     if is_being_looked_up(operation, now=now):
         return answer_of(operation)
-    is_gone = operation.status == Operation.Status.INDETERMINATE or sender_is_gone(
+    is_sender_done = operation.status == Operation.Status.INDETERMINATE or sender_is_gone(
         operation, now=now
     )
-    if operation.status == Operation.Status.SUBMITTING and is_gone:
+    if operation.status == Operation.Status.SUBMITTING and is_sender_done:
         settle_locked(operation, STALE, actor=actor, now=now)
     operation.looking_until = now + settings.SARVEX_PROVIDER_TIMEOUT + LOOK_MARGIN
     operation.looks += 1
@@ -152,28 +153,28 @@ def _begin(
         elif expires_at:
             operation.next_look_at = now + pause_before_look(now - expires_at)
     write([operation])
-    return look_up_request_for(operation, reference), operation, is_gone
+    return look_up_request_for(operation, reference), operation, is_sender_done
 
 
 def ask(operation: Operation, reference: str = "") -> Outcome:
-    """Return the outcome that the provider gives for a sent operation now, and change nothing.
+    """Return a submitted operation's current outcome at the provider, without settling it.
 
-    `reference` is the provider's id as a person gave it, and takes precedence over the one that we
-    know. This is for a person who is about to decide; `look_up` is what settles.
+    This informs a manual resolution; use `look_up` to settle. `reference` is a provider id entered
+    by the user, and takes precedence over the stored one.
     """
     now, request = database_now(), look_up_request_for(operation)
     if reference:
         request = replace(request, reference=reference)
     connection.close()
-    return _proven_answer(operation, request, now=now)
+    return _proven_outcome(operation, request, now=now)
 
 
 def look_up_request_for(
     operation: Operation, reference: str = "", *, with_itself: bool = True
 ) -> LookUpRequest:
-    """Return what a provider needs to know to find an operation again.
+    """Build the request with which a handler finds an operation at its provider.
 
-    Without `with_itself` it is searched for what earlier tries under its key have come to.
+    With `with_itself=False`, the search covers only earlier attempts under the same key.
     """
     at, now, checkout = Stopwatch.now(), database_now(), operation.checkout
     return LookUpRequest(
@@ -200,10 +201,10 @@ def look_up_request_for(
     )
 
 
-def _proven_answer(operation: Operation, request: LookUpRequest, *, now: datetime) -> Outcome:
-    """Ask the provider, and count an absence only where it proves something.
+def _proven_outcome(operation: Operation, request: LookUpRequest, *, now: datetime) -> Outcome:
+    """Query the provider, and treat an empty result as "not sent" only if it is conclusive.
 
-    `now` is the database's time from before the question.
+    `now` is the database's time from before the query.
     """
     assert operation.submitted_at is not None, "only what was sent is looked up"
     handler, age = handler_for(operation.handler, operation.merchant), now - operation.submitted_at
@@ -217,16 +218,16 @@ def _proven_answer(operation: Operation, request: LookUpRequest, *, now: datetim
 
 
 def _outcome_for(operation: Operation, request: LookUpRequest, *, now: datetime) -> Outcome:
-    """Ask about the operation, or first find what somebody else has sent under its key."""
-    is_taken = operation.error_code in KEYS_TAKEN and operation.names_itself
-    if not is_taken or request.reference or not operation.checkout_id:
-        return _proven_answer(operation, request, now=now)
+    """Look up the operation. After a key conflict, first find the request that used its key."""
+    is_key_conflict = operation.error_code in KEYS_TAKEN and operation.names_itself
+    if not is_key_conflict or request.reference or not operation.checkout_id:
+        return _proven_outcome(operation, request, now=now)
     handler = handler_for(operation.handler, operation.merchant)
     recognised = lost_requests.recognise(operation, request, handler, now=now)
     if not isinstance(recognised, Outcome):
         return query_provider(operation, recognised)
-    is_young = not sender_is_gone(operation, now=now)
-    return replace(recognised, result=Result.UNKNOWN) if is_young else recognised
+    is_recent = not sender_is_gone(operation, now=now)
+    return replace(recognised, result=Result.UNKNOWN) if is_recent else recognised
 
 
 def query_provider(operation: Operation, request: LookUpRequest) -> Outcome:

@@ -1,4 +1,4 @@
-"""Follow-ups: captures, voids and refunds of an order's payment, on the spine of every charge."""
+"""Capture, void and refund requests, which use the same payment flow as a charge."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ from orders.payments.restore.lost_refunds import (
 from orders.payments.retries import keys
 from orders.payments.sync.provider_changes import ProviderSilent, sync_payment
 
-# Checks the locked order and changes what the operation is to hold. Returns its amount, and what
-# else is to be written with it.
+# Validates the locked order and places the operation's hold on it. Returns the operation's amount
+# and any extra rows to write.
 Hold = Callable[[Order, Operation | None], tuple[int, Rows]]
 
 ACTOR = "system:refund-again"
@@ -33,7 +33,7 @@ ACTOR = "system:refund-again"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OrderSeen:
-    """A locked order, and an earlier try under the caller's key that was not sent."""
+    """A snapshot of a locked order, with any earlier unsent attempt under the request's key."""
 
     order: Order
     earlier: Operation | None
@@ -44,7 +44,7 @@ class OrderSeen:
 class Modification:
     """A capture, void or refund of an order's payment.
 
-    `hold` raises what stands in the way. `request` is kept with the operation.
+    `hold` raises if the order does not allow it. `request` is stored in `handler_request`.
     """
 
     type: Operation.Type
@@ -58,7 +58,7 @@ class Modification:
         return OrderSeen(order=order_of(turn.claim), earlier=turn.earlier)
 
     def decide(self, seen: OrderSeen) -> Plan:
-        """Hold what is to be moved. Raises what `hold` raises."""
+        """Place the hold and return the plan. Errors from `hold` propagate."""
         order = seen.order
         preconditions = checks(order, self.type.value)
         amount, rows = self.hold(order, seen.earlier)
@@ -80,17 +80,17 @@ class Modification:
         )
 
     def note(self, claim: Claim, refusal: Refusal) -> None:
-        """Put what the order's state refused into the trail."""
+        """Record order state conflicts in the audit log."""
         note_refusal(claim, refusal, verb=self.type.value, now=self.now)
 
 
 @dataclass(kw_only=True)
 class Refund(Modification):
-    """A refund, whose payment is read first where somebody may have made it, or another, already.
+    """A refund request. Syncs the payment first if the provider may have unrecorded refunds.
 
-    That is so where its caller says what it has seen refunded, and where an earlier try was not
-    sent, or the database may have lost one. A disputed payment is read too: only the provider
-    knows whether the rest can be refunded.
+    The sync runs if the client states the refunded amount that it expects, an earlier attempt was
+    not sent, or the database may have lost a refund. A disputed payment is synced too: only the
+    provider knows whether the rest can be refunded.
     """
 
     type: Operation.Type = Operation.Type.REFUND
@@ -98,19 +98,19 @@ class Refund(Modification):
     is_payment_read: bool = False
 
     def read(self, turn: Turn) -> OrderSeen:
-        """Lock the order, and find the refund if the request has made it already.
+        """Lock the order, and find any refund that this request has already created.
 
         Raises:
             PaymentUnread, NotFound
         """
         earlier = turn.earlier
         if not self.is_payment_read:
-            is_made = earlier is not None and bool(earlier.contradicted_by)
-            # Whoever saw that an earlier try did not arrive may have helped themselves since.
-            is_again = earlier is not None and not is_made
-            is_doubtful = is_again or may_have_lost_refunds(turn.claim)
-            if is_doubtful or (self.compares_refunded and not is_made):
-                raise PaymentUnread(self, turn, is_doubtful=is_doubtful)
+            earlier_took_effect = earlier is not None and bool(earlier.contradicted_by)
+            # After an unsent attempt, the merchant may have refunded in the provider's dashboard.
+            is_resend = earlier is not None and not earlier_took_effect
+            may_be_duplicate = is_resend or may_have_lost_refunds(turn.claim)
+            if may_be_duplicate or (self.compares_refunded and not earlier_took_effect):
+                raise PaymentUnread(self, turn, is_doubtful=may_be_duplicate)
         order = order_of(turn.claim)
         if order.amount_disputed and not self.is_payment_read:
             raise PaymentUnread(self, turn, is_doubtful=False)
@@ -119,9 +119,9 @@ class Refund(Modification):
 
 
 class PaymentUnread(AskFirst):
-    """The payment has to be read before a refund is decided.
+    """The payment must be synced from the provider before the refund is decided.
 
-    One that may have been made itself is not sent unread.
+    With `is_doubtful`, the refund may already exist, so it is not sent unless the sync succeeds.
     """
 
     def __init__(self, refund: Refund, turn: Turn, *, is_doubtful: bool) -> None:
@@ -129,38 +129,38 @@ class PaymentUnread(AskFirst):
         self.refund, self.turn, self.is_doubtful = refund, turn, is_doubtful
 
     def ask(self) -> None:
-        """Take over what others have done to the order's payment, where the provider can tell.
+        """Sync the order with its payment, if the provider can be read.
 
         Raises:
-            ProviderSilent: the refund may have been made before the database was restored, or by
-                somebody else since it was first asked for.
-            StillMisconfigured: as before, the provider refuses the merchant's key.
+            ProviderSilent: the read failed, and the refund may have been created before a database
+                restore, or outside Sarvex since the first attempt.
+            StillMisconfigured: the read failed with credentials that the provider rejected before.
         """
         self.refund.is_payment_read = True
         claim, earlier = self.turn.claim, self.turn.earlier
         try:
             sync_payment(claim.subject, actor=ACTOR, request_id=claim.request_id)
-        except ProviderSilent as silent:
-            if earlier is not None and _has_the_refused_key(earlier):
-                raise StillMisconfigured(why_nothing_was_sent(earlier)) from silent
+        except ProviderSilent as error:
+            if earlier is not None and _has_rejected_credentials(earlier):
+                raise StillMisconfigured(why_nothing_was_sent(earlier)) from error
             if self.is_doubtful:
                 raise
 
 
 class StillMisconfigured(Refusal):
-    """The provider refused the merchant's key before, and nothing can be read with it now."""
+    """The provider rejected the merchant's credentials earlier, and reads with them still fail."""
 
     code = "payment_handler_misconfigured"
 
 
-def _has_the_refused_key(earlier: Operation) -> bool:
-    """Whether the merchant still has the key that the provider refused an earlier try for."""
+def _has_rejected_credentials(earlier: Operation) -> bool:
+    """Whether the merchant still uses the credentials that were rejected for an earlier attempt."""
     current_handler = handler_for(earlier.handler, earlier.merchant)
     return earlier.misconfigured and earlier.credentials == current_handler.credentials
 
 
 def order_of(claim: Claim) -> Order:
-    """Lock the order that the claim is about. Raises `NotFound`."""
+    """Lock and return the claim's order. Raises `NotFound`."""
     try:
         order = locks.order(claim.subject)
     except Order.DoesNotExist as error:
@@ -178,13 +178,14 @@ def note_refusal(
     also_write: Callable[[], None] | None = None,
     now: datetime,
 ) -> None:
-    """Put what the state of the order refused into the trail, and the arrival with its key.
+    """Log a rejected request, and record an order state conflict in the audit log.
 
-    `also_write` saves what must outlive such a refusal, in the same transaction as the line.
+    `verb` is the attempted action. `also_write` runs in the audit entry's transaction, and saves
+    changes that must survive the error.
     """
-    line = None
+    entry = None
     if isinstance(refusal, OrderRefusal):
-        line = audit_lines.refused(
+        entry = audit_lines.refused(
             claim,
             mutation_type=verb,
             code=refusal.code,
@@ -196,4 +197,4 @@ def note_refusal(
             to_status=destination(verb),
             now=now,
         )
-    keys.note_refusal(claim, refusal, line, also_write=also_write, now=now)
+    keys.note_refusal(claim, refusal, entry, also_write=also_write, now=now)

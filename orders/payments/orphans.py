@@ -1,7 +1,7 @@
-"""Orphans: charges of ours that the provider has and whose operation this database has lost.
+"""Orphan charges: payments that Sarvex created but whose operation the database has lost.
 
-An orphan holds its checkout against every key. Its own request makes its order, without charging;
-so can a person, who may also release it.
+An orphan blocks new charges for its checkout under any key. A retry of the original request creates
+the order without charging again. A user can also create the order, or release the orphan.
 """
 
 from __future__ import annotations
@@ -35,13 +35,13 @@ class OrphanNotHeld(Refusal):
 
 
 class MoneyStillThere(Refusal):
-    """The provider has not sent all of the charge back."""
+    """The payment has not been fully refunded or voided at the provider."""
 
     code = "invalid_transition"
 
 
 def no_such_checkout(claim: Claim) -> Refusal:
-    """Return why there is no checkout to pay for: it never was, or was lost with its purchase."""
+    """Return the error for a missing checkout, which never existed or was lost after being paid."""
     charges = OrphanCharge.named(claim.merchant, {claim.subject})
     orphan = next((charge for charge in charges if charge.is_held), None)
     return paid_and_lost(orphan.reference) if orphan else NotFound("No such checkout.")
@@ -57,9 +57,9 @@ def may_be_paid_already(turn: Turn, locked: CheckoutToPay) -> bool:
 
 
 def is_paid_by(earlier: Operation | None, checkout: CheckoutSession) -> bool:
-    """Whether a locked checkout is held by nothing but money that the caller's own key moved.
+    """Whether a locked checkout is held only by a payment made under the request's own key.
 
-    `earlier` is the try under that key which was taken for not sent, or lost.
+    `earlier` is that key's previous attempt, which was recorded as not sent or was lost.
     """
     if earlier is None or not earlier.contradicted_by:
         return False
@@ -76,25 +76,25 @@ def lost_charge(
     *,
     orphan: OrphanCharge | None = None,
 ) -> Operation | None:
-    """Return the try to go on from, seeing that a charge for the request may be there already.
+    """Return the attempt that a new charge continues, allowing for an existing orphan.
 
-    Where the request has made an orphan, that is the charge of it, which is taken up instead of
-    sending another; else `earlier`. The checkout is locked. A person names the `orphan` that is to
-    be taken up; its request is not known then.
+    If the request has an orphan, return an unsaved operation that represents it, so that the
+    payment is recovered and not sent again. Otherwise return `earlier`. The checkout must be
+    locked. For a manual recovery, pass `orphan`, because the original request is then unknown.
 
     Raises:
-        CheckoutInProgress: a charge that another request has made, or may have, holds the checkout.
-        KeyReused: the key has paid for another checkout, or for what a person has given up.
+        CheckoutInProgress: a charge that is, or may be, another request's holds the checkout.
+        KeyReused: the key paid for another checkout, or a user has released its orphan.
     """
     claim = turn.claim
     orphan = orphan or _orphan_of_request(turn)
     if orphan is None:
-        if checkout.status != CheckoutSession.Status.COMPLETED:  # else its order is the answer
-            _refuse_held(OrphanCharge.held_for(checkout).first())
+        if checkout.status != CheckoutSession.Status.COMPLETED:  # else the response names its order
+            _raise_if_held(OrphanCharge.held_for(checkout).first())
         return earlier
     is_for_another = orphan.checkout_session_id not in ("", checkout.id)
     if is_for_another and orphan.is_held and _is_lost(orphan.checkout_session_id):
-        # Whoever opens the same checkout anew, since it is not here, means the same purchase.
+        # The client has recreated the lost checkout and reused the key: it is the same purchase.
         raise paid_and_lost(orphan.reference)
     if orphan.released_at or is_for_another:
         raise keys.KeyReused(
@@ -103,7 +103,7 @@ def lost_charge(
         )
     is_same_price = (orphan.amount, orphan.currency) == (checkout.amount_total, checkout.currency)
     if not is_same_price or checkout.has_other_cart_than(orphan.shop_order_digits):
-        _refuse_held(orphan)
+        _raise_if_held(orphan)
     return Operation(
         merchant_id=claim.merchant,
         type=Operation.Type.CHARGE,
@@ -118,7 +118,7 @@ def lost_charge(
 
 
 def lost_order_id(charge: Operation | None) -> str:
-    """Return the id that the order of a lost try had, or nothing where it cannot have it again."""
+    """Return a lost attempt's order id, or an empty string if the id cannot be reused."""
     if charge is None or not charge._state.adding:
         return ""
     order_id = charge.planned_order_id
@@ -127,7 +127,7 @@ def lost_order_id(charge: Operation | None) -> str:
 
 
 def taken_up(operation: Operation) -> Operation:
-    """Say of the orphan that an operation begins with, if any, that it waits for nobody now."""
+    """Link the orphan that an operation recovers, if any, so that it is no longer held."""
     if operation.reference:
         OrphanCharge.held().filter(
             merchant_id=operation.merchant_id,
@@ -148,15 +148,16 @@ def orphan_to_take_up(*, merchant_id: str, orphan_id: int) -> OrphanCharge:
 
 
 def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) -> Answer:
-    """Let the checkout of an orphan be bought again, on a person's word; 200 with the orphan.
+    """Release an orphan at a user's request, so its checkout can be paid again. Responds with 200.
 
-    The money is not touched: whoever does this has sent it back at the provider, which is asked, or
-    knows whose it is where the charge names no checkout.
+    The response body is the orphan, and no money moves. The user must already have refunded or
+    voided the payment, which is checked if the provider can be read. An orphan that names no
+    checkout is not checked: the user is trusted to know whose payment it is.
 
     Raises:
-        Invalid: no reason.
-        OrphanNotHeld: it has its order, or was released before.
-        MoneyStillThere: the provider says that it is not all back.
+        Invalid: the reason is empty.
+        OrphanNotHeld: the orphan has an order, or was already released.
+        MoneyStillThere: the provider reports that the payment is not fully returned.
         NotFound, KeyReused
     """
     if not reason.strip():
@@ -190,10 +191,10 @@ def _release(
     if checkout is not None:
         reopen_unless_held(checkout)
         update_charged_twice(checkout.id, origin=keys.origin(claim, key, now=now))
-    line = line_of(orphan, "released", actor=claim.actor, now=now, claim=claim)
-    line.error_message = reason
+    entry = line_of(orphan, "released", actor=claim.actor, now=now, claim=claim)
+    entry.error_message = reason
     return Change(
-        rows=[line, *([checkout] if checkout else [])],
+        rows=[entry, *([checkout] if checkout else [])],
         answer=done(OrphanChargeDocument.of(orphan)),
         result_id=orphan.reference,
     )
@@ -202,15 +203,17 @@ def _release(
 def _orphan_of_request(turn: Turn) -> OrphanCharge | None:
     claim = turn.claim
     orphans = OrphanCharge.without_order().filter(merchant_id=claim.merchant)
-    digits = request_digits(merchant=claim.merchant, key=claim.key, generation=turn.key.generation)
-    return orphans.filter(request_digits=digits).order_by("-made_at").first()
+    request_digest = request_digits(
+        merchant=claim.merchant, key=claim.key, generation=turn.key.generation
+    )
+    return orphans.filter(request_digits=request_digest).order_by("-made_at").first()
 
 
 def _is_lost(checkout_id: str) -> bool:
     return not CheckoutSession.objects.filter(id=checkout_id).exists()
 
 
-def _refuse_held(orphan: OrphanCharge | None) -> None:
+def _raise_if_held(orphan: OrphanCharge | None) -> None:
     if orphan is not None:
         raise CheckoutInProgress(
             f"The provider has payment {orphan.reference}, which may be for this checkout and"

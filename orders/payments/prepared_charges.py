@@ -1,4 +1,4 @@
-"""Charges with a first step that moves no money, and whose id is committed before money moves."""
+"""Two-step charges: prepare the payment and commit its id before any money moves."""
 
 from __future__ import annotations
 
@@ -21,20 +21,20 @@ TOO_LATE = Outcome(
 
 def prepare_and_charge(operation: Operation, handler: Handler, request: ChargeRequest) -> Outcome:
     """Prepare a charge, commit the id that this returns, and send it within the same deadline."""
-    began = Stopwatch.now()
+    started = Stopwatch.now()
     prepared = handler.prepare_charge(request)
     if isinstance(prepared, Outcome):
         return prepared
     if prepared != operation.prepared and not _save(operation, prepared):
         return NOT_SAVED
-    left = request.begin_within - began.ago()
-    if left <= timedelta(0):
+    time_left = request.begin_within - started.ago()
+    if time_left <= timedelta(0):
         return TOO_LATE
-    return handler.charge(replace(request, prepared=prepared, begin_within=left))
+    return handler.charge(replace(request, prepared=prepared, begin_within=time_left))
 
 
 def _save(operation: Operation, prepared: str) -> bool:
-    """Commit the id, unless another process has taken over the operation."""
+    """Commit the id, unless another process has moved the operation out of `submitting`."""
     submitting = Operation.objects.filter(id=operation.id, status=Operation.Status.SUBMITTING)
     try:
         is_saved = bool(submitting.update(prepared=prepared))

@@ -1,4 +1,4 @@
-"""When something is sent, by the provider's own clock."""
+"""Record an operation's send time by the provider's clock."""
 
 from __future__ import annotations
 
@@ -23,18 +23,20 @@ class TimeNotAsked(AskFirst):
 def begin_sending(
     operation: Operation, handler: Handler, *, at: Any, is_inbound: bool = False
 ) -> None:
-    """Make an operation one that is about to be sent, from the database's time `at` on.
+    """Mark an operation as `submitting` at the database time `at`.
 
-    The provider's time is kept with it; where the provider does not tell it, no absence ever proves
-    that the operation did not arrive. It is not asked for while the provider waits (`is_inbound`).
+    The provider's time is stored too, so that an empty look-up can prove that the request never
+    arrived. If the provider does not report its time, see `outcomes/untimed.py`. The time is not
+    fetched while the provider is waiting for a response (`is_inbound`).
 
     Raises:
-        TimeNotAsked: this process has yet to hear it, or its own clock was set since.
+        TimeNotAsked: this process has not read the provider's time yet, or the local clock has been
+            changed since.
     """
     if not is_inbound and handler.credentials and handler.clock.is_worth_asking:
         raise TimeNotAsked(handler)
     operation.begin()
     operation.submitted_at, operation.credentials = at, handler.credentials
-    stored = ProviderCredential.of(operation.merchant, operation.handler)
-    operation.provider_credential_id = stored.pk
+    credential = ProviderCredential.of(operation.merchant, operation.handler)
+    operation.provider_credential_id = credential.pk
     operation.provider_sent_at = handler.clock.now()

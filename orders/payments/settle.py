@@ -1,7 +1,8 @@
-"""Settle: the only way in which an operation ends, wherever its outcome comes from.
+"""Record an operation's outcome and apply its effects.
 
-The request that sent it, the reconciler, a provider's event and the back office all come through
-`settle`. Settling twice changes nothing, and the loser of a race never compensates.
+Every outcome goes through this module, whether it comes from the submitting request, a look-up, a
+provider's webhook or staff. Settling twice changes nothing, and the loser of a race never
+compensates.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ ONE_MOVEMENT_ONE_OPERATION = (
     "one_creation_per_provider_reference",
     "one_order_per_payment",
 )
-# Always equal: a charge and its order are one commit.
+# These counters are always equal, because a charge and its order are committed together.
 CHARGES = Counter("sarvex_charges_succeeded_total", "Charges that ended with their money moved.")
 ORDERS = Counter("sarvex_orders_created_total", "Orders that were made for charges.")
 
@@ -57,18 +58,19 @@ ORDERS = Counter("sarvex_orders_created_total", "Orders that were made for charg
 def settle(
     operation_id: str, outcome: Outcome, *, actor: str, now: datetime, sent: Intent | None = None
 ) -> Answer:
-    """Give an operation its outcome, with everything that follows from it, in one transaction.
+    """Commit an operation's outcome and all of its effects in one transaction.
 
-    An operation that already ended keeps its end, and its answer is returned. An outcome that is
-    unknown, or names what another one made, leaves it `indeterminate`, keeping what it holds.
+    An operation that has already ended keeps its status, and its response is returned. If the
+    outcome is unknown, or its reference belongs to another operation, the operation becomes
+    `indeterminate` and keeps its holds.
 
-    A connection that breaks may have committed: settling again finds out, since it changes nothing
-    the second time.
+    A broken connection may or may not have committed. The transaction is retried, which is safe
+    because settling is idempotent.
 
-    The process that has just `sent` it first tries one guarded statement, without reading.
+    The submitting process passes `sent`, to try a single guarded statement without reads first.
     """
     in_memory = _rows_in_memory(sent, outcome)
-    for tries_left in reversed(range(TRIES)):
+    for attempts_left in reversed(range(TRIES)):
         try:
             if in_memory is not None:
                 (operation, guard), in_memory = in_memory, None
@@ -80,7 +82,7 @@ def settle(
         except (OperationalError, InterfaceError) as error:
             log.warning("settle_interrupted", operation=operation_id, error=type(error).__name__)
             connection.close()
-            if not tries_left:
+            if not attempts_left:
                 raise
         except IntegrityError as error:
             if violated_rule(error) not in ONE_MOVEMENT_ONE_OPERATION:
@@ -117,24 +119,24 @@ def settle_locked(
     now: datetime,
     save: Callable[[Rows], None] | None = None,
 ) -> Answer:
-    """Do what `settle` does to an operation that the caller's transaction has locked.
+    """Settle an operation that the caller's transaction has already locked.
 
     `save` replaces `write` for a success.
     """
     if operation.is_final or operation.status == Operation.Status.ACCEPTED:
         return record_late_outcome(operation, outcome, actor=actor, now=now)
     movement = MOVEMENTS[operation.type]
-    is_same = operation.is_of(outcome.amount, outcome.currency) and movement.may_have_captured(
+    is_match = operation.is_of(outcome.amount, outcome.currency) and movement.may_have_captured(
         operation, outcome.captured_amount
     )
-    is_mismatch = outcome.result is Result.SUCCEEDED and not is_same
+    is_mismatch = outcome.result is Result.SUCCEEDED and not is_match
     if is_mismatch or (operation.mismatch_amount and outcome.result is Result.DECLINED):
         write(mismatches.note_outcome(operation, outcome, now=now))
     if is_mismatch:
-        outcome = _mismatch(operation, outcome)
+        outcome = _mismatch_outcome(operation, outcome)
     outcome = held_for_another(operation, outcome)
     if outcome.result is Result.NOT_SENT and operation.reference and operation.names_itself:
-        # An earlier try has made it meanwhile: that this one was not sent says nothing of that.
+        # This attempt was not sent, but an earlier one has since reached the provider.
         outcome = replace(outcome, result=Result.UNKNOWN)
     operation.looking_until = None
     # A decline of another payment must not replace the one that is still to be refunded.
@@ -149,36 +151,36 @@ def settle_locked(
     operation.waiting_for = operation.pending_reason = ""
     operation.settled_at, operation.next_look_at = now, None
     if outcome.result is not Result.SUCCEEDED:
-        return _moved_nothing(operation, outcome, actor=actor, now=now)
+        return _settle_failure(operation, outcome, actor=actor, now=now)
     operation.error_code = operation.error_message = ""
     operation.succeed()
     effect = movement.succeed(operation, outcome, now=now)
-    line = audit_lines.completed(
+    entry = audit_lines.completed(
         operation,
         response=response_for_audit(outcome, operation, actor),
         from_status=effect.from_status,
         to_status=effect.to_status,
     )
-    answer = done(effect.document, status=effect.status)
-    key = answered(operation.record, answer, effect.result_id, settings.SARVEX_REPLAY_WINDOW)
-    count = partial(_count, operation.type, new_orders=_new_orders(effect.rows))
-    (save or write)([operation, key, line, *effect.rows])
+    response = done(effect.document, status=effect.status)
+    key = answered(operation.record, response, effect.result_id, settings.SARVEX_REPLAY_WINDOW)
+    count = partial(_record_metrics, operation.type, new_orders=_new_orders(effect.rows))
+    (save or write)([operation, key, entry, *effect.rows])
     transaction.on_commit(count, robust=True)
-    return replace(answer, final=True, expires_at=key.expires_at)
+    return replace(response, final=True, expires_at=key.expires_at)
 
 
 def _new_orders(rows: Rows) -> int:
     return sum(row._state.adding for row in rows if isinstance(row, Order))
 
 
-def _count(operation_type: str, *, new_orders: int) -> None:
+def _record_metrics(operation_type: str, *, new_orders: int) -> None:
     if operation_type == Operation.Type.CHARGE:
         CHARGES.inc()
         ORDERS.inc(new_orders)
 
 
-def _moved_nothing(operation: Operation, outcome: Outcome, *, actor: str, now: datetime) -> Answer:
-    """End an operation that was declined, or not sent: then an equal request may try again."""
+def _settle_failure(operation: Operation, outcome: Outcome, *, actor: str, now: datetime) -> Answer:
+    """Fail an operation. A decline is final; "not sent" releases the key for a retry."""
     key, is_declined = operation.record, outcome.result is Result.DECLINED
     operation.error_code, operation.error_message = outcome.code, outcome.message
     if is_declined:
@@ -191,38 +193,38 @@ def _moved_nothing(operation: Operation, outcome: Outcome, *, actor: str, now: d
         outcome = replace(outcome, code=NOT_SENT)
         operation.error_code, operation.misconfigured = NOT_SENT, outcome.misconfigured
         if outcome.absent_at is None:
-            # It never left us, so nobody need ever search for it.
+            # The request never left Sarvex, so later look-ups need not search for it.
             operation.provider_sent_at = None
     operation.fail()
     rows = MOVEMENTS[operation.type].fail(operation, outcome, now=now)
     rows += reservations.release(operation)
-    if operation.type != Operation.Type.REFUND:  # which has an event of its own
+    if operation.type != Operation.Type.REFUND:  # a refund has its own event
         rows.append(events.operation_updated(operation))
-    response = response_for_audit(outcome, operation, actor)
+    audit_response = response_for_audit(outcome, operation, actor)
     if operation.error_code in CAUSES:
-        response["failure"] = operation.error_code  # a late payment overwrites the operation's
+        audit_response["failure"] = operation.error_code  # a late payment overwrites `error_code`
     if charge := error_charge_of(operation):
-        response["charged_in_error"] = asdict(charge)
-    line = audit_lines.completed(operation, response=response)
-    answer = declined(operation, outcome) if is_declined else nothing_was_sent(operation)
+        audit_response["charged_in_error"] = asdict(charge)
+    entry = audit_lines.completed(operation, response=audit_response)
+    response = declined(operation, outcome) if is_declined else nothing_was_sent(operation)
     if is_declined:
-        answered(key, answer, "", settings.SARVEX_REPLAY_WINDOW)
+        answered(key, response, "", settings.SARVEX_REPLAY_WINDOW)
     else:
         released(key)
-    write([operation, key, line, *rows])
-    return replace(answer, final=True, expires_at=key.expires_at) if is_declined else answer
+    write([operation, key, entry, *rows])
+    return replace(response, final=True, expires_at=key.expires_at) if is_declined else response
 
 
 def pause_before_look(age: timedelta) -> timedelta:
-    """Return how long an operation rests between looks that was sent so long ago: 5 s, then hours.
+    """Return the backoff before the next look-up: the operation's age, from 5 seconds to 4 hours.
 
-    It rests as long again as it is old, however often others have asked for it.
+    It depends only on the age, so extra look-ups by clients do not lengthen it.
     """
     return min(max(age, FIRST_LOOK), LATEST_LOOK)
 
 
-def _mismatch(operation: Operation, outcome: Outcome) -> Outcome:
-    """Do not believe a success about another amount or currency: a person must look at it."""
+def _mismatch_outcome(operation: Operation, outcome: Outcome) -> Outcome:
+    """Turn a success with the wrong amount or currency into an unknown outcome for staff review."""
     captured, agreed = outcome.captured_amount, MOVEMENTS[operation.type].amount_captured(operation)
     amount = (outcome.amount, outcome.currency)
     log.error("amount_mismatch", operation=operation.id, amount=amount, captured=captured)
@@ -239,7 +241,7 @@ def _mismatch(operation: Operation, outcome: Outcome) -> Outcome:
 
 
 def _money(amount: int | None, captured: int, currency: str) -> str:
-    """Return an amount in words, with how much of it is captured; a provider may name none."""
+    """Format an amount and its captured part. A provider may report no amount."""
     if amount is None:
         return "no amount"
     return f"{format_amount(amount, currency)} ({format_amount(captured, currency)} captured)"

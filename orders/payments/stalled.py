@@ -14,8 +14,9 @@ from orders.models import Operation
 def release_stalled_operations() -> int:
     """End the leases that have not led to a submission within `SARVEX_STALE_AFTER`; count them.
 
-    A worker that loses the database cannot return its lease, and the buyer would wait for all of
-    it. If that worker is only slow, just one of the two finds the operation `accepted`.
+    A worker that loses its database connection cannot release its lease, and the buyer would wait
+    until the lease expires. This is safe if the worker is merely slow: only one worker will find
+    the operation `accepted`.
     """
     accepted = Operation.objects.filter(status=Inline(Operation.Status.ACCEPTED))
     events = OutboxEvent.objects.filter(

@@ -1,4 +1,4 @@
-"""Submit: carry an operation to its provider, at most once, and see it settled."""
+"""Send an operation to its provider at most once, and settle the outcome."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ SPENT = Outcome(
         " will return the same error for this key. Use a new Idempotency-Key."
     ),
 )
-# A key counts as forgotten so long before the provider says that it may forget it.
+# Treat a provider's idempotency key as expired this long before its documented expiry.
 KEY_MARGIN = timedelta(hours=1)
 
 
@@ -75,83 +75,83 @@ class SubmittedInsideTransaction(Exception):
 
 
 def submit(intent: Intent, *, actor: str, known_outcome: Outcome | None = None) -> Answer | None:
-    """Send an operation whose `submitting` is committed, once, and settle what comes back.
+    """Send an operation that is committed as `submitting`, and settle the outcome.
 
-    Having committed `submitting` before the call is what makes a crash readable: an operation
-    found there may have moved money, so it is looked up and never sent again. No database
-    connection is held during the call.
+    Committing that status before the call makes a crash recoverable: a `submitting` operation may
+    have moved money, so it is looked up and never sent again. No database connection is held during
+    the call.
 
-    With a `known_outcome` nothing is sent. The outcome of an earlier try under the key is looked up
-    first, since the provider may have forgotten the key.
+    With a `known_outcome`, nothing is sent. Before a retry, earlier attempts are looked up if the
+    provider's idempotency key may have expired.
 
-    Returns None where the provider has another request under the key: that one may have moved the
-    money, so the operation is held, and its caller is to look it up.
+    Returns None if the provider has a different request under the same key. That request may have
+    moved the money, so the operation keeps its holds and the caller must look it up.
     """
     operation, handler = intent.operation, intent.handler
     if transaction.get_connection().in_atomic_block:
         raise SubmittedInsideTransaction(operation.id)
     if known_outcome is None and (operation.retry_count or operation.reference):
         try:
-            known_outcome = _made_before(operation, handler)
+            known_outcome = _earlier_outcome(operation, handler)
         except (OperationalError, InterfaceError):
             connection.close()
-            return under_way(operation)  # nothing was sent, but an earlier try may have moved money
+            return under_way(operation)  # not sent, but an earlier attempt may have moved money
     connection.close()
-    # Later than this, others may have looked for it in vain and concluded that nobody sends it:
-    # this process may have been frozen between its commit and now.
-    latest: timedelta = settings.SARVEX_STALE_AFTER - settings.SARVEX_PROVIDER_TIMEOUT
-    left = latest - intent.begun_at.ago()
+    # This process may have stalled since its commit. If it sent after the time limit, another
+    # process's look-up could find nothing and conclude that the operation was never sent.
+    time_limit: timedelta = settings.SARVEX_STALE_AFTER - settings.SARVEX_PROVIDER_TIMEOUT
+    time_left = time_limit - intent.begun_at.ago()
     if known_outcome is not None:
         outcome = known_outcome
     elif operation.credentials != handler.credentials:
         outcome = OTHER_KEY
     elif operation.provider_sent_at is None and handler.clock.is_out_of_reach:
         outcome = UNREACHABLE
-    elif left <= timedelta(0):
+    elif time_left <= timedelta(0):
         outcome = TOO_LATE
     else:
         movement = MOVEMENTS[operation.type]
         with provider_call(operation) as call:
-            outcome = call.ended(movement.send(operation, handler, begin_within=left))
+            outcome = call.ended(movement.send(operation, handler, begin_within=time_left))
         if outcome.code == KEY_SPENT and operation.retry_count:
-            outcome = _under_spent_key(operation, outcome)
+            outcome = _resolve_replayed_error(operation, outcome)
     try:
-        answer = settle(operation.id, outcome, actor=actor, now=timezone.now(), sent=intent)
+        response = settle(operation.id, outcome, actor=actor, now=timezone.now(), sent=intent)
     except Exception:
-        # Never report money that moved as failed: the next request looks it up.
+        # Money may have moved, so never report a failure. The next request looks the operation up.
         log.exception("settle_failed", operation=operation.id, result=outcome.result.value)
         return under_way(operation)
-    # Somebody else may have settled it first; to this caller it is no replay.
-    is_taken = known_outcome is None and outcome.code == KEY_TAKEN
-    return None if is_taken else replace(answer, replayed=False)
+    # Even if another process settled the operation first, this caller's response is not a replay.
+    is_key_conflict = known_outcome is None and outcome.code == KEY_TAKEN
+    return None if is_key_conflict else replace(response, replayed=False)
 
 
-def _made_before(operation: Operation, handler: Handler) -> Outcome | None:
-    """Return what the provider has made of an earlier try, or None when this one is to be sent.
+def _earlier_outcome(operation: Operation, handler: Handler) -> Outcome | None:
+    """Return an earlier attempt's outcome at the provider, or None if this one should be sent.
 
-    A provider that still remembers the key answers a repeated request with what it made; from one
-    that may have forgotten it the same request would be another movement. Each earlier try was
-    proven not to have been made when it ended: this look is for what came later all the same.
+    While the provider retains the key, it replays the original result. After the key expires, the
+    same request would move money again. Each earlier attempt was proven to have had no effect when
+    it ended; this look-up catches one that took effect later anyway.
     """
-    before = look_up.look_up_request_for(operation, with_itself=False)
-    if not operation.reference and _is_remembered(before, handler):
+    request = look_up.look_up_request_for(operation, with_itself=False)
+    if not operation.reference and _is_key_retained(request, handler):
         return None
     connection.close()
-    outcome = look_up.query_provider(operation, before)
+    outcome = look_up.query_provider(operation, request)
     if outcome.result is not Result.NOT_SENT:
         return outcome
     return GONE if operation.reference else None
 
 
-def _is_remembered(before: LookUpRequest, handler: Handler) -> bool:
-    """Whether the provider still remembers the key, by its own clock, if it ever got it."""
-    if not before.spans:
+def _is_key_retained(request: LookUpRequest, handler: Handler) -> bool:
+    """Whether the provider still retains the key, by its own clock. True if it never got it."""
+    if not request.spans:
         return True
     now = handler.clock.now()
-    return now is not None and now - before.spans[-1].begin < handler.key_window - KEY_MARGIN
+    return now is not None and now - request.spans[-1].begin < handler.key_window - KEY_MARGIN
 
 
-def _under_spent_key(operation: Operation, error: Outcome) -> Outcome:
+def _resolve_replayed_error(operation: Operation, error: Outcome) -> Outcome:
     """Return the outcome of a retry for which the provider replayed a stored error.
 
     The first request may still complete, so an absence is final only if the previous attempt has
@@ -172,26 +172,27 @@ def _under_spent_key(operation: Operation, error: Outcome) -> Outcome:
 
 
 def submit_accepted(operation_id: str) -> bool:
-    """Do `submit_queued` for the operation with this id."""
+    """Load an operation by id and pass it to `submit_queued`."""
     return submit_queued(Operation.objects.get(id=operation_id))
 
 
 def submit_queued(queued: Operation) -> bool:
-    """Send an operation that was accepted to be sent later; whether it was ours to send.
+    """Submit a queued operation, and return whether this call was the one to submit it.
 
-    Committing `submitting` is the point of no return: of those who would send it and those who
-    would cancel it exactly one finds it `accepted`. That commit holds the mandate's lock, and an
+    Committing `submitting` is the point of no return: among concurrent workers and cancellations,
+    exactly one finds the operation `accepted`. That transaction holds the mandate's lock, and an
     operation whose mandate has stopped or expired is cancelled instead.
 
     Raises:
-        ClosedAfterRestore: it may have been sent before, and waits until that is known.
+        ClosedAfterRestore: the operation may have been sent before a database restore, and must
+            wait until that is known.
     """
     while True:
         try:
             intent = _begin(queued)
-        except AskFirst as missing:
+        except AskFirst as prerequisite:
             connection.close()
-            missing.ask()
+            prerequisite.ask()
         else:
             break
     if intent is not None:

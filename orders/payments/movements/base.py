@@ -1,4 +1,4 @@
-"""What differs between the types of operation: how each is sent, looked up and ended."""
+"""The interface that each operation type implements, and functions that the types share."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from orders.payments.effects.merchant_orders import follow_money
 
 @dataclass(kw_only=True)
 class Effect:
-    """What a success has changed: the rows to be written, and the answer's document."""
+    """The result of settling a success: the rows to write and the response body."""
 
     rows: Rows
     document: dict[str, Any]
@@ -32,10 +32,10 @@ class Effect:
 
 
 class Movement(Protocol):
-    """A type of operation; each is a module of its own.
+    """An operation type, implemented as a module.
 
-    The ends run inside the settling transaction, rows locked. They return what is to be written
-    besides the operation.
+    `succeed` and `fail` run inside the settlement transaction, with the rows locked. They return
+    the rows to write in addition to the operation.
     """
 
     def send(self, operation: Operation, handler: Handler, *, begin_within: timedelta) -> Outcome:
@@ -47,21 +47,21 @@ class Movement(Protocol):
         ...
 
     def amount_captured(self, operation: Operation) -> int:
-        """Return how much is captured when it has succeeded."""
+        """Return the captured amount that a successful outcome should report."""
         ...
 
     def may_have_captured(self, operation: Operation, amount: int) -> bool:
-        """Whether a success that captured so much is to be believed."""
+        """Whether a successful outcome with this captured amount is valid for the operation."""
         ...
 
     def succeed(self, operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
-        """Do what follows from the moved money."""
+        """Apply the effects of a successful operation."""
         ...
 
     def fail(self, operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
-        """Let go of what the operation held, now that it moved nothing.
+        """Release the holds of an operation that moved no money.
 
-        `outcome` is the provider's word, or None when it was never sent.
+        `outcome` is None if the operation was cancelled before submission.
         """
         ...
 
@@ -76,7 +76,7 @@ class SubjectMovement(Movement, Protocol):
     def is_ready(self, operation: Operation) -> bool:
         """Whether an accepted operation can be sent now.
 
-        If not, whatever it waits for must write `events.payment_check` for it.
+        If not, the code that unblocks it must write an `events.payment_check` for it.
         """
         ...
 
@@ -92,18 +92,18 @@ class SubjectMovement(Movement, Protocol):
         ...
 
     def proves_absence(self, operation: Operation) -> bool:
-        """Whether the provider's look-up for it is complete, so that finding nothing is proof."""
+        """Whether the provider's look-up is exhaustive, so that an empty result is proof."""
         ...
 
     def document(self, operation: Operation) -> dict[str, Any]:
-        """Return the response for a success as it stands now, for a retry after the window."""
+        """Return the current response body of a success, for a retry after the replay window."""
         ...
 
 
 def modification(
     operation: Operation, *, begin_within: timedelta, reason: str = ""
 ) -> ModificationRequest:
-    """Return a capture, void or refund as its provider is asked for it."""
+    """Build the handler request for a capture, void or refund."""
     return ModificationRequest(
         handler_key=operation.handler_key,
         payment=operation.handler_request["payment"],
@@ -125,32 +125,32 @@ def locked_order(operation: Operation) -> Order:
 def captured_by_others(
     operation: Operation, outcome: Outcome | None, *, confirm: bool, now: datetime
 ) -> Rows:
-    """Say in the order that its money was captured already, where that stood in the way.
+    """Record an external capture on the order, if that is why a capture or void failed.
 
-    Else the payment is read if the provider told of it meanwhile: that was left alone while the
-    operation was under way, and is not told again.
+    Otherwise, schedule a sync if a webhook about the payment arrived in the meantime. Its change
+    was not applied while the operation was in progress, and the provider will not send it again.
     """
     if outcome is None or outcome.code != ALREADY_CAPTURED or not outcome.captured_amount:
-        return [events.payment_check(operation)] if _was_told_meanwhile(operation) else []
+        return [events.payment_check(operation)] if _had_concurrent_event(operation) else []
     order, origin = locked_order(operation), provider_origin(operation, now=now)
     rows = balance.captured(order, outcome.captured_amount, confirm=confirm, origin=origin)
     return [*rows, *follow_money(order.checkout, order)]
 
 
-def _was_told_meanwhile(operation: Operation) -> bool:
+def _had_concurrent_event(operation: Operation) -> bool:
     """Whether an event about the payment is pending, or was processed during the operation.
 
     The margin is for servers whose clocks differ.
     """
     since = operation.created_at - settings.SARVEX_STALE_AFTER
-    heard = ProviderEvent.objects.filter(
+    provider_events = ProviderEvent.objects.filter(
         merchant_id=operation.merchant_id, payment=operation.handler_request["payment"]
     )
-    return heard.filter(Q(processed_at__gte=since) | Q(processed_at=None)).exists()
+    return provider_events.filter(Q(processed_at__gte=since) | Q(processed_at=None)).exists()
 
 
 def origin_of(operation: Operation, *, now: datetime) -> Origin:
-    """Return the origin of changes that follow from an operation: its own actor and request."""
+    """Return the audit context for an operation's effects: its own actor and request."""
     return Origin(
         actor=operation.actor,
         request_id=operation.request_id,
@@ -162,7 +162,7 @@ def origin_of(operation: Operation, *, now: datetime) -> Origin:
 
 
 def provider_origin(operation: Operation, *, now: datetime) -> Origin:
-    """Return the origin of changes that the provider made by itself, found by a look-up."""
+    """Return the audit context for changes that originated at the provider."""
     return Origin(
         actor=f"system:{operation.handler}",
         request_id=operation.request_id,

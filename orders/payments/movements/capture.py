@@ -1,4 +1,4 @@
-"""A capture's end: the money is taken and the order confirmed, or it is still only reserved."""
+"""Send, look up and settle the capture of an authorised payment."""
 
 from __future__ import annotations
 
@@ -41,9 +41,9 @@ def may_have_captured(operation: Operation, amount: int) -> bool:
 
 
 def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
-    """Take the money into the order's figures, and confirm it."""
+    """Record the captured amount on the order, and confirm the order."""
     order = locked_order(operation)
-    before = order.status
+    from_status = order.status
     origin = origin_of(operation, now=now)
     rows = balance.captured(order, outcome.captured_amount, confirm=True, origin=origin)
     rows = rows or [events.operation_updated(operation)]
@@ -51,13 +51,13 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
         rows=[*rows, *follow_money(order.checkout, order)],
         document=operation_and_order_document(operation, order),
         result_id=order.id,
-        from_status=before,
+        from_status=from_status,
         to_status=order.status,
     )
 
 
 def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
-    """Hold nothing; where others have taken or released the money, the order says so."""
+    """Update the order if the payment was already captured or released. A capture has no hold."""
     if outcome is None or outcome.code != AUTHORIZATION_GONE:
         confirm = operation.merchant.confirms_at_once
         return captured_by_others(operation, outcome, confirm=confirm, now=now)

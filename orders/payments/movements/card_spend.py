@@ -1,7 +1,7 @@
-"""A card payment. The provider asks, so Sarvex sends nothing and settles by reading.
+"""A payment with an issued card. The provider calls Sarvex, which settles by reading the result.
 
-A success means that the provider approved it. The reservation stays held until
-`orders.cards.ledger` sees the capture or the release.
+Nothing is sent. A success means that the provider approved the payment. The reservation stays held
+until `orders.cards.ledger` sees the capture or the release.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ def look_up(handler: Handler, request: LookUpRequest) -> Outcome:
     if sequence is None:
         return approved(reference, amount=request.amount, currency=request.currency)
     try:
-        seen = issuer_for(handler).read_authorization(reference)
+        authorization = issuer_for(handler).read_authorization(reference)
     except ProviderUnreadable:
         message = "The authorisation could not be read from the provider."
         return Outcome(result=Result.UNKNOWN, code="authorization_unreadable", message=message)
-    return outcome_of(seen, sequence, amount=request.amount)
+    return outcome_of(authorization, sequence, amount=request.amount)
 
 
 def outcome_of(seen: ProviderAuthorization, sequence: int, *, amount: int) -> Outcome:
@@ -64,7 +64,7 @@ def outcome_of(seen: ProviderAuthorization, sequence: int, *, amount: int) -> Ou
 
 
 def approved(reference: str, *, amount: int, currency: str) -> Outcome:
-    """Return the outcome of a payment that the provider let through."""
+    """Return the outcome of a payment that the provider approved."""
     return Outcome(result=Result.SUCCEEDED, reference=reference, amount=amount, currency=currency)
 
 
@@ -120,5 +120,4 @@ def proves_absence(operation: Operation) -> bool:
 
 
 def document(operation: Operation) -> dict[str, Any]:
-    """Return the operation."""
     return operation_document(operation, for_merchant=True)

@@ -82,17 +82,17 @@ def freeze(card: Card, reason: Card.FrozenReason, *, is_new: bool = True) -> Non
 
 
 def observe(card: Card, seen: ProviderCard, *, now: datetime) -> None:
-    """Store the provider's card, and follow a change that was made at the provider."""
-    before, card.provider_state = card.provider_state, seen.state
+    """Store the provider's snapshot of the card, and apply any state change made there."""
+    previous_state, card.provider_state = card.provider_state, seen.state
     card.brand, card.last4 = seen.brand, seen.last4
     card.exp_month, card.exp_year = seen.exp_month, seen.exp_year
-    if seen.state == before:
+    if seen.state == previous_state:
         return
     if seen.state == CardState.CANCELED:
         if not card.is_expired(now):
             card.target = Target.CLOSED
     elif seen.state == CardState.INACTIVE:
-        if before == CardState.ACTIVE and card.target == Target.ACTIVE:
+        if previous_state == CardState.ACTIVE and card.target == Target.ACTIVE:
             freeze(card, Reason.PROVIDER)
     elif (card.target, card.frozen_reason) == (Target.FROZEN, Reason.PROVIDER):
         # Any other card is frozen again: this may be a late unfreeze, and it had no confirmation.
@@ -127,8 +127,8 @@ def updated(
     if writes:
         return [*rows, events.payment_check(writes[0])]
     if needed_write(card) and not card.failures:
-        writes_made = Operation.objects.filter(card_id=card.id, type__in=CARD_WRITES)
-        return [*rows, events.payment_check(operation or writes_made.latest("id"))]
+        all_writes = Operation.objects.filter(card_id=card.id, type__in=CARD_WRITES)
+        return [*rows, events.payment_check(operation or all_writes.latest("id"))]
     return rows
 
 
@@ -142,5 +142,10 @@ def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:
     elif card.status in (Status.CLOSED, Status.EXPIRED, Status.FAILED):
         card.next_sync_at = None
     else:
-        ends = [card.expires_at, card.mandate.expires_at if card.target == Target.ACTIVE else None]
-        card.next_sync_at = later(min([READ_INTERVAL, *(end - now for end in ends if end)]))
+        expiries = [
+            card.expires_at,
+            card.mandate.expires_at if card.target == Target.ACTIVE else None,
+        ]
+        card.next_sync_at = later(
+            min([READ_INTERVAL, *(expiry - now for expiry in expiries if expiry)])
+        )

@@ -1,4 +1,4 @@
-"""A charge's end: its order stands, or its checkout is open again."""
+"""Send, look up and settle a charge: create its order, or reopen its checkout."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from orders.payments.prepared_charges import prepare_and_charge
 
 
 def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> Outcome:
-    """Charge the payment that the request named, or reserve its money."""
+    """Charge the request's payment method, or only authorise it if capture is manual."""
     details, link = operation.handler_request, operation.hand_off_url
     request = ChargeRequest(
         handler_key=operation.handler_key,
@@ -36,7 +36,7 @@ def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> 
         customer=operation.purchase.provider_customers.get(operation.handler, ""),
         return_url=f"{link}/return" if link else "",
         description=details.get("description", ""),
-        # A charge accepted by an earlier release was sent with neither, and must stay the same.
+        # Earlier releases sent no description or shipping, and their requests must not change.
         shipping=_shipping(operation) if "description" in details else None,
         prepared=operation.prepared,
     )
@@ -57,22 +57,22 @@ def look_up(handler: Handler, request: LookUpRequest) -> Outcome:
 
 
 def amount_captured(operation: Operation) -> int:
-    """Return the whole amount, or nothing where it is only reserved."""
+    """Return the full amount, or zero if the charge only authorises."""
     automatic = operation.purchase.capture == CheckoutSession.Capture.AUTOMATIC
     return operation.amount if automatic else 0
 
 
 def may_have_captured(operation: Operation, amount: int) -> bool:
-    """Whether it is all of it, or of reserved money whatever others have captured since.
+    """Whether the full amount was captured. With manual capture, any amount is valid.
 
-    That may be more than was reserved: some accounts can.
+    The authorisation may have been captured externally since, and some accounts allow overcapture.
     """
     automatic = operation.purchase.capture == CheckoutSession.Capture.AUTOMATIC
     return amount == operation.amount or (not automatic and amount >= 0)
 
 
 def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
-    """Make the order, confirm it where that is automatic, and complete the checkout."""
+    """Create the order, confirm it if auto-confirm applies, and complete the checkout."""
     order, rows = create_order(
         operation.purchase,
         operation,
@@ -92,7 +92,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
         rows += reservations.count(
             operation, held=0 if captured else operation.amount, spent=captured
         )
-    # Its money may have gone back before there was an order, and no event will say so.
+    # A late charge may have been refunded before its order existed. No further webhook will come.
     is_late = operation.was_found_late or operation.was_made_before
     if operation.action_expires_at and not order.amount_captured:
         # A cancellation that is still in flight would release this authorisation.
@@ -108,7 +108,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
 
 
 def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
-    """Open the checkout again, unless it is held by money that another key has moved."""
+    """Reopen the checkout, unless a payment under another key holds it."""
     if operation.takes_up_a_lost_one:
         balance.give_up_lost_charges(operation.purchase)
     balance.reopen_unless_held(operation.purchase, ended_charge=operation)
@@ -118,12 +118,12 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
 
 
 def keep_findable(operation: Operation) -> None:
-    """Have a checkout without an order found by what its charge was tried with."""
+    """Reindex a checkout without an order, so that search finds it by its charge's details."""
     operation.purchase.queue_for_indexing()
 
 
 def hold_stray(operation: Operation) -> None:
-    """Keep others from charging for the checkout of a charge that was made after all."""
+    """Hold the checkout of a late charge, so that no other request can charge for it."""
     checkout = operation.purchase
     if checkout.status == CheckoutSession.Status.OPEN:
         checkout.begin()
@@ -131,7 +131,7 @@ def hold_stray(operation: Operation) -> None:
 
 
 def close_again(checkout: CheckoutSession) -> None:
-    """Sell nothing again that was paid for a second time after its first payment was released."""
+    """Complete a reopened checkout whose released charge turns out to have a second payment."""
     if checkout.status == CheckoutSession.Status.OPEN:
         for step in (checkout.begin, checkout.complete):
             step()

@@ -79,7 +79,7 @@ def unresolved(operation: Operation, outcome: Outcome, *, now: datetime) -> Rows
 
 
 def contradicted(operation: Operation, outcome: Outcome, *, now: datetime) -> Rows:
-    """Reopen the beneficiary, until another attempt takes over the provider's account."""
+    """Set the beneficiary back to pending, until a retry recovers the provider's account."""
     if operation.status == Operation.Status.SUCCEEDED:
         return []
     return _update(operation, Status.PENDING, "", now=now)

@@ -86,7 +86,7 @@ def unresolved(operation: Operation, outcome: Outcome, *, now: datetime) -> Rows
 
 
 def contradicted(operation: Operation, outcome: Outcome, *, now: datetime) -> Rows:
-    """Hold the reference again, until another attempt takes over the provider's payout."""
+    """Hold the reference again, until a retry recovers the provider's payout."""
     if operation.status == Operation.Status.SUCCEEDED:
         return []
     return payout_changed(

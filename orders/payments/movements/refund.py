@@ -1,4 +1,4 @@
-"""A refund's end: the money is back with the buyer, or the order's balance has it again."""
+"""Send, look up and settle a refund, or release its hold if it failed."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from orders.payments.movements.base import Effect, locked_order, modification, o
 
 
 def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> Outcome:
-    """Send captured money back."""
+    """Send the refund, with its reason only if the provider supports that reason."""
     reason = operation.handler_request.get("reason", "")
     accepted_reason = reason if reason in handler.refund_reasons else ""
     return handler.refund(
@@ -40,7 +40,7 @@ def may_have_captured(operation: Operation, amount: int) -> bool:
 
 
 def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
-    """Turn the held amount into a refunded one."""
+    """Move the refund's amount from pending to refunded."""
     order, origin = locked_order(operation), origin_of(operation, now=now)
     from_status = order.status
     external_rows = no_longer_external(operation, operation.reference, order, origin=origin)
@@ -60,37 +60,37 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
 
 
 def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
-    """Give the held amount back to the balance.
+    """Release the held amount to the order's refundable balance.
 
-    Where the provider said no, or has no trace of it, somebody may have refunded at its desk:
-    the payment is read whole.
+    If the provider declined the refund or has no record of it, the merchant may have refunded in
+    the provider's dashboard, so a sync of the payment is scheduled.
     """
     order = locked_order(operation)
     rows = balance.refund_failed(order, operation.amount, origin=origin_of(operation, now=now))
-    is_told = outcome is not None and (
+    needs_sync = outcome is not None and (
         (outcome.result is Result.DECLINED and outcome.code != BY_HAND)
         or outcome.absent_at is not None
     )
-    again = [events.payment_check(operation)] if is_told else []
+    sync_events = [events.payment_check(operation)] if needs_sync else []
     if outcome is not None and outcome.code != AMOUNT_NOT_ALLOWED:
         rows += mail_events.refund_failed(operation, order)
-    return [*rows, tell(operation, order), *again]
+    return [*rows, tell(operation, order), *sync_events]
 
 
 def turn_back(operation: Operation, order: Order, *, reason: str = "", origin: Origin) -> Rows:
-    """Give a made refund's amount back to the balance, once: the bank has turned it back."""
+    """Record that the bank reversed a successful refund, and restore the balance. Idempotent."""
     if operation.reversed_at is not None:
         return []
     operation.reversed_at, operation.reversal_reason = origin.now, reason
     operation.save(update_fields=["reversed_at", "reversal_reason"])
     balance_rows = balance.refund_reversed(order, operation.amount, origin=origin)
-    line = audit_lines.reversed_refund(operation, now=origin.now)
+    entry = audit_lines.reversed_refund(operation, now=origin.now)
     notice = mail_events.refund_failed(operation, order)
-    return [line, *balance_rows, tell(operation, order), *notice]
+    return [entry, *balance_rows, tell(operation, order), *notice]
 
 
 def tell(operation: Operation, order: Order) -> OutboxEvent:
-    """Return the event of a refund's end, counted up among its order's."""
+    """Return the event for a refund's result, with the order's next sequence number."""
     order.event_sequence += 1
     return events.refund_event(operation, order)
 
@@ -98,7 +98,7 @@ def tell(operation: Operation, order: Order) -> OutboxEvent:
 def no_longer_external(
     operation: Operation, reference: str, order: Order, *, origin: Origin
 ) -> Rows:
-    """Count a refund once that was taken for somebody else's until now: it is the operation's."""
+    """Link a refund that was recorded as external to its operation, so that it counts only once."""
     movement = ExternalMovement.objects.filter(
         order=order,
         kind=ExternalMovement.Kind.REFUND,

@@ -1,4 +1,4 @@
-"""A void's end: the reserved money is released and the order off, or it is still reserved."""
+"""Send, look up and settle a void, which releases an authorisation and cancels its order."""
 
 from __future__ import annotations
 
@@ -22,7 +22,6 @@ from orders.payments.movements.base import (
 
 
 def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> Outcome:
-    """Release the reserved money."""
     return handler.void(modification(operation, begin_within=begin_within))
 
 
@@ -32,7 +31,6 @@ def look_up(handler: Handler, request: LookUpRequest) -> Outcome:
 
 
 def amount_captured(operation: Operation) -> int:
-    """Return that nothing may have been captured."""
     return 0
 
 
@@ -41,23 +39,23 @@ def may_have_captured(operation: Operation, amount: int) -> bool:
 
 
 def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
-    """Cancel the order. Its checkout stays completed: whoever voids does not sell it again."""
+    """Cancel the order. Its checkout stays completed, so a voided purchase is not sold again."""
     order = locked_order(operation)
-    before = order.status
+    from_status = order.status
     rows = balance.voided(order, origin=origin_of(operation, now=now))
     rows = rows or [events.operation_updated(operation)]
     return Effect(
         rows=[*rows, *follow_money(order.checkout, order)],
         document=operation_and_order_document(operation, order),
         result_id=order.id,
-        from_status=before,
+        from_status=from_status,
         to_status=order.status,
     )
 
 
 def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Rows:
-    """Hold nothing; where the provider has captured the money, the order says so.
+    """Update the order if the payment was already captured. A void has no hold to release.
 
-    Who wanted to call the order off does not want its goods sent: it is not confirmed by that.
+    The order is not confirmed: a merchant who tried to cancel it does not want it shipped.
     """
     return captured_by_others(operation, outcome, confirm=False, now=now)

@@ -27,7 +27,7 @@ TIME_UNKNOWN = "time_unknown"
 KEY_CONFLICT = "key_conflict"
 NO_PROOF = "absence_not_proof"
 OTHER_ACCOUNTS = ("account_unknown", "other_account")
-# Why an absence proves nothing.
+# Reasons why an empty look-up is inconclusive, by error code.
 DOUBTS = {
     NOT_SEEN_YET: "the request may still arrive",
     PROVIDER_ERROR: "it reported an internal error and may still complete the request",
@@ -41,13 +41,13 @@ DOUBTS = {
 
 
 def proven(outcome: Outcome, operation: Operation, *, handler: Handler, age: timedelta) -> Outcome:
-    """Return a look-up's outcome, where an absence that proves nothing is unknown.
+    """Return a look-up's outcome, changing "not sent" to unknown unless it is proven.
 
-    `age` is how long ago the operation was sent by the database's clock. The provider may be asked
-    which account it is, so no transaction may be open.
+    `age` is the time since submission, by the database's clock. This may ask the provider for its
+    account id, so no transaction may be open.
     """
     if outcome.code == NOT_CONFIRMED and not _is_key_expired(operation, handler, age=age):
-        # A half-created payment shows an internal error, even where its response was lost.
+        # A half-created payment implies an internal error, even if the error response was lost.
         message = "The provider failed after creating the payment, and may still complete it."
         return replace(
             outcome,
@@ -58,16 +58,16 @@ def proven(outcome: Outcome, operation: Operation, *, handler: Handler, age: tim
         )
     if outcome.result is not Result.NOT_SENT:
         return outcome
-    doubt = _doubt(outcome.absent_at, operation, handler=handler, age=age)
-    if not doubt:
+    reason = _inconclusive_reason(outcome.absent_at, operation, handler=handler, age=age)
+    if not reason:
         return outcome
-    message = f"The provider has no record of this operation, but {DOUBTS[doubt]}."
+    message = f"The provider has no record of this operation, but {DOUBTS[reason]}."
     return replace(
         outcome,
         result=Result.UNKNOWN,
-        code=doubt,
+        code=reason,
         message=message,
-        may_complete_late=doubt == PROVIDER_ERROR,
+        may_complete_late=reason == PROVIDER_ERROR,
     )
 
 
@@ -78,10 +78,10 @@ def _is_key_expired(operation: Operation, handler: Handler, *, age: timedelta) -
     return _has_passed(handler.key_window, operation, age=age, provider_now=handler.clock.now())
 
 
-def _doubt(
+def _inconclusive_reason(
     absent_at: datetime | None, operation: Operation, *, handler: Handler, age: timedelta
 ) -> str:
-    """Return why an absence proves nothing, or nothing when it does."""
+    """Return the `DOUBTS` code for an empty look-up, or an empty string if it is conclusive."""
     is_untimed = operation.provider_sent_at is None
     movement = SUBJECT_MOVEMENTS.get(operation.type)
     if not (
@@ -95,10 +95,10 @@ def _doubt(
         return TIME_UNKNOWN if is_untimed else NOT_SEEN_YET
     if is_untimed and untimed.had_key_conflict(operation):
         return KEY_CONFLICT
-    # Whoever was shown the payment of a capture, void or refund has looked at its account.
+    # A capture, void or refund is looked up through its payment, which confirms the account.
     needs_account = movement or operation.type == Operation.Type.CHARGE
-    if needs_account and (doubt := doubt_of_account(operation, handler)):
-        return doubt
+    if needs_account and (reason := doubt_of_account(operation, handler)):
+        return reason
     if _events_about(operation).exists():
         return "event_seen"
     if operation.type in (Operation.Type.FREEZE, Operation.Type.CLOSE):
@@ -110,7 +110,7 @@ def _doubt(
 def _has_passed(
     duration: timedelta, operation: Operation, *, age: timedelta, provider_now: datetime | None
 ) -> bool:
-    """Whether the database's clock and the provider's both say that it was sent so long ago."""
+    """Whether `duration` has passed since submission, by both the database and provider clocks."""
     is_timed = operation.provider_sent_at is not None
     sent_at = _sent_at(operation) if is_timed else untimed.latest_sent_at(operation)
     return provider_now is not None and min(age, provider_now - sent_at) >= duration
@@ -118,24 +118,24 @@ def _has_passed(
 
 def has_waited_out_error(operation: Operation) -> bool:
     """Whether the previous attempt got a provider error and was held for the whole key window."""
-    earlier = _tries(operation).filter(retry_count__lt=operation.retry_count)
+    earlier = _attempts(operation).filter(retry_count__lt=operation.retry_count)
     previous = next(filter(_may_have_arrived, earlier.order_by("-retry_count")), None)
     return previous is not None and previous.may_complete_late
 
 
 def is_event_waiting(operation: Operation) -> bool:
-    """Whether the provider has spoken of it in an event that has yet to take effect."""
+    """Whether the provider has sent an event about the operation that is not processed yet."""
     return _events_about(operation).filter(processed_at=None).exists()
 
 
 def _events_about(operation: Operation) -> QuerySet[ProviderEvent]:
-    names = [operation.root_id, *_tries(operation).values_list("id", flat=True)]
+    operation_ids = [operation.root_id, *_attempts(operation).values_list("id", flat=True)]
     events = ProviderEvent.objects.filter(merchant_id=operation.merchant_id)
-    return events.filter(operation_id__in=names)
+    return events.filter(operation_id__in=operation_ids)
 
 
 def doubt_of_account(operation: Operation, handler: Handler) -> str:
-    """Return why the handler's account may not be the operation's, or nothing if it is."""
+    """Return a `DOUBTS` code if the handler's account may not be the operation's; else empty."""
     current_account = account_of(handler)
     is_same_key = operation.credentials == handler.credentials or untimed.used_current_key(
         operation
@@ -147,17 +147,18 @@ def doubt_of_account(operation: Operation, handler: Handler) -> str:
 
 
 def spans_of(operation: Operation, *, with_itself: bool = True) -> tuple[Span, ...]:
-    """Return when the tries under an operation's key can have reached the provider, by its clock.
+    """Return the time ranges in which the key's attempts can have reached the provider.
 
-    A provider shows a repeated request with the time of its first one. Tries that are proven never
-    to have left us are left out: there may be any number of them.
+    Times are by the provider's clock. Earlier attempts matter because a provider lists a repeated
+    request under the time of the first. Attempts proven never to have left Sarvex are omitted,
+    since their number is unbounded.
     """
-    tries = [operation] if with_itself else []
+    attempts = [operation] if with_itself else []
     if operation.retry_count:
-        earlier = _tries(operation).filter(retry_count__lt=operation.retry_count)
-        tries += filter(_may_have_arrived, earlier)
-    spans = joined(_span(attempt, is_earlier=attempt is not operation) for attempt in tries)
-    if any(map(untimed.may_complete_late, tries)):
+        earlier = _attempts(operation).filter(retry_count__lt=operation.retry_count)
+        attempts += filter(_may_have_arrived, earlier)
+    spans = joined(_span(attempt, is_earlier=attempt is not operation) for attempt in attempts)
+    if any(map(untimed.may_complete_late, attempts)):
         # The provider can create the payment at any later time.
         return (Span(begin=spans[-1].begin),)
     return spans
@@ -167,11 +168,11 @@ def first_submitted_at(operation: Operation) -> datetime | None:
     """Return when the first attempt under an operation's key was sent, by the database's clock."""
     if not operation.retry_count:
         return operation.submitted_at
-    return _tries(operation).aggregate(first=Min("submitted_at"))["first"]
+    return _attempts(operation).aggregate(first=Min("submitted_at"))["first"]
 
 
-def _tries(operation: Operation) -> QuerySet[Operation]:
-    """Return every try under the provider's key of an operation."""
+def _attempts(operation: Operation) -> QuerySet[Operation]:
+    """Return every attempt that shares the operation's provider idempotency key."""
     return Operation.objects.filter(
         merchant_id=operation.merchant_id,
         handler=operation.handler,
@@ -199,7 +200,7 @@ def _span(operation: Operation, *, is_earlier: bool) -> Span:
 
 
 def _sent_at(operation: Operation) -> datetime:
-    """Return when it was sent: before it was missed, by the provider's clock or else by ours."""
+    """Return the send time, by the provider's clock if known, capped at the first empty look-up."""
     sent_at = operation.provider_sent_at or operation.submitted_at
     assert sent_at is not None, "only what was sent can be seen"
     return min(sent_at, operation.provider_missed_at or sent_at)

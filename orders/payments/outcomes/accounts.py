@@ -1,4 +1,4 @@
-"""The provider account behind a merchant's credentials: read once for each secret key, and kept."""
+"""Identify the provider account for a merchant's credentials. Read once per key, then stored."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from orders.models import ProviderAccount
 
 
 def account_of(handler: Handler) -> str:
-    """Return which account a handler's credentials open, or nothing when that cannot be known.
+    """Return the account id for a handler's credentials, or an empty string if it is unknown.
 
-    The provider is asked unless it has said it before, so no transaction may be open.
+    Calls the provider unless the id is already stored, so no transaction may be open.
     """
     try:
         return ask_account(handler)
@@ -20,10 +20,10 @@ def account_of(handler: Handler) -> str:
 
 
 def ask_account(handler: Handler) -> str:
-    """Do as `account_of`, and raise `CredentialsRefused` where there are no such credentials.
+    """Like `account_of`, but raise `CredentialsRefused` if the provider rejects the credentials.
 
-    Where the provider does not say (a restricted key may lack the permission), it is asked again
-    the next time.
+    If the provider returns no id (a restricted key may lack the permission), nothing is stored and
+    the next call tries again.
     """
     stored_account = known_account(handler.credentials)
     if stored_account or not handler.credentials:
@@ -39,6 +39,6 @@ def ask_account(handler: Handler) -> str:
 
 
 def known_account(credentials: str) -> str:
-    """Return which account some credentials open, if that was ever read."""
+    """Return the stored account id for these credentials, or an empty string."""
     accounts = ProviderAccount.objects.filter(credentials=credentials)
     return accounts.values_list("account", flat=True).first() or ""

@@ -53,7 +53,7 @@ def deadline(operation: Operation) -> datetime:
 
 
 def _stopped_at(operation: Operation) -> datetime | None:
-    """Return when the operation's mandate was suspended or revoked, if it is."""
+    """Return when the operation's mandate was suspended or revoked; None if it is active."""
     mandate = operation.mandate
     return mandate.updated_at if mandate and mandate.status != Mandate.Status.ACTIVE else None
 
@@ -70,7 +70,7 @@ def must_cancel(operation: Operation, outcome: Outcome, *, now: datetime) -> boo
 
 
 def is_stranded(operation: Operation, outcome: Outcome, *, now: datetime) -> bool:
-    """Whether the buyer's time is over, and the handler has no way to end the payment."""
+    """Whether the buyer's deadline has passed and the handler cannot cancel the payment."""
     return _is_expired(operation, outcome, now=now) and not _can_cancel(operation)
 
 
@@ -86,9 +86,9 @@ def cancel(operation: Operation, request: LookUpRequest, found: Outcome) -> Outc
     """Cancel the payment that a look-up `found`; the outcome is a success if the buyer paid."""
     handler = handler_for(operation.handler, operation.merchant)
     # Without the provider's id, a cancellation in another account would seem to end the charge.
-    if not found.reference and (doubt := absences.doubt_of_account(operation, handler)):
-        message = f"The charge cannot be cancelled, because {absences.DOUBTS[doubt]}."
-        return Outcome(result=Result.UNKNOWN, code=doubt, message=message)
+    if not found.reference and (reason := absences.doubt_of_account(operation, handler)):
+        message = f"The charge cannot be cancelled, because {absences.DOUBTS[reason]}."
+        return Outcome(result=Result.UNKNOWN, code=reason, message=message)
     if not _record_cancel_request(operation):
         return found
     outcome = handler.cancel_charge(

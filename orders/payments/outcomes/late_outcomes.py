@@ -24,7 +24,7 @@ log = structlog.get_logger(__name__)
 
 
 def response_for_audit(outcome: Outcome, operation: Operation, actor: str) -> dict[str, Any]:
-    """Return the provider's answer as the trail keeps it, with who brought it."""
+    """Return the provider's response for the audit log, naming the settling actor if different."""
     response = {**outcome.response, "result": outcome.result.value}
     if outcome.reference:
         response["reference"] = outcome.reference
@@ -59,37 +59,41 @@ def can_have_order(operation: Operation, amount: int | None, currency: str) -> b
 def record_late_outcome(
     operation: Operation, outcome: Outcome, *, actor: str, now: datetime
 ) -> Answer:
-    """Take an outcome that comes after the operation's end, or before it was sent.
+    """Record an outcome for an operation that has already ended or has not been sent.
 
-    It is an earlier try's under the same key, or came against all proof. The newest try that was
-    not taken back speaks for the key: one that is under way takes up what was made, and one that
-    has ended otherwise is marked.
+    The outcome belongs to an earlier attempt under the same key, or contradicts the evidence on
+    which the operation was settled. It is applied to the newest attempt that was not cancelled. An
+    attempt in progress adopts the provider's reference, and one that ended differently is marked as
+    contradicted.
     """
     newest = remembered(operation.newest_try())
     setattr(newest, operation.subject_field, getattr(operation, operation.subject_field))
     if newest.is_final:
         if _contradicts(newest, outcome):
-            _keep_hold(newest, outcome, actor=actor, now=now)
-    elif _has_moved(outcome) and not newest.reference:
+            _record_contradiction(newest, outcome, actor=actor, now=now)
+    elif _exists_at_provider(outcome) and not newest.reference:
         newest.reference = outcome.reference
         write([newest])
     return answer_of(newest)
 
 
-def _has_moved(outcome: Outcome) -> bool:
-    """Whether the provider names what it has made, ended or not."""
+def _exists_at_provider(outcome: Outcome) -> bool:
+    """Whether the outcome names a provider object that has succeeded or still may."""
     return bool(outcome.reference) and outcome.result in (Result.SUCCEEDED, Result.UNKNOWN)
 
 
 def _contradicts(operation: Operation, outcome: Outcome) -> bool:
-    """Whether money moved, or may have, contrary to how the operation ended.
+    """Whether money moved, or may have, contrary to the operation's final status.
 
-    After a success, another movement under the same name; else any, or one under way where the
-    operation had been taken for not sent.
+    A success is contradicted by a second provider object for the same operation. Any other status
+    is contradicted by a success, or by a pending object if the operation was recorded as not sent.
     """
     if operation.status == Operation.Status.SUCCEEDED:
-        other = operation.names_itself and outcome.reference not in ("", operation.reference)
-        return other and outcome.result is Result.SUCCEEDED
+        has_other_reference = operation.names_itself and outcome.reference not in (
+            "",
+            operation.reference,
+        )
+        return has_other_reference and outcome.result is Result.SUCCEEDED
     if outcome.result is Result.UNKNOWN:
         was_not_sent = operation.error_code == Result.NOT_SENT
         if operation.error_code == BY_HAND and not operation.checkout_id:
@@ -116,16 +120,18 @@ def _amount(operation: Operation, outcome: Outcome) -> int:
     )
 
 
-def _keep_hold(operation: Operation, outcome: Outcome, *, actor: str, now: datetime) -> None:
-    """Keep hold of money that moved although the operation had ended otherwise.
+def _record_contradiction(
+    operation: Operation, outcome: Outcome, *, actor: str, now: datetime
+) -> None:
+    """Record that money moved contrary to the operation's final status.
 
-    One that had ended without money is answered as under way from now on, never as "nothing was
-    charged": an equal request takes the movement up, and until then it stands out for a person. A
-    charge holds its checkout against other keys.
+    An operation that ended as not sent is reported as in progress from now on, never as "nothing
+    was charged". A retry recovers the provider's object, and until then the operation is flagged
+    for review. A charge also holds its checkout against other keys.
     """
-    is_over = operation.contradiction_ended_at is not None
+    is_resolved = operation.contradiction_ended_at is not None
     if operation.contradicted_by and not (
-        is_over and outcome.reference != operation.contradicted_by
+        is_resolved and outcome.reference != operation.contradicted_by
     ):
         return
     log.critical(
@@ -140,30 +146,34 @@ def _keep_hold(operation: Operation, outcome: Outcome, *, actor: str, now: datet
     ):
         operation.mismatch_amount = operation.mismatch_refunded = None  # that was another payment
     operation.contradicted_by, operation.contradiction_ended_at = outcome.reference, None
-    had_moved = operation.status == Operation.Status.SUCCEEDED
-    if not had_moved:
+    had_succeeded = operation.status == Operation.Status.SUCCEEDED
+    if not had_succeeded:
         operation.error_code = "contradicted"
         operation.error_message = (
             f"The provider created {outcome.reference}, although this operation was recorded as"
             " not sent."
         )
-    line = audit_lines.contradicted(
+    entry = audit_lines.contradicted(
         operation, response=response_for_audit(outcome, operation, actor), now=now
     )
     is_charge = operation.type == Operation.Type.CHARGE
-    rows: Rows = [operation, line, *reservations.count_late(operation, _amount(operation, outcome))]
+    rows: Rows = [
+        operation,
+        entry,
+        *reservations.count_late(operation, _amount(operation, outcome)),
+    ]
     if not operation.is_of(outcome.amount, outcome.currency):
         rows += mismatches.note_outcome(operation, outcome, now=now)
     if movement := SUBJECT_MOVEMENTS.get(operation.type):
         rows += movement.contradicted(operation, outcome, now=now)
-    if is_charge or movement or not had_moved:
+    if is_charge or movement or not had_succeeded:
         rows.append(events.payment_check(operation))
-    if not had_moved:
+    if not had_succeeded:
         rows.append(events.operation_updated(operation))
     write(rows)
     if not is_charge:
         return
-    if had_moved:
+    if had_succeeded:
         close_again(operation.purchase)
     else:
         hold_stray(operation)

@@ -46,7 +46,7 @@ def note_outcome(operation: Operation, outcome: Outcome, *, now: datetime) -> Ro
     refunded = operation.mismatch_refunded or 0
     currency = currency or operation.currency
     charge = ErrorCharge(amount=amount, currency=currency, status=status, refunded=refunded)
-    return _note(operation, charge, now=now)
+    return _update_error_charge(operation, charge, now=now)
 
 
 def _ends_payment(operation: Operation, decline: Outcome) -> bool:
@@ -66,11 +66,11 @@ def note_payment(operation: Operation, payment: ProviderPayment, *, now: datetim
         status=payment.status,
         refunded=payment.refunded_amount,
     )
-    return _note(operation, charge, now=now)
+    return _update_error_charge(operation, charge, now=now)
 
 
 def refresh(operation_id: str, *, now: datetime | None = None) -> ErrorCharge | None:
-    """Read an open charge's mismatched payment, record its refunds, and return what is known."""
+    """Read an open charge's mismatched payment, record its refunds, and return its latest state."""
     operations = Operation.objects.filter(id=operation_id, mismatch_amount__isnull=False)
     operation = operations.select_related("merchant").first()
     if operation is None or operation.is_final or not operation.reference:
@@ -102,7 +102,7 @@ def _hides_another(operation: Operation, payment: ProviderPayment) -> bool:
     return is_other and is_owed_to_buyer(operation)
 
 
-def _note(operation: Operation, charge: ErrorCharge, *, now: datetime) -> Rows:
+def _update_error_charge(operation: Operation, charge: ErrorCharge, *, now: datetime) -> Rows:
     if charge == error_charge_of(operation):
         return []
     operation.mismatch_amount, operation.mismatch_currency = charge.amount, charge.currency

@@ -54,8 +54,12 @@ def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) 
 
 
 def _is_still_pending(operation: Operation, outcome: Outcome, *, now: datetime) -> bool:
-    """Whether a look-up merely failed, so that the last known pending state stands."""
-    has_news = outcome.reference or outcome.code in (NO_SUCH_ID, OTHER_PAYMENT, REFERENCE_TAKEN)
-    if has_news or outcome.absent_at or not operation.waiting_for:
+    """Whether a look-up merely failed, so that the last known pending state still applies."""
+    is_informative = outcome.reference or outcome.code in (
+        NO_SUCH_ID,
+        OTHER_PAYMENT,
+        REFERENCE_TAKEN,
+    )
+    if is_informative or outcome.absent_at or not operation.waiting_for:
         return False
     return operation.waiting_for != BUYER or now < hand_offs.deadline(operation)

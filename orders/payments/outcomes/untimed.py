@@ -54,7 +54,10 @@ def used_current_key(operation: Operation) -> bool:
 
 
 def may_complete_late(operation: Operation) -> bool:
-    """Whether it got a 5xx. Version 0.1.0 set no flag, so untimed operations use the audit log."""
+    """Whether the provider returned a 5xx.
+
+    Version 0.1.0 set no flag, so untimed operations use the audit log.
+    """
     if operation.may_complete_late or operation.provider_sent_at:
         return operation.may_complete_late
     return _responses(operation).filter(handler_response__http_status__gte=500).exists()

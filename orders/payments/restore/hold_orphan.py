@@ -20,13 +20,13 @@ from orders.payments.effects.merchant_orders import follow_money
 def hold_orphan(
     *, merchant: Merchant, handler: str, payment: ProviderPayment, actor: str, now: datetime
 ) -> OrphanCharge:
-    """Write a payment down whose operation is lost, and hold its checkout, if that is still here.
+    """Record a payment whose operation is lost, and hold its checkout if that still exists.
 
-    One that is known already stays as it is, unless it was released after its money had gone back,
-    and that has returned.
+    A known orphan is left unchanged, unless it was released after a refund or dispute and the funds
+    have since returned to the merchant.
     """
     checkout = checkout_of(merchant, payment.checkout_id)
-    # Its own request may have found it meanwhile, which waits for the same lock.
+    # A retry of the original request takes the same lock, and may have just recovered the payment.
     charges = Operation.objects.filter(
         merchant=merchant, handler=handler, type=Operation.Type.CHARGE
     )
@@ -61,7 +61,7 @@ def hold_orphan(
 
 
 def checkout_of(merchant: Merchant, checkout_id: str) -> CheckoutSession | None:
-    """Lock and return the checkout that a charge names, if it names one that is still here."""
+    """Lock and return the checkout that a charge names; None if there is no such checkout."""
     if not checkout_id:
         return None
     return locks.checkout(merchant_id=merchant.id, checkout_id=checkout_id)
@@ -70,7 +70,7 @@ def checkout_of(merchant: Merchant, checkout_id: str) -> CheckoutSession | None:
 def line_of(
     orphan: OrphanCharge, status: str, *, actor: str, now: datetime, claim: Claim | None = None
 ) -> MutationAttempt:
-    """Return the audit line about an orphan's new state."""
+    """Return the audit entry for an orphan's new status."""
     return line_at_once(
         "orphan_charge",
         now=now,

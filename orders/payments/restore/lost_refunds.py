@@ -1,6 +1,7 @@
-"""Lost refunds: refunds of ours that the provider has and whose operation this database has lost.
+"""Find refunds that Sarvex created but whose operation the database has lost.
 
-They are counted as external movements. The same request takes its refund up instead of sending it.
+They count as external refunds. A retry of the original request recovers its refund instead of
+sending it again.
 """
 
 from __future__ import annotations
@@ -14,10 +15,10 @@ from orders.payments.plans import Turn
 
 
 def may_have_lost_refunds(claim: Claim) -> bool:
-    """Whether the database had lost the charge of the claim's order, and nobody has read it since.
+    """Whether the order's charge was lost and recovered, and its payment not synced since.
 
-    The charge's guardian does so a moment after the order is made again, and a refund that was lost
-    with it may be asked for before.
+    The recovery subscriber syncs the payment shortly after the order is recreated, but a retry of a
+    lost refund can arrive first.
     """
     charges = Operation.objects.filter(
         merchant_id=claim.merchant,
@@ -31,14 +32,16 @@ def may_have_lost_refunds(claim: Claim) -> bool:
 
 
 def lost_refund(turn: Turn, order: Order) -> Operation | None:
-    """Return the refund that the request has made already and that the database has lost, if any.
+    """Return an unsaved operation for the lost refund that this request created, if any.
 
-    It is the try to go on from: the operation to be written down takes it up instead of sending.
-    The order is locked.
+    It serves as the earlier attempt, so the new operation recovers the refund and is not sent. The
+    order must be locked.
     """
     claim = turn.claim
-    digits = request_digits(merchant=claim.merchant, key=claim.key, generation=turn.key.generation)
-    movement = ExternalMovement.lost_refunds(order).filter(request_digits=digits).first()
+    request_digest = request_digits(
+        merchant=claim.merchant, key=claim.key, generation=turn.key.generation
+    )
+    movement = ExternalMovement.lost_refunds(order).filter(request_digits=request_digest).first()
     if movement is None:
         return None
     return Operation(

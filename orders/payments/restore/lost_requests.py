@@ -1,8 +1,9 @@
-"""Lost requests: find what was sent under a key by an operation that this database has lost.
+"""Find the payment or refund that a lost operation created under the same idempotency key.
 
-The provider has another request under the key of an operation's first try. So somebody has sent it
-before: this service, and the database has lost its last commits since, or another installation. The
-payment is recognised by the digits that follow from the request alone. Never sends.
+If the provider reports a key conflict on an operation's first attempt, the key was used before:
+either by this installation, whose database has since lost its last commits, or by another one. The
+payment is recognised by `request_digits`, a digest that depends only on the merchant, the key and
+its generation. This module never moves money.
 """
 
 from __future__ import annotations
@@ -37,11 +38,12 @@ from orders.payments.restore.hold_orphan import hold_orphan
 log = structlog.get_logger(__name__)
 
 ACTOR = "system:lost-requests"
-# The provider may remember keys for longer than it promises, and its clock need not be ours.
+# The provider may retain keys for longer than documented, and its clock may differ from ours.
 WINDOWS_BACK = 2
 MIN_WINDOW = timedelta(days=1)  # some accounts have no keys, and so no key window
 AHEAD = timedelta(days=1)
-# A caller waits for this: what was sent just before the loss stands at the list's beginning.
+# The search is capped because a client is waiting. Payments sent just before the loss come first in
+# the provider's list.
 MOST_READ = 2_000
 NOT_HERE = Outcome(
     result=Result.NOT_SENT,
@@ -56,7 +58,7 @@ TAKEN_ELSEWHERE = (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LostRequest:
-    """What the provider has of it: the movement's id, and the names that it was sent with."""
+    """A lost request's provider reference, and the operation and order ids in its metadata."""
 
     reference: str
     operation_id: str
@@ -66,11 +68,11 @@ class LostRequest:
 def recognise(
     operation: Operation, request: LookUpRequest, handler: Handler, *, now: datetime
 ) -> LookUpRequest | Outcome:
-    """Return what finds the movement that was made under the operation's key, or why not.
+    """Return a look-up for the object created under the operation's key, or else an outcome.
 
-    The operation takes over the names under which the provider knows the movement, and the order's
-    id, so that whoever was told it before is told the same. `NOT_SENT` says that the provider's
-    list was read to its end without it.
+    The operation adopts the lost request's operation id, reference and order id, so a client that
+    already received the order id gets the same one again. `NOT_SENT` means that the provider's
+    whole list was read without a match; `UNKNOWN` means that it could not be read.
     """
     try:
         if operation.type == Operation.Type.CHARGE:
@@ -85,7 +87,7 @@ def recognise(
         "lost_request_recognised", operation=operation.id, name=lost_request.operation_id,
         reference=lost_request.reference,
     )  # fmt: skip
-    _take_names(operation.id, lost_request)
+    _adopt_ids(operation.id, lost_request)
     connection.close()
     return replace(
         request, reference=lost_request.reference, operation_id=lost_request.operation_id
@@ -93,28 +95,28 @@ def recognise(
 
 
 def held_for_another(operation: Operation, outcome: Outcome) -> Outcome:
-    """Keep the hold of an operation whose key the provider has another request for.
+    """Keep an operation unresolved if the provider has a different request under its key.
 
-    That one may have moved the money. So neither time nor an absence ends it: only the movement
-    itself does, or a person.
+    That request may have moved the money, so neither a timeout nor an empty look-up ends the
+    operation. It ends only when the provider's object is found, or by manual resolution.
     """
     is_known = operation.reference or outcome.reference
     is_ended = outcome.result in (Result.SUCCEEDED, Result.DECLINED)
     if operation.error_code not in KEYS_TAKEN or is_known or is_ended:
         return outcome
-    was_sought = outcome.result is Result.NOT_SENT or operation.error_code == KEY_TAKEN_ELSEWHERE
+    was_searched = outcome.result is Result.NOT_SENT or operation.error_code == KEY_TAKEN_ELSEWHERE
     return replace(
         outcome,
         result=Result.UNKNOWN,
-        code=KEY_TAKEN_ELSEWHERE if was_sought else KEY_TAKEN,
-        message=TAKEN_ELSEWHERE if was_sought else operation.error_message,
+        code=KEY_TAKEN_ELSEWHERE if was_searched else KEY_TAKEN,
+        message=TAKEN_ELSEWHERE if was_searched else operation.error_message,
     )
 
 
 def _orphan(operation: Operation) -> LostRequest | None:
-    """Return the charge if a comparison with the provider has found it, however old it is."""
+    """Return the lost charge if reconciliation has recorded it as an orphan, however old it is."""
     orphan = _orphans(operation).filter(request_digits=digits_of(operation)).first()
-    if orphan is None or not _is_for(
+    if orphan is None or not _matches_checkout(
         operation, orphan.checkout_session_id, orphan.shop_order_digits
     ):
         return None
@@ -125,8 +127,8 @@ def _orphan(operation: Operation) -> LostRequest | None:
     )
 
 
-def _is_for(operation: Operation, checkout_id: str, shop_order_digits: str) -> bool:
-    """Whether a payment with these names can be for the operation's checkout and cart."""
+def _matches_checkout(operation: Operation, checkout_id: str, shop_order_digits: str) -> bool:
+    """Whether a payment with this metadata can belong to the operation's checkout and cart."""
     is_same_checkout = checkout_id in ("", operation.checkout_id)
     return is_same_checkout and not operation.purchase.has_other_cart_than(shop_order_digits)
 
@@ -137,23 +139,23 @@ def _orphans(operation: Operation) -> QuerySet[OrphanCharge]:
 
 
 def _lost_charge(operation: Operation, handler: Handler, *, now: datetime) -> LostRequest | None:
-    digits = digits_of(operation)
+    request_digest = digits_of(operation)
     for number, payment in enumerate(_candidates(operation, handler, now=now)):
         if number == MOST_READ:
             raise ProviderUnreadable("The provider has too many payments to search in one look-up.")
-        is_own = payment.request_digits == digits
+        is_own = payment.request_digits == request_digest
         is_paid_by_another = payment.checkout_id == operation.checkout_id
         if not (is_own or is_paid_by_another) or not _is_lost(operation, payment):
             continue
-        if is_own and _is_for(operation, payment.checkout_id, payment.shop_order_digits):
+        if is_own and _matches_checkout(operation, payment.checkout_id, payment.shop_order_digits):
             return LostRequest(
                 reference=payment.reference,
                 operation_id=payment.operation_id,
                 order_id=payment.order_id,
             )
         if payment.may_have_money:
-            # Another lost request has paid for the checkout, whatever became of this one; or this
-            # one's key for another checkout, which may be lost as well.
+            # Either another lost request paid for this checkout, regardless of this request's
+            # outcome, or this key paid for another checkout, which may be lost too.
             hold_orphan(
                 merchant=operation.merchant,
                 handler=operation.handler,
@@ -173,30 +175,30 @@ def _candidates(
         payment = handler.read_payment(handler.capabilities.token_identity(token))
         if payment is not None:
             yield payment
-    now = handler.clock.now() or now  # the provider has just answered
+    now = handler.clock.now() or now  # the provider has just responded
     window = max(handler.key_window, MIN_WINDOW)
     yield from handler.payments_made(now - WINDOWS_BACK * window, now + AHEAD)
 
 
 def _is_lost(operation: Operation, payment: ProviderPayment) -> bool:
-    """Whether a payment was made by another operation of the merchant's, which is not here."""
+    """Whether a payment is this merchant's, and no other operation in the database created it."""
     is_ours = payment.is_made_for(operation.merchant_id)
-    return is_ours and not _is_here(operation, payment.operation_id)
+    return is_ours and not _is_known_operation(operation, payment.operation_id)
 
 
 def _lost_refund(operation: Operation, handler: Handler) -> LostRequest | None:
-    """Find a refund of the same payment; one from before digits were sent, by its amount."""
+    """Find the payment's lost refund by request digest, or by amount if it predates digests."""
     payment = handler.read_payment(operation.handler_request["payment"])
     if payment is None:
         raise ProviderUnreadable("The payment's status is currently unavailable from the provider.")
-    digits = digits_of(operation)
+    request_digest = digits_of(operation)
     lost_refunds = [
         reversal
         for reversal in payment.reversals
         if reversal.operation_id
-        and (reversal.request_digits or digits) == digits
+        and (reversal.request_digits or request_digest) == request_digest
         and (reversal.request_digits or operation.is_of(reversal.amount, reversal.currency))
-        and not _is_here(operation, reversal.operation_id)
+        and not _is_known_operation(operation, reversal.operation_id)
     ]
     if len(lost_refunds) != 1:
         return None
@@ -206,7 +208,7 @@ def _lost_refund(operation: Operation, handler: Handler) -> LostRequest | None:
 
 
 def digits_of(operation: Operation) -> str:
-    """Return the digits by which the provider tells an operation's request."""
+    """Return the digest that identifies an operation's request in the provider's metadata."""
     return request_digits(
         merchant=operation.merchant_id,
         key=operation.idempotency_key,
@@ -214,14 +216,14 @@ def digits_of(operation: Operation) -> str:
     )
 
 
-def _is_here(operation: Operation, name: str) -> bool:
-    """Whether the provider names another operation that this database knows."""
+def _is_known_operation(operation: Operation, root_id: str) -> bool:
+    """Whether `root_id` belongs to a different operation in this database."""
     others = Operation.objects.filter(merchant_id=operation.merchant_id)
-    return others.filter(root_id=name).exclude(root_id=operation.root_id).exists()
+    return others.filter(root_id=root_id).exclude(root_id=operation.root_id).exists()
 
 
 @transaction.atomic(durable=True)
-def _take_names(operation_id: str, request: LostRequest) -> None:
+def _adopt_ids(operation_id: str, request: LostRequest) -> None:
     operation = locks.operation(operation_id)
     if operation.is_final or operation.reference:
         return

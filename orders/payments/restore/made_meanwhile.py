@@ -1,4 +1,4 @@
-"""Made meanwhile: what was accepted to be sent later, and somebody else may have done since."""
+"""Detect a queued operation that would duplicate a payment made since it was accepted."""
 
 from __future__ import annotations
 
@@ -24,16 +24,16 @@ REFUNDED = Outcome(
 
 
 def made_meanwhile(operation: Operation) -> Outcome | None:
-    """Return why it is not to be sent, where somebody may have made the same since it was accepted.
+    """Return a "not sent" outcome if sending a queued operation could create a duplicate.
 
-    A charge by another request, which the database has lost; a refund in the provider's dashboard;
-    a payout with the same reference that was found late.
+    The cases are another request's orphan charge, a refund made in the provider's dashboard, and a
+    payout with the same reference that was found late.
     """
     if operation.reference:
         return None
     if operation.type == Operation.Type.CHARGE:
-        others = OrphanCharge.held_for(operation.purchase)
-        is_paid_for = others.exclude(request_digits=digits_of(operation)).exists()
+        orphans = OrphanCharge.held_for(operation.purchase)
+        is_paid_for = orphans.exclude(request_digits=digits_of(operation)).exists()
         return PAID_FOR if is_paid_for else None
     if operation.type == Operation.Type.REFUND:
         return REFUNDED if ExternalMovement.made_instead_of(operation).exists() else None

@@ -15,48 +15,50 @@ from orders.models.orders import CAPTURE_FAILED
 
 log = structlog.get_logger(__name__)
 
-# What a payment's status does not leave at the provider.
+# Payment statuses that are final at the provider.
 ENDS = ("captured", "voided")
 
 
-def _made_long_before(
+def _settled_well_before(
     order: Order, asked_at: datetime, *types: Operation.Type
 ) -> QuerySet[Operation]:
-    """Return what an answer of that time has to show of the order's movements."""
-    movements = order.operations.filter(type__in=types, status=Operation.Status.SUCCEEDED)
-    return movements.filter(settled_at__lt=asked_at - settings.SARVEX_STALE_AFTER)
+    """Return the order's successful operations that a read at `asked_at` must already reflect."""
+    operations = order.operations.filter(type__in=types, status=Operation.Status.SUCCEEDED)
+    return operations.filter(settled_at__lt=asked_at - settings.SARVEX_STALE_AFTER)
 
 
 def _missing_refund(order: Order, payment: ProviderPayment, *, asked_at: datetime) -> str:
-    """Return which refund of ours its payment does not have, long after it was taken for made."""
-    refunds = _made_long_before(order, asked_at, Operation.Type.REFUND).filter(reversed_at=None)
+    """Describe a refund that succeeded well before the read but is missing from the payment."""
+    refunds = _settled_well_before(order, asked_at, Operation.Type.REFUND).filter(reversed_at=None)
     references = [reversal.reference for reversal in payment.reversals]
     missing = refunds.exclude(reference__in=references).values_list("reference", flat=True).first()
     return f"no refund {missing}"[:100] if missing else ""
 
 
-def _is_still_reserved(order: Order, payment: ProviderPayment, *, asked_at: datetime) -> bool:
-    """Whether the provider has kept money reserved that we took, or released, long before."""
-    movements = _made_long_before(order, asked_at, Operation.Type.CAPTURE, Operation.Type.VOID)
-    return payment.status == "authorized" and movements.exists()
+def _is_still_authorised(order: Order, payment: ProviderPayment, *, asked_at: datetime) -> bool:
+    """Whether the payment is still only authorised, well after Sarvex captured or voided it."""
+    operations = _settled_well_before(order, asked_at, Operation.Type.CAPTURE, Operation.Type.VOID)
+    return payment.status == "authorized" and operations.exists()
 
 
 def discrepancy(order: Order, payment: ProviderPayment, *, asked_at: datetime) -> str:
-    """Return how the provider has the payment, where we have it otherwise and cannot take it over.
+    """Describe the provider's payment if it conflicts with the order and cannot be synced.
 
-    What a person settled by hand can come to that, and an answer that makes no sense: another
-    currency, or a capture of nothing. What is still reserved there may be an answer from before our
-    own capture or release, and money of a released order that has all gone back is no difference.
+    The cause can be a manual resolution, or an implausible response such as another currency or a
+    capture of zero. Two cases are not discrepancies: an authorised payment whose read may predate
+    our own capture or void, and a fully returned payment of a voided order.
     """
     captured = f"{format_amount(payment.captured_amount, payment.currency)} captured"
     if payment.capture_failed and payment.captured_amount < order.amount_captured:
         log.error("capture_failed", order=order.id)
         return f"{CAPTURE_FAILED}, {captured}"
     if payment.currency == order.currency:
-        is_reserved = order.payment_status == Order.Payment.AUTHORIZED
-        makes_sense = payment.status != "captured" or payment.captured_amount > 0
-        is_end = payment.status in ENDS or _is_still_reserved(order, payment, asked_at=asked_at)
-        if not is_end or (is_reserved and makes_sense):
+        is_authorised = order.payment_status == Order.Payment.AUTHORIZED
+        is_plausible = payment.status != "captured" or payment.captured_amount > 0
+        is_conclusive = payment.status in ENDS or _is_still_authorised(
+            order, payment, asked_at=asked_at
+        )
+        if not is_conclusive or (is_authorised and is_plausible):
             return ""
         our_status = "captured" if order.amount_captured else str(order.payment_status)
         if (our_status, order.amount_captured) == (payment.status, payment.captured_amount):

@@ -1,4 +1,4 @@
-"""Money that went back without our having sent it: written down, and counted on its order."""
+"""Record refunds and disputes that originate outside Sarvex, and count them on their order."""
 
 from __future__ import annotations
 
@@ -32,17 +32,17 @@ DETAILS = (
 def apply_external(
     order: Order, reversal: Reversal, operation: Operation | None, *, origin: Origin
 ) -> Rows:
-    """Write down what somebody else did, or that it became something else, and count it."""
+    """Create or update an external refund or dispute, and recompute the order's totals."""
     movement = order.external_movements.filter(
         kind=reversal.kind, handler=order.payment_handler, reference=reversal.reference
     ).first()
     from_status = movement.status if movement else ""
-    is_let_go = movement is not None and _is_let_go(movement)
-    is_same = movement is not None and not is_let_go and _says_the_same(movement, reversal)
+    has_stale_link = movement is not None and _has_stale_link(movement)
+    is_unchanged = movement is not None and not has_stale_link and _is_unchanged(movement, reversal)
     if movement is not None:
-        _keep_details(movement, reversal)
+        _save_details(movement, reversal)
     is_first_seen_failed = movement is None and reversal.status == "failed"
-    if is_same or (is_first_seen_failed and operation is not None):
+    if is_unchanged or (is_first_seen_failed and operation is not None):
         return []
     is_lost = operation is None and _is_lost(reversal.operation_id)
     if movement is None:
@@ -53,7 +53,7 @@ def apply_external(
             handler=order.payment_handler,
             reference=reversal.reference,
             reason=reversal.reason,
-            # Of ours, which the database has lost: the same request takes it up.
+            # Set for a Sarvex refund that the database has lost, so that a retry can recover it.
             operation_name=reversal.operation_id if is_lost else "",
             request_digits=reversal.request_digits if is_lost else "",
             made_at=reversal.created_at,
@@ -61,7 +61,7 @@ def apply_external(
             **_details(reversal),
         )
     counted_before = bool(from_status) and movement.counts
-    if is_let_go:
+    if has_stale_link:
         movement.operation = None
     _note_withdrawal(movement, from_status, reversal.status, now=origin.now)
     movement.amount, movement.currency = reversal.amount, reversal.currency
@@ -71,17 +71,17 @@ def apply_external(
         known_at = _first_event_at(movement) or reversal.created_at or origin.now
         movement.created_at = movement.updated_at = known_at
     if movement.counts and not counted_before:
-        is_named = operation is not None or (bool(reversal.operation_id) and not is_lost)
-        movement.overlaps |= is_named or _overlaps(order, movement)
+        names_operation = operation is not None or (bool(reversal.operation_id) and not is_lost)
+        movement.overlaps |= names_operation or _overlaps(order, movement)
     movement.save()
     balance_rows = balance.count_external(order, origin=origin)
     order.event_sequence += 1
     event = events.external_event(movement, order, traceparent=origin.traceparent)
-    line = audit_lines.moved_externally(movement, order, from_status=from_status, origin=origin)
+    entry = audit_lines.moved_externally(movement, order, from_status=from_status, origin=origin)
     notice = mail_events.movement_changed(
         movement, order, from_status=from_status, traceparent=origin.traceparent
     )
-    return [order, line, *balance_rows, event, *notice]
+    return [order, entry, *balance_rows, event, *notice]
 
 
 def apply_dispute_terms(order: Order, reversals: Iterable[Reversal], *, origin: Origin) -> Rows:
@@ -115,8 +115,8 @@ def _first_event_at(movement: ExternalMovement) -> datetime | None:
     return received.order_by("received_at").values_list("received_at", flat=True).first()
 
 
-def _keep_details(movement: ExternalMovement, reversal: Reversal) -> None:
-    """Keep what the provider tells later, and what changes nothing about the money."""
+def _save_details(movement: ExternalMovement, reversal: Reversal) -> None:
+    """Save details that the provider may report later and that do not affect any amount."""
     details = _details(reversal)
     if any(getattr(movement, name) != value for name, value in details.items()):
         for name, value in details.items():
@@ -128,30 +128,30 @@ def _details(reversal: Reversal) -> dict[str, Any]:
     return {name: getattr(reversal, name) for name in DETAILS}
 
 
-def _is_let_go(movement: ExternalMovement) -> bool:
-    """Whether a refund of ours had taken it for its own, and was then settled as not made."""
-    taken_by = movement.operation
-    return taken_by is not None and taken_by.newest_try().status in MOVED_NOTHING
+def _has_stale_link(movement: ExternalMovement) -> bool:
+    """Whether the record is linked to a refund operation that then failed or was cancelled."""
+    operation = movement.operation
+    return operation is not None and operation.newest_try().status in MOVED_NOTHING
 
 
-def _says_the_same(movement: ExternalMovement, reversal: Reversal) -> bool:
+def _is_unchanged(movement: ExternalMovement, reversal: Reversal) -> bool:
     recorded = (movement.status, movement.amount, movement.currency)
     return recorded == (reversal.status, reversal.amount, reversal.currency)
 
 
-def _is_lost(name: str) -> bool:
-    """Whether an operation was called so, and this database has lost it."""
-    is_ours = OPERATION_ID.fullmatch(name) is not None
-    return is_ours and not Operation.objects.filter(root_id=name).exists()
+def _is_lost(operation_id: str) -> bool:
+    """Whether this is a Sarvex operation id that the database does not have."""
+    is_ours = OPERATION_ID.fullmatch(operation_id) is not None
+    return is_ours and not Operation.objects.filter(root_id=operation_id).exists()
 
 
 def _overlaps(order: Order, movement: ExternalMovement) -> bool:
-    """Whether a person should look: a refund of ours may be for the same money, or it is odd."""
+    """Whether it needs review: it may duplicate a Sarvex refund, or has an invalid amount."""
     if not movement.counts_in(order.currency):
         return True
     returned = order.amount_refunded + order.amount_refund_pending + order.amount_disputed
-    under_way = order.operations.filter(type=Operation.Type.REFUND, status__in=UNDER_WAY)
-    overlaps = returned + movement.amount > order.amount_captured or under_way.exists()
+    open_refunds = order.operations.filter(type=Operation.Type.REFUND, status__in=UNDER_WAY)
+    overlaps = returned + movement.amount > order.amount_captured or open_refunds.exists()
     if overlaps:
         log.error("external_movement_overlaps", order=order.id, reference=movement.reference)
     return overlaps

@@ -1,8 +1,8 @@
-"""Adopt a payment: take over what the provider says that others did to it. Never sends money.
+"""Sync an order with changes made to its payment outside Sarvex. Never moves money.
 
-Events are a reason to look: whatever they said, and in whichever order they came, what counts is
-the payment as it is at the provider now. What we did ourselves is settled as our operations are;
-the rest is written down as external movements and counted against the order's balance.
+A webhook only triggers a read. The payment's current state at the provider decides, regardless of
+the events' content or order. Changes that Sarvex made are settled through their operations. Other
+refunds and disputes are stored as `ExternalMovement` rows and counted in the order's balance.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ NOTHING_NEW = "nothing new"
 
 
 class ProviderSilent(ServiceUnavailable):
-    """The provider cannot show the payment now; ask again."""
+    """The payment cannot be read from the provider right now. Retry later."""
 
 
 def read_payment(merchant: Merchant, handler: str, reference: str) -> ProviderPayment:
@@ -65,10 +65,9 @@ def read_payment(merchant: Merchant, handler: str, reference: str) -> ProviderPa
 
 
 def sync_payment(order_id: str, *, actor: str, request_id: str) -> str:
-    """Bring an order in line with its payment at the provider; return in a few words what changed.
+    """Update an order from its payment at the provider, and return a summary of the changes.
 
-    A second call changes nothing more. Of two at once, the one that asked the provider later
-    counts.
+    Safe to repeat. Of two concurrent calls, the one that read the payment later wins.
 
     Raises:
         ProviderSilent
@@ -76,23 +75,23 @@ def sync_payment(order_id: str, *, actor: str, request_id: str) -> str:
     order = Order.objects.select_related("merchant").get(id=order_id)
     if order.is_free:
         return NOTHING_NEW
-    _look_up_ours(order, actor=actor)
-    asked_at = database_now()
+    _look_up_open_operations(order, actor=actor)
+    read_at = database_now()
     connection.close()
     payment = read_payment(order.merchant, order.payment_handler, order.payment_reference)
     origin = Origin(actor=actor, request_id=request_id, traceparent="", now=database_now())
-    changed, contradicted = _apply(order_id, payment, asked_at=asked_at, origin=origin)
+    summary, contradicted = _apply(order_id, payment, read_at=read_at, origin=origin)
     for operation_id, reversal in contradicted:
-        settle(operation_id, _moved(reversal), actor=actor, now=origin.now)
-    return changed
+        settle(operation_id, _refund_outcome(reversal), actor=actor, now=origin.now)
+    return summary
 
 
 @transaction.atomic(durable=True)
 def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: datetime) -> str:
-    """Note whether the money is back that a charge is contradicted by; return that in a few words.
+    """Record whether the payment that contradicts a charge has been returned; return a summary.
 
-    It is over when none of that payment is with the merchant any longer, and not before. A refund
-    of it that fails later begins it anew.
+    The contradiction ends only when the merchant has none of that payment's funds. It reopens if a
+    refund of the payment later fails.
     """
     operation = locks.operation(operation_id)
     if payment.reference != operation.contradicted_by:
@@ -113,8 +112,8 @@ def follow_contradiction(operation_id: str, payment: ProviderPayment, *, now: da
     return f"contradicts the operation, and {state}"
 
 
-def _look_up_ours(order: Order, *, actor: str) -> None:
-    """Settle what we have under way on the order, so that it is not taken for somebody else's."""
+def _look_up_open_operations(order: Order, *, actor: str) -> None:
+    """Look up the order's open operations, so that they are not mistaken for external changes."""
     unsettled = [Operation.Status.SUBMITTING, Operation.Status.INDETERMINATE]
     for operation_id in order.operations.filter(status__in=unsettled).values_list("id", flat=True):
         look_up.look_up(operation_id, actor=actor, now=database_now())
@@ -122,66 +121,66 @@ def _look_up_ours(order: Order, *, actor: str) -> None:
 
 @transaction.atomic(durable=True)
 def _apply(
-    order_id: str, payment: ProviderPayment, *, asked_at: datetime, origin: Origin
+    order_id: str, payment: ProviderPayment, *, read_at: datetime, origin: Origin
 ) -> tuple[str, list[tuple[str, Reversal]]]:
     order = locks.order_and_checkout(order_id)
     if order.provider_seen_at is not None and (
-        # What was seen later than now was seen before the clock was set back.
-        asked_at <= order.provider_seen_at <= database_now()
+        # A sync time in the future means that the clock was set back, so it is ignored.
+        read_at <= order.provider_seen_at <= database_now()
     ):
         return "seen later already", []
     if payment.reference != order.payment_reference:
         log.error("payment_mismatch", order=order.id, payment=payment.reference)
         return "the provider speaks of another payment", []
     if payment.currency != order.currency:
-        _note_seen(order, payment, asked_at=asked_at)
+        _record_sync(order, payment, read_at=read_at)
         write([order])
         return "the provider has it in another currency", []
     # A list that grows while it is read may show a reversal twice: it counts once.
     reversals = {
         (reversal.kind, reversal.reference): reversal for reversal in payment.reversals
     }.values()
-    matches = [(_ours(order, reversal), reversal) for reversal in reversals]
+    matches = [(_matching_refund(order, reversal), reversal) for reversal in reversals]
     # Failures first: a refund counted together with its replacement could look like a full refund.
     matches.sort(key=lambda match: match[1].status != "failed")
     rows = _apply_status(order, payment, origin=origin)
-    # What came back to the balance makes room for what somebody else has sent since.
-    for refund, reversal in _turned_back(matches):
+    # Reversed refunds restore the balance first, to make room for later external refunds.
+    for refund, reversal in _reversed_refunds(matches):
         rows += turn_back(refund, order, reason=reversal.failure_reason, origin=origin)
     for operation, reversal in matches:
         if operation is not None:
-            _keep_trace_reference(operation, reversal)
+            _save_trace_reference(operation, reversal)
         if operation is None or operation.status in MOVED_NOTHING:
             rows += apply_external(order, reversal, operation, origin=origin)
     rows += apply_dispute_terms(order, reversals, origin=origin)
-    rows += fraud_warnings.apply_read(order, payment.fraud_warning, read_at=asked_at, origin=origin)
+    rows += fraud_warnings.apply_read(order, payment.fraud_warning, read_at=read_at, origin=origin)
     contradicted = [
         (operation.id, reversal)
         for operation, reversal in matches
         if operation is not None and _contradicts(operation, reversal)
     ]
     had_failed = order.capture_failed
-    _note_seen(order, payment, asked_at=asked_at)
+    _record_sync(order, payment, read_at=read_at)
     if order.capture_failed != had_failed:
         rows += events.order_updated(order, origin=origin)
     write([order, *rows, *follow_money(order.checkout, order)])
     return _summary(rows), contradicted
 
 
-def _note_seen(order: Order, payment: ProviderPayment, *, asked_at: datetime) -> None:
-    order.provider_seen_at = asked_at
-    order.provider_differs = discrepancy(order, payment, asked_at=asked_at)
+def _record_sync(order: Order, payment: ProviderPayment, *, read_at: datetime) -> None:
+    order.provider_seen_at = read_at
+    order.provider_differs = discrepancy(order, payment, asked_at=read_at)
 
 
 def _apply_status(order: Order, payment: ProviderPayment, *, origin: Origin) -> Rows:
-    """Take over a capture or release that we did not make; ours are settled as operations."""
+    """Apply an external capture or void. Those that Sarvex sent are settled as operations."""
     captured = payment.captured_amount if payment.status == "captured" else 0
     if order.amount_captured not in (0, captured) and balance.may_take_over(order, captured):
-        return _take_captured(order, captured, origin=origin)
+        return _apply_capture(order, captured, origin=origin)
     if order.payment_status != Order.Payment.AUTHORIZED or settling(order) is not None:
         return []
     if captured > 0:
-        return _take_captured(order, captured, origin=origin)
+        return _apply_capture(order, captured, origin=origin)
     if payment.status == "voided":
         rows = balance.voided(order, has_expired=payment.has_expired, origin=origin)
         if not _voided_by_us(order):
@@ -190,31 +189,30 @@ def _apply_status(order: Order, payment: ProviderPayment, *, origin: Origin) -> 
     return []
 
 
-def _take_captured(order: Order, amount: int, *, origin: Origin) -> Rows:
-    """Take over what was captured at the provider, more or less than agreed as it may be.
+def _apply_capture(order: Order, amount: int, *, origin: Origin) -> Rows:
+    """Record the amount captured at the provider, even if it differs from the agreed amount.
 
-    Who has asked to call the order off does not want its goods sent: that is not confirmed.
+    The order is not confirmed if the merchant tried to void it, since it should not be shipped.
     """
-    known_before = order.amount_captured
-    if known_before:
+    previous_amount = order.amount_captured
+    if previous_amount:
         rows = balance.captured_amount_corrected(order, amount, origin=origin)
     else:
         confirm = order.merchant.confirms_at_once and not _voided_by_us(order)
         rows = balance.captured(order, amount, confirm=confirm, origin=origin)
-    line = audit_lines.captured_externally(order, known_before=known_before, origin=origin)
-    return [line, *rows]
+    entry = audit_lines.captured_externally(order, known_before=previous_amount, origin=origin)
+    return [entry, *rows]
 
 
 def _voided_by_us(order: Order) -> bool:
-    """Whether a void of ours was sent, which may have arrived after it was given up."""
+    """Whether Sarvex submitted a void, which may have arrived after it was recorded as failed."""
     return order.operations.filter(type=Operation.Type.VOID, submitted_at__isnull=False).exists()
 
 
-def _ours(order: Order, reversal: Reversal) -> Operation | None:
-    """Return the refund of ours that this is: by its own id, else by the id it was sent with.
+def _matching_refund(order: Order, reversal: Reversal) -> Operation | None:
+    """Find a reversal's refund operation by provider reference, or else by operation id.
 
-    Of several tries the newest. What carries the id of one that was made as something else is
-    not ours.
+    Returns the newest attempt. An operation that succeeded with a different reference is no match.
     """
     refunds = order.operations.filter(type=Operation.Type.REFUND).order_by("-retry_count")
     by_reference = refunds.filter(reference=reversal.reference).exclude(reference="").first()
@@ -226,10 +224,10 @@ def _ours(order: Order, reversal: Reversal) -> Operation | None:
     return None if by_operation_id.reference else by_operation_id
 
 
-def _turned_back(
+def _reversed_refunds(
     matches: list[tuple[Operation | None, Reversal]],
 ) -> list[tuple[Operation, Reversal]]:
-    """Return the refunds of ours that had succeeded and have failed since."""
+    """Return the Sarvex refunds that had succeeded and that the provider now reports as failed."""
     return [
         (operation, reversal)
         for operation, reversal in matches
@@ -240,20 +238,20 @@ def _turned_back(
 
 
 def _contradicts(operation: Operation, reversal: Reversal) -> bool:
-    """Whether the refund was made although it had ended without, or has yet to be sent."""
+    """Whether the provider has a refund whose operation failed, was cancelled or is queued."""
     if operation.status == Operation.Status.ACCEPTED:
         return reversal.status != "failed" and not operation.reference
     moved_nothing = operation.status in MOVED_NOTHING
     return moved_nothing and reversal.status != "failed" and not operation.contradicted_by
 
 
-def _keep_trace_reference(operation: Operation, reversal: Reversal) -> None:
-    """Keep by what a bank finds a refund of ours, which the provider may know days later."""
+def _save_trace_reference(operation: Operation, reversal: Reversal) -> None:
+    """Save a refund's bank trace reference, which the provider may report days later."""
     if reversal.trace_reference not in ("", operation.trace_reference):
         Operation.objects.filter(id=operation.id).update(trace_reference=reversal.trace_reference)
 
 
-def _moved(reversal: Reversal) -> Outcome:
+def _refund_outcome(reversal: Reversal) -> Outcome:
     pending = reversal.status == "pending"
     return Outcome(
         result=Result.UNKNOWN if pending else Result.SUCCEEDED,
@@ -267,7 +265,7 @@ def _moved(reversal: Reversal) -> Outcome:
 
 
 def _summary(rows: Rows) -> str:
-    lines = [row for row in rows if isinstance(row, MutationAttempt)]
-    if not lines:
+    entries = [row for row in rows if isinstance(row, MutationAttempt)]
+    if not entries:
         return NOTHING_NEW
-    return "adopted: " + ", ".join(f"{line.mutation_type} {line.to_status}" for line in lines)
+    return "adopted: " + ", ".join(f"{entry.mutation_type} {entry.to_status}" for entry in entries)
