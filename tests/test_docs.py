@@ -28,7 +28,7 @@ SETTINGS = "".join(
 VARIABLE = re.compile(
     r"\b(?:(?:env|source)\.\w+|seconds|whole|switch|url|items|hosts)\(\s*\"([A-Z][A-Z_]+)\""
 )
-ROUTE = re.compile(r"^### (GET|POST|PUT|PATCH|DELETE) (/\S*)$", re.MULTILINE)
+ROUTE = re.compile(r"(?:^### |\| `)([A-Z, ]+) (/[^\s`]*)", re.MULTILINE)
 ERROR = re.compile(r"^\| `(\w+)` \| (\d{3}) \| (yes|no) \|", re.MULTILINE)
 PYTHON = re.compile(r"(?:manage\.py|sarvex) (?:db)?shell|python3? -c")
 VERSION = re.compile(r"^## (\d+\.\d+\.\d+)", re.MULTILINE)
@@ -73,7 +73,18 @@ class TestApiDocument:
     """docs/api.md."""
 
     def test_has_every_route_of_the_api_and_no_other(self) -> None:
-        assert set(ROUTE.findall(read("docs", "api.md"))) == routes()
+        documented = {
+            (method, path)
+            for methods, path in ROUTE.findall(read("docs", "api.md"))
+            for method in methods.split(", ")
+        }
+        html_pages = {"/pay/…", "/buyer/…", "/onboarding/return"}
+        service_paths = {
+            f"/{pattern.pattern}"
+            for pattern in get_resolver().url_patterns
+            if isinstance(pattern, URLPattern) and isinstance(pattern.pattern, RoutePattern)
+        }
+        assert documented == routes() | {("GET", path) for path in html_pages | service_paths}
 
     def test_has_every_error_with_its_status_and_advice(self) -> None:
         told = {
@@ -81,16 +92,6 @@ class TestApiDocument:
             for code, status, retryable in ERROR.findall(read("docs", "api.md"))
         }
         assert told == {code: (kind.status, kind.retryable) for code, kind in REFUSALS.items()}
-
-    def test_names_the_addresses_beside_the_api(self) -> None:
-        page = read("docs", "api.md")
-        outside = [
-            str(pattern.pattern)
-            for pattern in get_resolver().url_patterns
-            if isinstance(pattern, URLPattern) and isinstance(pattern.pattern, RoutePattern)
-        ]
-        assert outside
-        assert [path for path in outside if f"`GET /{path}`" not in page] == []
 
 
 class TestOperatorReference:
