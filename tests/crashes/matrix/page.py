@@ -7,11 +7,10 @@ import platform
 import re
 from collections.abc import Sequence
 from pathlib import Path
-from statistics import median
 from string import Template
 from typing import Any
 
-from tests.crashes.cells import CELLS, LEFT_OUT
+from tests.crashes.cells import CELLS
 from tests.crashes.matrix.record import Record, Run, Storm
 
 TEMPLATE = Path(__file__).with_name("page.md.in")
@@ -43,58 +42,30 @@ def _cells(record: Record) -> str:
         for machine in record.begun()
     )
     summary = (
-        f"**{_passed(runs)} runs passed, covering {len({run.cell for run in runs})} of"
-        f" {len(CELLS)} cells.** {_origin(runs)}\n{'; '.join(machines)}."
+        f"**{_passed(runs)} runs passed, covering {len({run.cell for run in runs}):,} of"
+        f" {len(CELLS):,} cells.** {_origin(runs)}\n{'; '.join(machines)}."
     )
-    providers = [
-        _provider([run for run in runs if run.cell.provider == provider])
-        for provider in dict.fromkeys(run.cell.provider for run in runs)
-    ]
-    rows = [
-        _scenario([run for run in runs if run.cell.verb == verb])
-        for verb in dict.fromkeys(run.cell.verb for run in runs)
-    ]
+    by_staff = sum(run.outcome == "resolved by staff" for run in runs)
+    slowest = max((run.seconds for run in runs if run.held), default=0)
+    recovery = (
+        f"Staff had to resolve the operation in {by_staff:,} runs."
+        f" The slowest run took {slowest:.1f} s."
+    )
     failures = [f"**Failed:** {run.cell}" for run in runs if not run.held]
-    return "\n\n".join([summary, _table(providers), _table(rows), *failures])
-
-
-def _provider(runs: list[Run]) -> dict[str, object]:
-    name = runs[0].cell.provider
-    return {
-        "Provider": name.replace("_", " "),
-        "Cells": sum(cell.provider == name for cell in CELLS),
-        "Runs passed": _passed(runs),
-        "Ended by cancellation": sum(run.outcome == "cancelled" for run in runs),
-        "Ended by staff": sum(run.outcome == "resolved by staff" for run in runs),
-        "Cells left out": sum(cell.provider == name for cell in LEFT_OUT),
-    }
-
-
-def _scenario(runs: list[Run]) -> dict[str, object]:
-    seconds = [run.seconds for run in runs if run.held]
-    return {
-        "Scenario": runs[0].cell.verb,
-        "Runs passed": _passed(runs),
-        "Median": f"{median(seconds):.1f} s" if seconds else "",
-        "Slowest": f"{max(seconds):.1f} s" if seconds else "",
-    }
+    return "\n\n".join([summary, recovery, *failures])
 
 
 def _storms(storms: list[Storm], previous: str) -> str:
     if not storms:
-        kept = re.search(r"\| Storms passed .*?\n\nCommit [^\n]*", previous, re.DOTALL)
+        kept = re.search(r"\*\*\S+ storms passed.*", previous)
         return kept[0] if kept else "No storms are recorded."
-    row = {
-        "Storms passed": _passed(storms),
-        "Keys": sum(storm.requests for storm in storms),
-        "Kills": sum(storm.struck for storm in storms),
-        "200s during storms": sum(storm.heard for storm in storms),
-        "Charges": sum(storm.charges for storm in storms),
-        "Orders": sum(storm.orders for storm in storms),
-        "Identical responses": sum(storm.equal for storm in storms),
-        "Median": f"{median(storm.seconds for storm in storms):.0f} s",
-    }
-    return f"{_table([row])}\n\n{_origin(storms)}"
+    return (
+        f"**{_passed(storms)} storms passed.**"
+        f" With {sum(storm.struck for storm in storms):,} kills,"
+        f" {sum(storm.requests for storm in storms):,} keys led to"
+        f" {sum(storm.charges for storm in storms):,} charges and"
+        f" {sum(storm.orders for storm in storms):,} orders. {_origin(storms)}"
+    )
 
 
 def _passed(runs: Sequence[Run | Storm]) -> str:
@@ -104,8 +75,3 @@ def _passed(runs: Sequence[Run | Storm]) -> str:
 def _origin(runs: Sequence[Run | Storm]) -> str:
     commits = ", ".join(dict.fromkeys(f"`{run.commit}`" for run in runs))
     return f"Commit {commits}, {max(run.at for run in runs)[:10]}."
-
-
-def _table(rows: list[dict[str, object]]) -> str:
-    lines = [rows[0].keys(), ["---"] * len(rows[0]), *(row.values() for row in rows)]
-    return "\n".join(f"| {' | '.join(map(str, line))} |" for line in lines)
