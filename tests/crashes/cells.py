@@ -96,4 +96,3 @@ _SPENDING = [
     for follow_up in row.follow_ups_after(point, provider)
 ]
 CELLS = (*(cell for cell in _ALL if cell.is_possible), *_SPENDING)
-LEFT_OUT = tuple(cell for cell in _ALL if not cell.is_possible)
