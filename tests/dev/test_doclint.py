@@ -31,6 +31,8 @@ FILES = {
     "orders/actions/__pycache__/prune.pyc": "",
     "orders/handlers/__init__.py": "from orders.handlers.base import Handler",
     "orders/handlers/base.py": BASE,
+    "orders/steps.py": 'title = "Look up"',
+    "templates/order.html": "<a>{% if paid %}Send receipt{% endif %}</a>{# Mail it #}",
     "tests/shop.py": "class Shop:\n    def buy(self): ...",
     "tests/test_old.py": 'REMOVED = ["PaymentSeen", "docs/gone.md"]',
 }
@@ -84,6 +86,9 @@ def lint(tmp_path):
         ("`verify_audit {} 3`", "--late-through", "--late"),
         ("```sh\nsarvex redeliver \\\n {}\n```", "--all", "--once"),
         ("`{}`", "--help", "--hepl"),
+        ("Click **{}**.", "Send\nreceipt", "Mail it"),
+        ("**Read this.** Open **Operations > {}**.", "Look up", "Look it up"),
+        ("- **Old orders** have **{}**.", "Send receipt", "Send"),
     ],
 )
 def test_reports_only_the_broken_reference(lint, template, valid, invalid):

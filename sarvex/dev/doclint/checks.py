@@ -15,6 +15,7 @@ from urllib.parse import unquote, urlsplit
 
 from django.apps import apps
 from django.core.management import get_commands, load_command_class
+from django.utils.text import capfirst
 from markdown_it.token import Token
 
 from orders.admin.documents import MARKDOWN, anchor_of
@@ -34,6 +35,10 @@ COMMAND = re.compile(rf"{LINE_START}(sarvex |.*manage\.py )?([a-z][\w-]*)([^#&\n
 OPTION = re.compile(r"--[a-z][\w-]*")
 DOCUMENT = re.compile(r"(?:docs/|admin:document' ')([\w/-]+\.(?:md|yml|json)(?:#[\w-]+)?)")
 DECISION = re.compile(r"(?i)decisions?[ /](0\d{3})\b")
+CODE_BLOCK = re.compile(r"(?s)```.*?```")
+# Bold text of up to four words is a UI label, unless it is a sentence or opens a list item.
+BOLD = re.compile(r"(?m)(^ *- )?\*\*(\S[^*]*)\*\*")
+LABEL = re.compile(r"[A-Z][^ .:]*(?: [^ .:]+){0,3}")
 
 
 def problems(root: Path) -> list[str]:
@@ -46,6 +51,7 @@ def problems(root: Path) -> list[str]:
         if path.suffix == ".md":
             tokens = list(_tokens(path))
             errors += _check_page(path, tokens, index)
+            errors += _check_labels(path, index)
             images -= {(path.parent / str(token.attrGet("src"))).resolve() for _, token in tokens}
         elif path.suffix in {"", ".py", ".html", ".yml", ".sh", ".toml", ".example"}:
             errors += _check_source(path, index)
@@ -85,8 +91,26 @@ def _check_page(
         if token.type == "code_inline":
             missing += _names(token.content, known, index)
         for kind, name in missing:
-            if not any(fnmatchcase(name, pattern) for pattern in EXTERNAL):
+            if not _is_external(name):
                 yield line, f"no such {kind}: {name}"
+
+
+def _check_labels(page: Path, index: Index) -> Iterator[tuple[int, str]]:
+    # The back office names its lists after their models.
+    lists = (str(model._meta.verbose_name_plural) for model in apps.get_models())
+    known = {capfirst(label) for label in (*index.labels, *lists)}
+    text = CODE_BLOCK.sub(lambda block: "\n" * block[0].count("\n"), page.read_text("utf-8"))
+    for match in BOLD.finditer(text):
+        bullet, menu_path = match[1], " ".join(match[2].split())
+        if bullet or _is_external(menu_path):
+            continue
+        for label in menu_path.split(" > "):
+            if LABEL.fullmatch(label) and label not in known:
+                yield text.count("\n", 0, match.start()) + 1, f"no such UI label: {label}"
+
+
+def _is_external(name: str) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in EXTERNAL)
 
 
 def _check_source(path: Path, index: Index) -> Iterator[tuple[int, str]]:

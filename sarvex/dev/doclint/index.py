@@ -16,6 +16,7 @@ from pathlib import Path
 PACKAGES = ("audit", "idempotency", "orders", "sarvex", "tests")
 FOLDERS = (*PACKAGES, ".ci", "docs", "requirements", "static", "templates")
 WORD = re.compile(r"\w+")
+MARKUP = re.compile(r"\{%.*?%\}|\{\{.*?\}\}|\{#.*?#\}|<[^>]*>")
 # Tests quote removed names, so only their definitions, markers and variables count.
 TEST_NAME = re.compile(r'(?m)(?:def |class |mark\.|(?:^|")(?=[A-Z_]+\b))(\w+)')
 
@@ -28,6 +29,7 @@ class Index:
         relative = [path.relative_to(root) for path in self.files]
         self.paths = {f"/{part}" for path in relative for part in (path, *path.parents)}
         self.names: set[str] = set()
+        self.labels: set[str] = set()  # string literals and template text
         self.members: dict[str, set[str]] = defaultdict(set)
         self.bases: dict[str, set[str]] = defaultdict(set)
         self.registered: set[str] = set()  # Celery tasks and system checks look like import paths
@@ -36,6 +38,9 @@ class Index:
                 self._add_test_module(path)
             elif path.suffix == ".py":
                 self._add_module(path)
+            elif path.suffix == ".html":
+                texts = MARKUP.split(path.read_text("utf-8"))
+                self.labels.update(text.strip(" \n(") for text in texts)
             elif path.suffix in {".sh", ".yaml", ".yml", ".toml"} or path.name == "Makefile":
                 self.names.update(WORD.findall(re.sub("#.*", "", path.read_text("utf-8"))))
 
@@ -92,6 +97,7 @@ class Index:
                     # A capitalised word inside a message is no evidence of a class.
                     self.names.update(word for word in WORD.findall(text) if not word.istitle())
                     self.names.add(text)
+                    self.labels.add(text)
             self.names.add(_identifier(node))
 
 
