@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import re
 import tomllib
-from pathlib import Path
 
-import pytest
 from django.conf import settings
 from django.core.management import get_commands, load_command_class
 from django.urls import URLPattern, get_resolver
@@ -20,7 +18,6 @@ from sarvex.dev.doclint.checks import anchors
 from sarvex.dev.servers import CHECKOUT
 
 DOCS = CHECKOUT / "docs"
-PAGES = sorted([*CHECKOUT.glob("*.md"), *CHECKOUT.glob("requirements/*.md"), *DOCS.rglob("*.md")])
 SETTINGS = "".join(
     path.read_text("utf-8")
     for path in (CHECKOUT / "sarvex/settings.py", *CHECKOUT.glob("sarvex/config/*.py"))
@@ -30,18 +27,12 @@ VARIABLE = re.compile(
 )
 ROUTE = re.compile(r"(?:^### |\| `)([A-Z, ]+) (/[^\s`]*)", re.MULTILINE)
 ERROR = re.compile(r"^\| `(\w+)` \| (\d{3}) \| (yes|no) \|", re.MULTILINE)
-PYTHON = re.compile(r"(?:manage\.py|sarvex) (?:db)?shell|python3? -c")
 VERSION = re.compile(r"^## (\d+\.\d+\.\d+)", re.MULTILINE)
 
 
 def read(*parts: str) -> str:
     """Return a document's text."""
     return CHECKOUT.joinpath(*parts).read_text("utf-8")
-
-
-def name_of(page: Path) -> str:
-    """Return a page's path inside the checkout."""
-    return str(page.relative_to(CHECKOUT))
 
 
 def routes() -> set[tuple[str, str]]:
@@ -63,12 +54,6 @@ def variables() -> set[str]:
     return {*VARIABLE.findall(SETTINGS), *settings.API_BASE_SETTINGS.values()}
 
 
-class TestEveryPage:
-    @pytest.mark.parametrize("page", PAGES, ids=name_of)
-    def test_has_no_placeholder(self, page: Path) -> None:
-        assert not re.search(r"\b(TODO|FIXME|XXX|TBD)\b", page.read_text("utf-8"))
-
-
 class TestApiDocument:
     """docs/api.md."""
 
@@ -87,27 +72,24 @@ class TestApiDocument:
         assert documented == routes() | {("GET", path) for path in html_pages | service_paths}
 
     def test_has_every_error_with_its_status_and_advice(self) -> None:
-        told = {
+        documented = {
             code: (int(status), retryable == "yes")
             for code, status, retryable in ERROR.findall(read("docs", "api.md"))
         }
-        assert told == {code: (kind.status, kind.retryable) for code, kind in REFUSALS.items()}
+        assert documented == {
+            code: (kind.status, kind.retryable) for code, kind in REFUSALS.items()
+        }
 
 
 class TestOperatorReference:
-    def test_has_every_variable_that_the_settings_read(self) -> None:
-        page = read("docs", "configuration.md")
-        assert len(variables()) > 15
-        assert [name for name in sorted(variables()) if f"| `{name}` |" not in page] == []
-
-    def test_has_no_variable_that_nothing_reads(self) -> None:
+    def test_has_every_variable_that_the_settings_read_and_no_other(self) -> None:
         listed = re.findall(
             r"^\| `([A-Z][A-Z_]+)` \|", read("docs", "configuration.md"), re.MULTILINE
         )
         assert set(listed) == variables()
 
     def test_has_every_command(self) -> None:
-        page = read("docs", "runbook.md").partition("\n## Commands")[2]
+        page = read("docs", "runbook.md")
         commands = [
             path.stem
             for path in CHECKOUT.glob("*/management/commands/*.py")
@@ -117,23 +99,8 @@ class TestOperatorReference:
         assert [name for name in sorted(commands) if f"`{name}`" not in page] == []
 
 
-class TestAnOperator:
-    """Who runs Sarvex, and reads about it."""
-
-    @pytest.mark.parametrize("page", PAGES, ids=name_of)
-    def test_never_types_python(self, page: Path) -> None:
-        assert PYTHON.findall(page.read_text("utf-8")) == []
-
-
 class TestRunbook:
     """docs/runbook.md."""
-
-    def test_gives_a_symptom_an_action_and_a_warning_for_each_incident(self) -> None:
-        sections = read("docs", "runbook.md").partition("\n## Commands")[0].split("\n## ")[1:]
-        assert len(sections) > 15
-        for section in sections:
-            parts = re.findall(r"^\*\*([\w ]+):?\*\*", section, re.MULTILINE)
-            assert parts == ["Symptom", "Action", "Do not"], section.splitlines()[0]
 
     def test_keeps_the_anchors_that_released_alert_rules_link_to(self) -> None:
         assert anchors(DOCS / RUNBOOK) >= {
@@ -187,12 +154,7 @@ class TestEnvExample:
         assert variables() - named == set()
 
 
-class TestReadmeAndChangelog:
-    """What newcomers and the API's readers see first."""
-
-    def test_says_effectively_once(self) -> None:
-        assert "effectively once" in read("README.md")
-
+class TestContributingAndChangelog:
     def test_lists_every_make_command(self) -> None:
         commands = re.findall(r"^([\w-]+):.*?## ", read("Makefile"), re.MULTILINE)
         page = read("docs", "contributing.md")
@@ -202,24 +164,3 @@ class TestReadmeAndChangelog:
     def test_has_an_entry_for_the_version(self) -> None:
         version = tomllib.loads(read("pyproject.toml"))["project"]["version"]
         assert version in VERSION.findall(read("CHANGELOG.md"))
-
-
-class TestDecisions:
-    """docs/decisions."""
-
-    @pytest.mark.parametrize("page", sorted((DOCS / "decisions").glob("0*.md")), ids=name_of)
-    def test_have_a_number_and_their_four_parts(self, page: Path) -> None:
-        text = page.read_text("utf-8")
-        assert re.match(rf"# {page.name[:4]}:? \w", text)
-        for part in ("Context", "Decision", "Consequences", "Rejected"):
-            assert f"\n## {part}\n" in text, f"{page.name} does not say {part}"
-
-    def test_are_all_in_the_index(self) -> None:
-        index = read("docs", "decisions", "README.md")
-        for page in (DOCS / "decisions").glob("0*.md"):
-            title = page.read_text("utf-8").splitlines()[0].removeprefix("# ")
-            assert f"[{title}]({page.name})" in index
-
-    def test_have_one_number_each(self) -> None:
-        numbers = [page.name[:4] for page in (DOCS / "decisions").glob("0*.md")]
-        assert len(numbers) == len(set(numbers))

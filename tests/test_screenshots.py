@@ -1,10 +1,9 @@
-"""docs/images holds only the screenshots that the docs embed."""
+"""`make screenshots` keeps only the screenshots that the docs embed."""
 
 from __future__ import annotations
 
 import pytest
 
-from sarvex.dev.servers import CHECKOUT
 from tests.journeys import pictures
 
 ONE_PIXEL = bytes.fromhex(
@@ -22,10 +21,6 @@ def folder_with(folder, *names):
     for name in names:
         (folder / name).write_bytes(ONE_PIXEL)
     return folder
-
-
-def test_every_screenshot_is_embedded():
-    assert names_in(CHECKOUT / "docs" / "images") == pictures.embedded_images()
 
 
 class TestMakeScreenshots:

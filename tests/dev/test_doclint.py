@@ -23,6 +23,7 @@ class StripeHandler(Handler): ...
 def run_nightly(): ...
 '''
 FILES = {
+    "INDEX.md": "[API](docs/api.md) [Keys](docs/decisions/0011-keys.md)",
     "Makefile": "test:\n",
     "docs/api.md": "# API\n## The `Handler` class\n```sh\n# comment\n```\n![Home](images/home.png)",
     "docs/images/home.png": "",
@@ -118,6 +119,10 @@ def test_reports_an_image_that_is_only_linked(lint):
     assert lint("docs/api.md", "[Home](images/home.png)") == [
         "docs/images/home.png: no page embeds this image"
     ]
+
+
+def test_reports_a_page_that_no_other_links_to(lint):
+    assert lint("docs/new.md", "# New\n[Top](#new)") == ["docs/new.md: no page links to this page"]
 
 
 def test_reports_the_line(lint):

@@ -45,6 +45,7 @@ def problems(root: Path) -> list[str]:
     """Return a `path:line: message` for each broken reference in the checkout."""
     index = Index(root)
     images = set((root / "docs" / "images").glob("*"))
+    unlinked = set((root / "docs").rglob("*.md"))
     found = []
     for path in index.files:
         errors: list[tuple[int, str]] = []
@@ -53,10 +54,13 @@ def problems(root: Path) -> list[str]:
             errors += _check_page(path, tokens, index)
             errors += _check_labels(path, index)
             images -= {(path.parent / str(token.attrGet("src"))).resolve() for _, token in tokens}
+            links = (urlsplit(str(token.attrGet("href"))).path for _, token in tokens)
+            unlinked -= {(path.parent / link).resolve() for link in links}
         elif path.suffix in {"", ".py", ".html", ".yml", ".sh", ".toml", ".example"}:
             errors += _check_source(path, index)
         found += [f"{path.relative_to(root)}:{line}: {message}" for line, message in errors]
     found += [f"{image.relative_to(root)}: no page embeds this image" for image in sorted(images)]
+    found += [f"{page.relative_to(root)}: no page links to this page" for page in sorted(unlinked)]
     return list(dict.fromkeys(found))
 
 
