@@ -1,0 +1,1 @@
+"""Idempotency keys, response replay and the transactional outbox."""

@@ -1,4 +1,4 @@
-"""The back office: Django's admin, looking at everything and changing nothing by itself.
+"""The back office for staff, built on Django's admin.
 
-What changes something is a step of its own, with a page that asks first.
+Model pages are read-only. Each change is a separate action with a confirmation page.
 """

@@ -1,0 +1,1 @@
+"""The HTTP APIs (REST, MCP, UCP and ACP), with their authentication, errors and limits."""

@@ -1,0 +1,1 @@
+"""Payment handlers: the provider interface, and one package per payment provider."""

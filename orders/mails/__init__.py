@@ -1,1 +1,1 @@
-"""Mails to buyers, staff and merchants' people: how they are written, and how they are sent."""
+"""Compose and send emails to buyers, staff and merchants' users."""

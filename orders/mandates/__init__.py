@@ -1,1 +1,1 @@
-"""Create, suspend, resume and revoke mandates, and confirm what widens them."""
+"""Create, suspend, resume and revoke mandates, and confirm changes that widen them."""

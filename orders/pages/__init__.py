@@ -1,1 +1,1 @@
-"""The merchants' pages: server-rendered, for people, and without a script."""
+"""The merchant UI: server-rendered pages that need no JavaScript."""

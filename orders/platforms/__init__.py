@@ -1,1 +1,1 @@
-"""What a merchant supplies to agent platforms: public settings, access rules and keys."""
+"""A merchant's public settings, access rules and keys for agent platforms."""

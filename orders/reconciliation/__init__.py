@@ -1,1 +1,1 @@
-"""Keep Sarvex's records in line with the payment provider's."""
+"""Reconcile Sarvex's records with those of payment providers and stores."""

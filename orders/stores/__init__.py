@@ -1,1 +1,1 @@
-"""Stores: the source of products and prices, and the place where a merchant packs its orders."""
+"""Store integrations: read products and prices, and sync orders for fulfilment."""

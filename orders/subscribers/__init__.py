@@ -1,1 +1,1 @@
-"""What events of the outbox reach."""
+"""Outbox subscribers that recover operations and send emails."""

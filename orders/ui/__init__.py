@@ -1,1 +1,1 @@
-"""What both web faces share: who looks, how they ask for something, and how it is shown."""
+"""Sign-in, forms and pages shared by the merchant UI and the back office."""

@@ -1,1 +1,1 @@
-"""Reads and validates configuration for `sarvex.settings`. Nothing here needs Django set up."""
+"""Read and validate configuration for `sarvex.settings`, without needing Django set up."""

@@ -1,1 +1,1 @@
-"""Django's PostgreSQL backend, as `settings.DATABASES` names it."""
+"""Django's PostgreSQL backend, extended with deadlines and connection health checks."""

@@ -1,0 +1,1 @@
+"""Development tools: the local stack, the demo, linters and benchmarks."""

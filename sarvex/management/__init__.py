@@ -1,0 +1,1 @@
+"""Run management commands, and override Django's built-in ones."""

@@ -1,1 +1,1 @@
-"""What `/metrics` tells: what this host's processes count, and how things stand everywhere."""
+"""Prometheus metrics at `/metrics`: this host's counters and installation-wide gauges."""

@@ -1,1 +1,1 @@
-"""The Model Context Protocol: a stateless transport, and Sarvex's own tools at /mcp."""
+"""Sarvex's own Model Context Protocol (MCP) tools, served at /mcp."""

@@ -1,4 +1,4 @@
-"""Adyen, whose payments cannot be read back: outcomes come from stored webhooks and reports."""
+"""The Adyen handler. Payments cannot be read back, so it uses stored webhooks and reports."""
 
 from __future__ import annotations
 

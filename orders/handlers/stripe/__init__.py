@@ -1,4 +1,4 @@
-"""Stripe: the only package that knows its SDK."""
+"""The Stripe handler, the only package that uses Stripe's SDK."""
 
 from __future__ import annotations
 

@@ -1,0 +1,1 @@
+"""Management commands for setup, operations and recovery."""

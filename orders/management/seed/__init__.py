@@ -1,1 +1,1 @@
-"""Purchases that never were, for trying Sarvex with as many orders as a real shop has."""
+"""Generate synthetic purchases, to try Sarvex at a real shop's volume."""

@@ -1,1 +1,1 @@
-"""Any store that implements the signed HTTP contract."""
+"""The connector for any store that implements the signed HTTP contract."""

@@ -1,1 +1,1 @@
-"""Signing in: name and password, a second factor, and how wrong tries are counted."""
+"""Sign-in: passwords, two-factor authentication and lockout."""

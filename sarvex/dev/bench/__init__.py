@@ -1,1 +1,1 @@
-"""`make bench`: requests per second, latencies and memory, beside a view without protection."""
+"""`make bench`: throughput, latency and memory, compared with a view without idempotency."""

@@ -1,0 +1,1 @@
+"""Overrides of Django's built-in management commands."""
