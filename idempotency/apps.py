@@ -1,4 +1,4 @@
-"""Repetition: requests that come again, events that go out again."""
+"""Django app configuration."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from django.apps import AppConfig
 
 
 class IdempotencyConfig(AppConfig):
-    """An app that knows keys, answers and events, and nothing of what they are about."""
+    """Stores keys, responses and outbox events, without depending on the domain models."""
 
     name = "idempotency"
     verbose_name = "Idempotency"

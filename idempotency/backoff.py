@@ -1,4 +1,4 @@
-"""How long to wait before trying again: a pure decision."""
+"""Exponential backoff for failed outbox deliveries."""
 
 from __future__ import annotations
 
@@ -7,18 +7,18 @@ from random import Random
 
 FIRST = timedelta(seconds=5)
 LONGEST = timedelta(hours=6)
-# What could not be delivered for three days waits for a person.
+# An event that is still undelivered at this age is dead-lettered until an operator retries it.
 GIVE_UP_AFTER = timedelta(days=3)
 
 
 def next_pause(*, attempts: int, age: timedelta, random: Random) -> timedelta | None:
-    """Return how long a delivery that failed `attempts` times rests; None to park it.
+    """Return the delay after `attempts` failed deliveries, or None to dead-letter the event.
 
-    Doubles from 5 s to 6 h. Half of each pause is random, so that what failed together does not
-    come back together. The last try falls on the end of the third day.
+    The delay doubles from 5 s to 6 h. Half of it is jitter, so that events that failed together are
+    not retried together. The last attempt is at the end of the third day.
     """
-    left = GIVE_UP_AFTER - age
-    if left <= timedelta(0):
+    remaining = GIVE_UP_AFTER - age
+    if remaining <= timedelta(0):
         return None
-    pause = min(FIRST * 2 ** min(attempts - 1, 30), LONGEST)
-    return min(pause * (0.5 + random.random() / 2), left)
+    delay = min(FIRST * 2 ** min(attempts - 1, 30), LONGEST)
+    return min(delay * (0.5 + random.random() / 2), remaining)

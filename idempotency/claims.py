@@ -1,4 +1,4 @@
-"""Claim a key, find what it means, give it its answer. Every function joins the caller's phase."""
+"""Claim, read and complete idempotency keys, in the caller's transaction."""
 
 from __future__ import annotations
 
@@ -19,9 +19,10 @@ State = IdempotencyRecord.State
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClaimedKey:
-    """What a key means at this moment. `fresh` says that this very claim gave it its meaning.
+    """A snapshot of a key's record.
 
-    `told_at` is the database's time of that moment.
+    `fresh` means that this request created the record. `told_at` is the database time of the
+    snapshot, and `answer` is the stored response.
     """
 
     record_id: int
@@ -37,13 +38,13 @@ class ClaimedKey:
 
     @property
     def is_past_window(self) -> bool:
-        """Whether it has an answer that is no longer repeated byte for byte."""
+        """Whether the stored response has expired, and is no longer replayed byte for byte."""
         expires_at = self.answer.expires_at if self.answer else None
         return expires_at is not None and expires_at <= self.told_at
 
 
 class ClaimVanished(Exception):
-    """Two statements in a row saw neither the key nor room for it; PostgreSQL forbids that."""
+    """Two consecutive statements neither found nor inserted the key. PostgreSQL rules this out."""
 
 
 _COLUMNS = (
@@ -51,11 +52,10 @@ _COLUMNS = (
     " answer_status, answer_headers, answer_body, expires_at"
 )
 
-# One statement: return what the key means to this claim, or, where nothing stands in the way, begin
-# the next generation. In the way stand an equal request of any generation, anything about the same
-# subject, and a meaning that is unfinished or within its window. Of two claims at once the second
-# waits for the first to commit, and then inserts nothing; its snapshot is older than that commit,
-# so it must ask once more.
+# Return the key's existing record or, if none applies, insert the next generation. A record of any
+# generation applies if it is for the same request or subject, is unfinished, or is within its
+# replay window. Of two concurrent claims, the second waits for the first to commit and inserts
+# nothing. Its snapshot predates that commit, so it has to run the statement again.
 _CLAIM = f"""
 WITH standing AS (
     SELECT {_COLUMNS} FROM idempotency_idempotencyrecord
@@ -83,20 +83,20 @@ WITH standing AS (
 SELECT true, statement_timestamp(), * FROM fresh
 UNION ALL
 SELECT false, statement_timestamp(), * FROM standing
-"""  # noqa: S608 (only our own column names are put in)
+"""  # noqa: S608 (only column names are interpolated)
 
 _READ = f"""
 SELECT false, statement_timestamp(), {_COLUMNS} FROM idempotency_idempotencyrecord
 WHERE merchant = %s AND key = %s ORDER BY fingerprint = %s DESC, generation DESC LIMIT 1
-"""  # noqa: S608 (only our own column names are put in)
+"""  # noqa: S608 (only column names are interpolated)
 
 
-def _standing(row: tuple[Any, ...]) -> ClaimedKey:
-    fresh, told_at, record_id, generation, fingerprint, state, operation_id, result_id = row[:8]
+def _claimed_key(row: tuple[Any, ...]) -> ClaimedKey:
+    fresh, read_at, record_id, generation, fingerprint, state, operation_id, result_id = row[:8]
     first_seen_at, status, headers, body, expires_at = row[8:]
-    answer = None
+    response = None
     if state == State.ANSWERED:
-        answer = Answer(
+        response = Answer(
             status=status,
             body=bytes(body or b""),
             headers=orjson.loads(headers) if isinstance(headers, str) else headers,
@@ -112,18 +112,18 @@ def _standing(row: tuple[Any, ...]) -> ClaimedKey:
         operation_id=operation_id,
         result_id=result_id,
         first_seen_at=first_seen_at,
-        told_at=told_at,
+        told_at=read_at,
         fresh=fresh,
-        answer=answer,
+        answer=response,
     )
 
 
 def claim_key(claim: Claim, *, operation_id: str) -> ClaimedKey:
-    """Give a key its meaning, or say what it already means; one statement, atomic by constraint.
+    """Create the key's record or return the existing one. Unique constraints make this atomic.
 
-    An equal request finds its own record, whatever the key has come to mean since. After an
-    answer's window, by the database's clock, the key begins its next generation for a request about
-    another subject; about the same one it keeps its meaning. An unfinished key is never forgotten.
+    A retry finds its own record even if the key has been reused since. After the replay window, by
+    the database clock, a request about another subject starts the key's next generation; a request
+    about the same subject still gets the old record. An unfinished key never expires.
     """
     parameters: dict[str, Any] = {
         "merchant": claim.merchant,
@@ -145,12 +145,12 @@ def claim_key(claim: Claim, *, operation_id: str) -> ClaimedKey:
             cursor.execute(_CLAIM, parameters)
             row = cursor.fetchone()
             if row is not None:
-                return _standing(row)
+                return _claimed_key(row)
     raise ClaimVanished(claim.key)
 
 
 def unused_key(claim: Claim, *, operation_id: str, now: datetime) -> ClaimedKey:
-    """Return what a key that has no record will mean once `first_record` is written."""
+    """Return the snapshot that a new key will have once its `first_record` is written."""
     claimed_id: Any = ClaimedId()
     return ClaimedKey(
         record_id=claimed_id,
@@ -188,35 +188,37 @@ def first_record(claim: Claim, key: ClaimedKey) -> IdempotencyRecord:
 
 
 def read_key(*, merchant: str, key: str, fingerprint: str = "") -> ClaimedKey | None:
-    """Return what a key means to an equal request, else its newest meaning; None if nothing.
+    """Return the key's record with this fingerprint, or else its newest record, if any.
 
-    Takes no lock and makes no claim.
+    Takes no lock and does not claim the key.
     """
     with connection.cursor() as cursor:
         cursor.execute(_READ, (merchant, key, fingerprint))
         row = cursor.fetchone()
-    return None if row is None else _standing(row)
+    return None if row is None else _claimed_key(row)
 
 
 def take_again(record_id: int, *, operation_id: str, after: str) -> bool:
-    """Let an equal request try a released key again; of several at once exactly one may.
+    """Reopen a released key for a retry. Of concurrent callers, exactly one gets True.
 
-    `after` is the operation that was not sent, as the caller knows it: one that another try has
-    meanwhile replaced is not tried again.
+    `after` is the id of the unsent operation, as the caller read it. If another retry has replaced
+    that operation since, the key is not reopened.
     """
-    free = IdempotencyRecord.objects.filter(id=record_id, state=State.RELEASED, operation_id=after)
-    return free.update(state=State.OPEN, operation_id=operation_id) == 1
+    released_record = IdempotencyRecord.objects.filter(
+        id=record_id, state=State.RELEASED, operation_id=after
+    )
+    return released_record.update(state=State.OPEN, operation_id=operation_id) == 1
 
 
 def unresolved(key: IdempotencyRecord) -> IdempotencyRecord:
-    """Say of a locked key that nobody works on it any longer and that its outcome is not known."""
+    """Mark a locked, open key as unresolved: no request is running and the outcome is unknown."""
     if key.state == State.OPEN:
         key.state = State.UNRESOLVED
     return key
 
 
 def released(key: IdempotencyRecord) -> IdempotencyRecord:
-    """Say that nothing happened under a locked key, so that an equal request may try again."""
+    """Release a locked key whose request had no effect, so that a retry can run it again."""
     if key.state in (State.OPEN, State.UNRESOLVED):
         key.state = State.RELEASED
     return key
@@ -225,7 +227,7 @@ def released(key: IdempotencyRecord) -> IdempotencyRecord:
 def answered(
     key: IdempotencyRecord, answer: Answer, result_id: str, window: timedelta
 ) -> IdempotencyRecord:
-    """Give a locked key its final answer, to be written with what it tells of."""
+    """Set a locked key's final response. Write it together with the change that it reports."""
     key.state, key.result_id = State.ANSWERED, result_id
     key.answered_at, key.expires_at = later(), later(max(window, key.min_window or window))
     key.answer_status, key.answer_headers, key.answer_body = (
@@ -237,7 +239,7 @@ def answered(
 
 
 def key_to_answer(record_id: int, *, min_window: timedelta | None = None) -> IdempotencyRecord:
-    """Return the row of a key that the caller's transaction has claimed."""
+    """Return an updatable row for a key that this transaction has claimed, without a query."""
     key = IdempotencyRecord(id=record_id, min_window=min_window)
     key._state.adding = False
     return remembered(key)

@@ -1,8 +1,8 @@
-"""Deliver what the outbox promises: at least once each, one lease at a time.
+"""Deliver outbox events to their subscribers, at least once.
 
-A row is claimed just before it is worked on, in a commit of its own that counts the attempt. The
-attempt's number is a fencing token: a worker that was away longer than its lease finds that the
-row is no longer its own, and leaves the bookkeeping to whoever has it now.
+A worker leases one event at a time, just before delivering it, in a separate commit that counts the
+attempt. The attempt number is a fencing token: a worker whose lease has expired and passed to
+another worker can no longer update the row.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ Subscriber = Callable[[OutboxEvent], None]
 _random = SystemRandom()
 _turns = Turns(slow=1.0)
 
-# Named, as a worker keeps its prepared statements while a migration may add a column.
+# Not `*`, because a worker's prepared statements must survive a migration that adds a column.
 COLUMNS = ", ".join(str(field.column) for field in OutboxEvent._meta.concrete_fields)
 
-# The lease is put into `due_at` too, so that rows under way do not stand at the queue's head.
+# `due_at` moves to the end of the lease, so that leased rows leave the head of the queue.
 _CLAIM = f"""
 UPDATE idempotency_outboxevent
 SET attempts = attempts + 1,
@@ -49,13 +49,15 @@ WHERE id = (
     FOR UPDATE SKIP LOCKED
 )
 RETURNING {COLUMNS}
-"""  # noqa: S608 (only our own column names are put in)
-_MINE = " WHERE id = %(id)s AND attempts = %(token)s AND delivered_at IS NULL AND parked_at IS NULL"
+"""  # noqa: S608 (only column names are interpolated)
+_WHERE_LEASED = (
+    " WHERE id = %(id)s AND attempts = %(token)s AND delivered_at IS NULL AND parked_at IS NULL"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Delivered:
-    """What one call of `deliver_due` did."""
+    """The event counts of one `deliver_due` call."""
 
     delivered: int
     failed: int
@@ -64,19 +66,18 @@ class Delivered:
 def deliver_due(
     *, at_most: timedelta, only_one: bool = False, apart: bool | None = None, one: bool = False
 ) -> Delivered:
-    """Deliver due events, the longest due first, until none is left or the time is up.
+    """Deliver due events, most overdue first, until none is left or `at_most` has passed.
 
-    `apart` says whether to deliver only those of the topics in `OUTBOX_APART`, or only the others.
-    `only_one` stops after the first. A subscriber that fails costs its own event a pause, and holds
-    up no other. Merchants whose events take long come after the others.
-    `one` is the 0.1.0 name of `only_one`.
+    `apart=True` selects only the topics in `OUTBOX_APART`, and `apart=False` only the others.
+    `only_one` stops after the first event; `one` is its 0.1.0 name. A failing subscriber delays
+    only its own event. Merchants with slow deliveries are served last.
     """
     deadline = time.monotonic() + at_most.total_seconds()
     delivered = failed = 0
     while time.monotonic() < deadline:
-        last = _turns.last()
-        event = claim_one(excluded=last, apart=apart)
-        if event is None and last:
+        slow_merchants = _turns.last()
+        event = claim_one(excluded=slow_merchants, apart=apart)
+        if event is None and slow_merchants:
             event = claim_one(apart=apart)
         if event is None:
             break
@@ -92,12 +93,12 @@ def deliver_due(
 
 
 def claim_one(*, excluded: Sequence[str] = (), apart: bool | None = None) -> OutboxEvent | None:
-    """Take the lease of the event that is due longest, counting the attempt; None if none is.
+    """Lease the most overdue event and count the attempt. Return None if no event is due.
 
-    Events of the `excluded` merchants are left alone, and so is what merchants are told (`sync.…`):
-    that is numbered, each merchant's in order (`orders.webhooks.publish`).
+    Skips the `excluded` merchants, and all merchant events (`sync.*`), which
+    `orders.webhooks.publish` numbers in order for each merchant.
 
-    Leases and due times are the database's, so workers whose clocks differ agree on them.
+    Leases and due times use the database clock, so clock skew between workers does not matter.
     """
     parameters = {
         "lease": settings.SARVEX_OUTBOX_LEASE,
@@ -110,12 +111,12 @@ def claim_one(*, excluded: Sequence[str] = (), apart: bool | None = None) -> Out
 
 
 def redeliver(event_id: str) -> bool:
-    """Make an event due again, delivered or parked as it may be; whether there is such an event.
+    """Make an event due again, even a delivered or dead-lettered one. Return whether it exists.
 
-    None that merchants are told: it has its number, and is not numbered again.
-    One that was parked for its age gets one more try, and is parked again if that fails.
+    Merchant events (`sync.*`) are excluded, because they must not be numbered twice. An event that
+    was dead-lettered for its age gets one attempt, and is dead-lettered again if that fails.
     """
-    return _change(
+    return _update_event(
         "SET due_at = statement_timestamp(), delivered_at = NULL, parked_at = NULL,"
         " lease_until = NULL WHERE event_id = %(event_id)s AND topic NOT LIKE 'sync.%%'",
         event_id=event_id,
@@ -129,37 +130,38 @@ def _deliver(event: OutboxEvent) -> bool:
             with span(f"deliver {event.topic}", SpanKind.CONSUMER, traceparent=event.traceparent):
                 subscriber(event)
         except Exception as error:
-            # Whatever went wrong is this event's own: it waits, and the queue goes on.
+            # A failure of any kind delays only this event, and the queue continues.
             log.exception("delivery_failed", topic=event.topic, event_id=event.event_id)
-            _put_off(event, error)
+            _record_failure(event, error)
             return False
-    mine = _change(
-        "SET delivered_at = statement_timestamp(), lease_until = NULL, last_error = ''" + _MINE,
+    held_lease = _update_event(
+        "SET delivered_at = statement_timestamp(), lease_until = NULL, last_error = ''"
+        + _WHERE_LEASED,
         id=event.id,
         token=event.attempts,
     )
-    if not mine:
+    if not held_lease:
         log.warning("delivery_lease_lost", topic=event.topic, event_id=event.event_id)
-    return mine
+    return held_lease
 
 
-def _put_off(event: OutboxEvent, error: Exception) -> None:
+def _record_failure(event: OutboxEvent, error: Exception) -> None:
     claimed_at = event.due_at - settings.SARVEX_OUTBOX_LEASE
-    pause = next_pause(attempts=event.attempts, age=claimed_at - event.created_at, random=_random)
-    if pause is None:
+    delay = next_pause(attempts=event.attempts, age=claimed_at - event.created_at, random=_random)
+    if delay is None:
         log.error("delivery_parked", topic=event.topic, event_id=event.event_id)
-    _change(
+    _update_event(
         "SET due_at = statement_timestamp() + COALESCE(%(pause)s, interval '0'),"
         " parked_at = CASE WHEN %(pause)s::interval IS NULL THEN statement_timestamp() END,"
-        " lease_until = NULL, last_error = %(why)s" + _MINE,
-        pause=pause,
+        " lease_until = NULL, last_error = %(why)s" + _WHERE_LEASED,
+        pause=delay,
         why=error_line(error)[:500],
         id=event.id,
         token=event.attempts,
     )
 
 
-def _change(change: str, **parameters: object) -> bool:
+def _update_event(clauses: str, **parameters: object) -> bool:
     with connection.cursor() as cursor:
-        cursor.execute(f"UPDATE idempotency_outboxevent {change}", parameters)  # type: ignore[arg-type]
+        cursor.execute(f"UPDATE idempotency_outboxevent {clauses}", parameters)  # type: ignore[arg-type]
         return cursor.rowcount == 1

@@ -1,4 +1,4 @@
-"""Whose turn it is: a merchant whose work takes long comes after all others for a while."""
+"""Fair scheduling: temporarily serve merchants with slow jobs last."""
 
 from __future__ import annotations
 
@@ -6,36 +6,36 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-FOR = 60.0  # seconds
+FOR = 60.0  # seconds for which a slow merchant is served last
 
 
 class Turns:
-    """What one process remembers of the merchants that it worked for.
+    """Tracks which merchants' jobs were recently slow in this process.
 
-    A provider that answers slowly makes all of one merchant's work slow. Without turns, whoever has
-    one piece of work due waits until all that was due before it is done.
+    A slow provider slows all jobs of one merchant. In strict queue order, another merchant's single
+    job would wait for that whole backlog.
     """
 
     def __init__(self, *, slow: float) -> None:
-        """Let a merchant come last whose work took more than so many seconds."""
+        """`slow` is the duration in seconds above which a job counts as slow."""
         self._slow = slow
-        self._last_until: dict[str, float] = {}
+        self._slow_until: dict[str, float] = {}
 
     @contextmanager
     def of(self, merchant: str) -> Iterator[None]:
-        """Measure a piece of work for a merchant."""
-        began = time.monotonic()
+        """Time one job of a merchant."""
+        started = time.monotonic()
         try:
             yield
         finally:
             now = time.monotonic()
-            if now - began > self._slow:
-                self._last_until[merchant] = now + FOR
+            if now - started > self._slow:
+                self._slow_until[merchant] = now + FOR
 
     def last(self) -> list[str]:
-        """Return the merchants that come after all others now."""
+        """Return the merchants that are currently served last."""
         now = time.monotonic()
-        self._last_until = {
-            merchant: until for merchant, until in self._last_until.items() if until > now
+        self._slow_until = {
+            merchant: until for merchant, until in self._slow_until.items() if until > now
         }
-        return list(self._last_until)
+        return list(self._slow_until)

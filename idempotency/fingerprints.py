@@ -1,4 +1,4 @@
-"""What makes two requests the same request."""
+"""Request fingerprints, which distinguish a retry from a different request."""
 
 from __future__ import annotations
 
@@ -9,23 +9,23 @@ from typing import Any
 import orjson
 import rfc8785
 
-MOST_EXACT = 2**53 - 1  # the largest integer that every JSON reader reads alike
+MOST_EXACT = 2**53 - 1  # the largest integer that all JSON parsers read exactly
 _SCALARS = frozenset({str, int, bool, type(None)})
 
 
 class Uncanonical(ValueError):
-    """The body holds something for which RFC 8785 knows no single spelling, or is too deep."""
+    """The body has no canonical form under RFC 8785, or is nested too deeply."""
 
 
 def fingerprint(*, method: str, route: str, path: Mapping[str, str], actor: str, body: Any) -> str:
-    """Return the hex SHA-256 of what a request means, whatever way it is spelt.
+    """Return the hex SHA-256 of the request's canonical form.
 
-    Member order, white space and escapes of the JSON body do not count (RFC 8785); text is
-    compared code point by code point, so two Unicode normal forms are two texts.
+    Field order, whitespace and escapes in the JSON body are ignored (RFC 8785). Strings are
+    compared by code point, without Unicode normalisation.
 
     Raises:
-        Uncanonical: the body holds a number or a text that JSON readers disagree about, or is
-            nested deeper than it can be read.
+        Uncanonical: the body has a number or string that JSON parsers read differently, or is
+            nested too deeply.
     """
     try:
         return sha256(_canonical([method, route, dict(path), actor, body])).hexdigest()
@@ -48,14 +48,14 @@ def _is_plain(value: Any) -> bool:
     RFC 8785 sorts names by UTF-16 code units and formats floats as ECMAScript does.
     """
     pending = [value]
-    for each in pending:
-        kind = type(each)
+    for node in pending:
+        kind = type(node)
         if kind is dict:
-            if not "".join(each).isascii():
+            if not "".join(node).isascii():
                 return False
-            pending += each.values()
+            pending += node.values()
         elif kind is list:
-            pending += each
+            pending += node
         elif kind not in _SCALARS:
             return False
     return True

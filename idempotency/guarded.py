@@ -1,4 +1,4 @@
-"""Commit a decision that was made without locks, in one round trip, unless its inputs changed.
+"""Optimistic writes: commit a decision in one round trip, unless its inputs have changed.
 
 A lost race writes nothing, and the caller decides again under locks. See decision 0104.
 """
@@ -40,13 +40,13 @@ class Guard(NamedTuple):
 def without_queries() -> Iterator[None]:
     """Raise `NeedsLocks` if the block uses the database, since no guard would cover the result."""
     try:
-        with transaction.get_connection().execute_wrapper(_refuse_query):
+        with transaction.get_connection().execute_wrapper(_reject_query):
             yield
     except (TransactionManagementError, WrittenOutsideTransaction) as error:
         raise NeedsLocks from error
 
 
-def _refuse_query(*_: Any) -> NoReturn:
+def _reject_query(*_: Any) -> NoReturn:
     raise NeedsLocks
 
 

@@ -1,4 +1,4 @@
-"""The requests that this process is working on, so that their duplicates can wait without I/O."""
+"""Track this process's running requests, so that their duplicates can wait without I/O."""
 
 from __future__ import annotations
 

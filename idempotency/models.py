@@ -1,4 +1,4 @@
-"""Keys and what they have come to mean, the requests that arrived for them, and events to send."""
+"""Models for idempotency keys, the request log and the transactional outbox."""
 
 from __future__ import annotations
 
@@ -9,25 +9,25 @@ from django.db.models.functions import Now
 
 
 def new_event_id() -> str:
-    """Name an event; the name stays the same however often it is delivered."""
+    """Return a new event id. An event keeps its id across deliveries."""
     return f"evt_{uuid6.uuid7().hex}"
 
 
 class IdempotencyRecord(models.Model):
-    """What one life of one key at one merchant has come to mean.
+    """One use of an idempotency key at one merchant, with its stored response (`answer_*`).
 
-    The row is written in the transaction that writes the intent down, and answered in the one
-    that settles it. `generation` counts the lives of a key that was used again after its window,
-    for something else each time: `bound_to` is what it can never mean again.
+    The transaction that accepts the request inserts the row, and the transaction that settles it
+    stores the response. `generation` counts reuses of the key after its replay window. Each reuse
+    must be for something new: no two generations have the same `bound_to`.
     """
 
     class State(models.TextChoices):
-        """Whether there is an answer, and if not, who owes it."""
+        """The progress of the key's request."""
 
-        OPEN = "open"  # somebody is working on it
-        UNRESOLVED = "unresolved"  # nobody is, and what happened is not known: look it up
-        RELEASED = "released"  # nothing happened: an equal request may try again
-        ANSWERED = "answered"  # final: replay it
+        OPEN = "open"  # the request is in progress
+        UNRESOLVED = "unresolved"  # no longer running, and the outcome needs a look-up
+        RELEASED = "released"  # the request had no effect, so a retry may run it again
+        ANSWERED = "answered"  # final: retries get the stored response
 
     id = models.BigAutoField(primary_key=True)
     merchant = models.CharField(max_length=64)
@@ -37,7 +37,7 @@ class IdempotencyRecord(models.Model):
     actor = models.CharField(max_length=255)
     route = models.CharField(max_length=100)
     subject = models.CharField(max_length=64)
-    # Null in rows that are older than the column: they may name one subject twice.
+    # Null in rows that predate the column, because two of those may have the same subject.
     bound_to = models.CharField(max_length=64, null=True)  # noqa: DJ001
     request_id = models.CharField(max_length=128)
     traceparent = models.CharField(max_length=128, blank=True, default="")
@@ -50,7 +50,7 @@ class IdempotencyRecord(models.Model):
     answer_status = models.PositiveSmallIntegerField(null=True)
     answer_headers = models.JSONField(default=dict)
     answer_body = models.BinaryField(null=True)
-    # These three are as in `Claim`.
+    # See `Claim` for these three fields.
     sent_key = models.CharField(max_length=255, blank=True, default="", db_default="")
     platform = models.CharField(max_length=600, blank=True, default="", db_default="")
     min_window = models.DurationField(null=True)
@@ -95,10 +95,10 @@ class IdempotencyRecord(models.Model):
 
 
 class Arrival(models.Model):
-    """A request that came for a key that already meant something, or about a taken subject.
+    """A logged request whose key or subject was already in use.
 
-    The request that gave a key its meaning is in the record itself, so that it is never
-    lost; these rows are written a moment after the answer went out, by `arrivals`.
+    A key's first request is stored in its `IdempotencyRecord`, so it is never lost.
+    `idempotency.request_log` writes these rows shortly after the response is sent.
     """
 
     id = models.BigAutoField(primary_key=True)
@@ -131,11 +131,11 @@ class Arrival(models.Model):
 
 
 class OutboxEvent(models.Model):
-    """A promise to tell somebody, written in the transaction of what there is to tell.
+    """An event to deliver, written in the same transaction as the change that it reports.
 
-    `event_id` is stable across deliveries. `sequence` counts the events about one subject, so a
-    receiver can put them in order. A row is claimed by a lease: `lease_until` says until when,
-    and `attempts`, counted in the claim's own commit, is the holder's fencing token.
+    `event_id` is stable across deliveries. `sequence` numbers the events of one subject, so that a
+    receiver can order them. A worker leases the row until `lease_until`. `attempts` is incremented
+    in the same commit, and is that worker's fencing token. `parked_at` marks a dead-lettered event.
     """
 
     id = models.BigAutoField(primary_key=True)
@@ -171,7 +171,7 @@ class OutboxEvent(models.Model):
             ),
         ]
         indexes = [
-            # What merchants are told (`sync.…`) is behind the rest: workers do not read past it.
+            # Keeps merchant events (`sync.*`) separate, so that workers do not scan them.
             models.Index(
                 ExpressionWrapper(~Q(topic__startswith="sync."), models.BooleanField()),
                 F("due_at"),
@@ -184,7 +184,7 @@ class OutboxEvent(models.Model):
                 name="events_parked",
                 condition=Q(parked_at__isnull=False),
             ),
-            # What merchants are told is not claimed one by one, but taken in order.
+            # Merchant events are read in order, not leased individually.
             models.Index(
                 fields=["merchant", "id"],
                 condition=Q(topic__startswith="sync.", delivered_at__isnull=True),

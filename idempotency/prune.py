@@ -1,4 +1,4 @@
-"""Reap what has been kept long enough: arrivals, delivered events, keys and answers."""
+"""Delete logged requests, delivered events, keys and responses after their retention period."""
 
 from __future__ import annotations
 
@@ -10,12 +10,12 @@ from django.db.models.functions import Now
 
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
 
-BATCH = 5000  # rows of one statement, so that none runs long or locks much
+BATCH = 5000  # rows per statement, to keep statements short and locks few
 
 
 @dataclass(slots=True)
 class Reaped:
-    """How many rows went, and how many answers were forgotten."""
+    """Counts of deleted logged requests (`arrivals`), events, keys and bodies (`answers`)."""
 
     arrivals: int = 0
     events: int = 0
@@ -24,31 +24,31 @@ class Reaped:
 
 
 def reap(*, before: datetime, needed: Q) -> Reaped:
-    """Delete what ended before a time. Nothing unfinished is deleted, however old it is.
+    """Delete rows that finished before the cutoff. Unfinished rows are kept at any age.
 
-    `needed` selects records that other rows refer to. They stay; only the body of a success is
-    deleted, which can be built again. The body of a refusal cannot, so it stays.
+    `needed` selects the records that other rows refer to. These are kept, and lose only the body of
+    a successful response, which can be rebuilt. An error's body cannot be rebuilt, so it is kept.
     """
-    ended = IdempotencyRecord.objects.filter(state="answered", expires_at__lt=before)
-    reaped = Reaped()
-    reaped.arrivals = _delete(Arrival.objects.filter(arrived_at__lt=before))
-    reaped.events = _delete(OutboxEvent.objects.filter(delivered_at__lt=before))
-    reaped.keys = _delete(ended.exclude(needed))
-    # By the database's clock too, which holds that no answer is forgotten within its window.
-    successes = ended.filter(expires_at__lt=Now(), answer_status__lt=400)
-    reaped.answers = _forget(successes.exclude(answer_body=None))
-    return reaped
+    expired = IdempotencyRecord.objects.filter(state="answered", expires_at__lt=before)
+    counts = Reaped()
+    counts.arrivals = _delete(Arrival.objects.filter(arrived_at__lt=before))
+    counts.events = _delete(OutboxEvent.objects.filter(delivered_at__lt=before))
+    counts.keys = _delete(expired.exclude(needed))
+    # Check the database clock too: PostgreSQL rejects clearing a body within its replay window.
+    successes = expired.filter(expires_at__lt=Now(), answer_status__lt=400)
+    counts.answers = _clear_bodies(successes.exclude(answer_body=None))
+    return counts
 
 
 def _delete(rows: QuerySet[Arrival] | QuerySet[OutboxEvent] | QuerySet[IdempotencyRecord]) -> int:
-    gone = 0
+    deleted = 0
     while ids := list(rows.order_by("id").values_list("id", flat=True)[:BATCH]):
-        gone += rows.filter(id__in=ids).delete()[0]
-    return gone
+        deleted += rows.filter(id__in=ids).delete()[0]
+    return deleted
 
 
-def _forget(records: QuerySet[IdempotencyRecord]) -> int:
-    forgotten = 0
+def _clear_bodies(records: QuerySet[IdempotencyRecord]) -> int:
+    cleared = 0
     while ids := list(records.order_by("id").values_list("id", flat=True)[:BATCH]):
-        forgotten += IdempotencyRecord.objects.filter(id__in=ids).update(answer_body=None)
-    return forgotten
+        cleared += IdempotencyRecord.objects.filter(id__in=ids).update(answer_body=None)
+    return cleared

@@ -1,4 +1,4 @@
-"""Calls to Redis that a request can do without. After one failure, all of them back off."""
+"""A circuit breaker for optional Redis calls: after one failure, all of them back off."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ def attempt(call: Callable[[], Result]) -> Result | None:
     try:
         return call()
     except redis.RedisError as error:
-        rest = settings.SARVEX_REDIS_REST.total_seconds()
-        _resting_until = time.monotonic() + rest
-        log.warning("replay_cache_unavailable", error=type(error).__name__, rest_seconds=rest)
+        backoff = settings.SARVEX_REDIS_REST.total_seconds()
+        _resting_until = time.monotonic() + backoff
+        log.warning("replay_cache_unavailable", error=type(error).__name__, rest_seconds=backoff)
         return None
 
 

@@ -1,4 +1,4 @@
-"""The connection of a process to Redis, for what may be missing: it has a short time-out."""
+"""The process's Redis client. Its timeout is short, because callers can do without the data."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from redis.retry import Retry
 
 @lru_cache(maxsize=1)
 def redis_client() -> redis.Redis:
-    """Return the client of this process; each command raises `redis.RedisError` in time."""
-    patience = settings.SARVEX_REDIS_TIMEOUT.total_seconds()
+    """Return the shared client. A command that times out raises `redis.RedisError`."""
+    timeout = settings.SARVEX_REDIS_TIMEOUT.total_seconds()
     return redis.Redis.from_url(
         settings.REDIS_URL,
-        socket_timeout=patience,
-        socket_connect_timeout=patience,
+        socket_timeout=timeout,
+        socket_connect_timeout=timeout,
         retry=Retry(NoBackoff(), 0),
         protocol=2,
         max_connections=2**31,  # the default of 100 is below a web process's threads

@@ -1,9 +1,8 @@
-"""A cache of final answers in Redis: an entry is always right, a missing one only costs time.
+"""A Redis cache of final responses. A hit is always correct, and a miss only costs time.
 
-An entry is sealed with a MAC over the key that it belongs to, so an entry that was damaged, moved
-or forged reads as missing. So does one from before another database server took over: it may speak
-of rows that were lost with the old one. Redis that is down or does not answer costs one short
-time-out, and is then left alone for a while.
+Each entry has a MAC over its cache key and content, so a corrupt, moved or forged entry is a miss.
+So is an entry from before a database failover, which may describe rows that were lost. If Redis is
+down or hung, it costs one short timeout and is then skipped for a backoff period.
 """
 
 from __future__ import annotations
@@ -39,45 +38,45 @@ def _keyed_mac(secret_key: str) -> hmac.HMAC:
     return hmac.new(key, digestmod="sha256")
 
 
-def _name(merchant: str, key: str, *, history: str) -> bytes:
-    # The database's name keeps two stacks that share one Redis apart.
-    scope = orjson.dumps([str(settings.DATABASES["default"]["NAME"]), history, merchant, key])
+def _cache_key(merchant: str, key: str, *, timeline_id: str) -> bytes:
+    # The database name separates installations that share one Redis.
+    scope = orjson.dumps([str(settings.DATABASES["default"]["NAME"]), timeline_id, merchant, key])
     return PREFIX + sha256(scope).hexdigest().encode()
 
 
-def _seal(name: bytes, content: bytes, secret_key: str = "") -> bytes:
+def _mac(name: bytes, content: bytes, secret_key: str = "") -> bytes:
     mac = _keyed_mac(secret_key or settings.SECRET_KEY).copy()
     mac.update(name + b"\0" + content)
     return mac.digest()
 
 
-def _is_ours(seal: bytes, name: bytes, content: bytes) -> bool:
-    """Whether the present secret key made the seal, or a former one."""
+def _is_authentic(mac: bytes, name: bytes, content: bytes) -> bool:
+    """Whether the MAC was made with SECRET_KEY or one of its fallbacks."""
     return any(
-        hmac.compare_digest(seal, _seal(name, content, secret_key))
+        hmac.compare_digest(mac, _mac(name, content, secret_key))
         for secret_key in (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS)
     )
 
 
-def _try(*command: bytes | int) -> Any:
-    """Ask Redis once; None when it is down, hung or being left alone."""
+def _try_command(*command: bytes | int) -> Any:
+    """Run a command once. Return None if Redis is down, hung or in backoff."""
     return redis_backoff.attempt(lambda: redis_commands.execute(*command))
 
 
 def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> Answer | None:
-    """Return the answer of an equal request whose window has not passed, or None.
+    """Return the cached response for a retry within the replay window, or None.
 
-    A different fingerprint is None as well: only the database may say that a key is taken.
+    A different fingerprint is a miss too: only the database may report a key conflict.
     """
-    history = timeline()
-    if not history:
+    timeline_id = timeline()
+    if not timeline_id:
         return None
-    name = _name(merchant, key, history=history)
-    entry = _try(b"GET", name)
+    name = _cache_key(merchant, key, timeline_id=timeline_id)
+    entry = _try_command(b"GET", name)
     if entry is None or len(entry) <= _MAC_BYTES:
         return None
-    seal, content = entry[:_MAC_BYTES], entry[_MAC_BYTES:]
-    if not _is_ours(seal, name, content):
+    mac, content = entry[:_MAC_BYTES], entry[_MAC_BYTES:]
+    if not _is_authentic(mac, name, content):
         log.warning("replay_cache_entry_not_ours")
         return None
     head, _, body = content.partition(b"\n")
@@ -96,13 +95,13 @@ def find(*, merchant: str, key: str, fingerprint: str, now: datetime) -> Answer 
 
 
 def wake_up() -> None:
-    """End a rest early: ask Redis again at once."""
+    """End the backoff, so that the next call goes to Redis."""
     redis_backoff.wake_up()
 
 
 def is_up() -> bool:
-    """Whether Redis answers now."""
-    return bool(_try(b"PING") == b"PONG")
+    """Whether Redis responds to a ping. False during a backoff."""
+    return bool(_try_command(b"PING") == b"PONG")
 
 
 def forget(*, merchant: str, keys: Iterable[str]) -> bool:
@@ -110,14 +109,16 @@ def forget(*, merchant: str, keys: Iterable[str]) -> bool:
 
     Returns whether they are known to be gone.
     """
-    if not (history := timeline()):
+    if not (timeline_id := timeline()):
         return False
-    earlier = range(1, int(history, 16))[-_MAX_EARLIER_TIMELINES:]
-    histories = [history, *(f"{number:08X}" for number in earlier)]
+    earlier = range(1, int(timeline_id, 16))[-_MAX_EARLIER_TIMELINES:]
+    timeline_ids = [timeline_id, *(f"{number:08X}" for number in earlier)]
     try:
         with redis_client().pipeline(transaction=False) as pipeline:
             for key in keys:
-                pipeline.unlink(*(_name(merchant, key, history=each) for each in histories))
+                pipeline.unlink(
+                    *(_cache_key(merchant, key, timeline_id=each) for each in timeline_ids)
+                )
             pipeline.execute()
     except redis.RedisError as error:
         log.warning("replay_cache_unavailable", error=type(error).__name__)
@@ -126,9 +127,9 @@ def forget(*, merchant: str, keys: Iterable[str]) -> bool:
 
 
 def forget_all() -> bool:
-    """Delete every answer, of all databases that share this Redis; return whether Redis answered.
+    """Delete the cached responses of all databases on this Redis. Return whether that succeeded.
 
-    For a database that was set back in time: cached answers may be about rows that it lost.
+    Needed after a database restore, when cached responses may describe lost rows.
     """
     try:
         for name in redis_client().scan_iter(match=f"{PREFIX.decode()}*", count=1000):
@@ -140,11 +141,11 @@ def forget_all() -> bool:
 
 
 def keep(*, merchant: str, key: str, fingerprint: str, answer: Answer, now: datetime) -> None:
-    """Cache a final answer until its window ends. When Redis fails, the request does not."""
+    """Cache a final response until its replay window ends. A Redis failure is not an error."""
     if not answer.final or answer.expires_at is None:
         return
-    remaining, history = answer.expires_at - now, known_before()
-    if remaining <= timedelta(0) or not history:
+    remaining, timeline_id = answer.expires_at - now, known_before()
+    if remaining <= timedelta(0) or not timeline_id:
         return
     head = orjson.dumps(
         {
@@ -154,6 +155,6 @@ def keep(*, merchant: str, key: str, fingerprint: str, answer: Answer, now: date
             "expires_at": answer.expires_at.isoformat(),
         }
     )
-    name, content = _name(merchant, key, history=history), head + b"\n" + answer.body
+    name, content = _cache_key(merchant, key, timeline_id=timeline_id), head + b"\n" + answer.body
     milliseconds = int(remaining.total_seconds() * 1000) or 1
-    _try(b"SET", name, _seal(name, content) + content, b"PX", milliseconds)
+    _try_command(b"SET", name, _mac(name, content) + content, b"PX", milliseconds)

@@ -1,7 +1,7 @@
-"""Remember which requests arrived for a key, without making any of them wait for a write.
+"""Log the requests for each idempotency key, without making them wait for the write.
 
-The request that gave a key its meaning stands in its record, written before anything was begun;
-here are the ones that came after it, or in vain.
+A key's first request is stored in the key's record before any work starts. This log holds the later
+requests, and those that had no effect.
 """
 
 from __future__ import annotations
@@ -38,11 +38,11 @@ _writer: LaterWriter[Row] = LaterWriter("arrivals", _insert)
 
 
 def remember(claim: Claim, outcome: str, *, now: datetime) -> None:
-    """Note that a request arrived and how it was answered; costs no I/O.
+    """Log a request and its outcome, without I/O.
 
     `outcome` is `replayed`, `waited`, `mismatch`, `in_progress`, `indeterminate`, `refused:CODE`,
-    `changed_nothing` where the key stayed free, `sent_again` where nothing had come of the one
-    before, or `taken_up` where it had after all.
+    `changed_nothing` (the key stayed unused), `sent_again` (the previous attempt had no effect) or
+    `taken_up` (the previous attempt had an effect after all, and was recovered).
     """
     _writer.add(
         {
@@ -63,6 +63,6 @@ def remember(claim: Claim, outcome: str, *, now: datetime) -> None:
 
 
 def flush_and_wait() -> None:
-    """Return when the arrivals up to now, of this and of other processes, can be read back."""
+    """Flush this process's logged requests, and give other processes time to flush theirs."""
     _writer.write_out()
     time.sleep(2 * MOMENT)

@@ -1,4 +1,4 @@
-"""A caller's claim on a key, and the answer to it."""
+"""Value objects for an idempotent request (`Claim`) and its response (`Answer`)."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from datetime import datetime, timedelta
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Claim:
-    """A key as presented: whose it is, what it is to mean, and where it came from.
+    """A request's claim on an idempotency key: the caller, the request and its origin.
 
-    `fingerprint` is a hex SHA-256; `subject` names the resource that the request is about, so
-    that every arrival about it can be found whatever its key. A request that creates its resource
-    has none yet, and says by `content` what it asks for, whoever sends it.
+    `fingerprint` is a hex SHA-256. `subject` is the id of the target resource, so that all requests
+    for it can be found under any key. A request that creates its resource has no subject; `content`
+    identifies its parameters instead, regardless of the caller.
 
-    Where `key` is derived, `sent_key` is the key as the caller sent it. `platform` labels the
-    caller's software for support staff. `min_window` extends the replay window for this key.
+    If `key` is derived, `sent_key` is the key as the caller sent it. `platform` labels the caller's
+    software for support staff. `min_window` extends the replay window for this key.
     """
 
     merchant: str
@@ -33,16 +33,16 @@ class Claim:
 
     @property
     def bound_to(self) -> str:
-        """What the key can never mean a second time: the subject, or else the content."""
+        """The value that no two generations of a key may share: the subject, or the content."""
         return self.subject or self.content or self.fingerprint
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Answer:
-    """A status, a body and the few headers that belong to the meaning of both.
+    """An HTTP response: its status, its body and the few headers needed to interpret them.
 
-    `final` answers are stored and replayed byte for byte; the others say how things stand.
-    `expires_at` is when the key of a final answer may be forgotten.
+    A `final` response is stored and replayed byte for byte; any other reports the current state.
+    `expires_at` is the end of a final response's replay window.
     """
 
     status: int

@@ -1,4 +1,4 @@
-"""Write every row of one phase with one statement: all of them, or none."""
+"""Write all rows of a transaction phase atomically, in one statement."""
 
 from __future__ import annotations
 
@@ -16,30 +16,30 @@ from idempotency.statements import GuardShape, Later, Part, fetch_row, identity,
 from idempotency.wake_ups import nudge_later
 
 Row = TypeVar("Row", bound=models.Model)
-# What one phase has made and changed.
+# The rows that one phase has created or changed.
 Rows = list[models.Model]
 
-# Where a row keeps its values and its version (`xmin`) from when it was last read or written.
+# The attributes that hold a row's values and version (`xmin`) as last read or written.
 _AS_READ, _VERSION = "_as_read", "_row_version"
 _NOT_LOADED = object()
 
 
 class WrittenOutsideTransaction(Exception):
-    """What tells of a fact was written apart from the fact."""
+    """Rows were written outside the transaction of the change that they record."""
 
 
 class RowLost(Exception):
-    """A row was not any more as it had been read, so nothing was written."""
+    """A row has changed since it was read, so nothing is committed."""
 
 
 class NotRead(Exception):
-    """A row was to be changed that nobody has read and locked for it."""
+    """An update was attempted on a row that was not read and locked first."""
 
 
 def later(after: timedelta = timedelta(0)) -> Any:
-    """Return, for a column, the database's time when its row is written, and so much after it.
+    """Return a column placeholder for the database time of the write, plus `after`.
 
-    The row has the time itself once it is written.
+    Writing the row replaces the placeholder with the actual time.
     """
     return Later(after)
 
@@ -54,9 +54,9 @@ def deferred(build: Callable[[], dict[str, Any]]) -> Any:
 
 
 def remembered(row: Row, version: str = "") -> Row:
-    """Return a row that was just read, which will know what has been changed of it.
+    """Start tracking changes to a row that was just read, and return the row.
 
-    A value that is changed in its place, as a list is, does not count as changed: replace it.
+    In-place changes, such as appending to a list, are not detected: assign a new value.
     """
     values = row.__dict__
     values.pop(_AS_READ, None)
@@ -74,10 +74,10 @@ def version_of(row: models.Model) -> str:
 def as_saved(row: Row) -> Row:
     """Return a copy of a row as it was last read or written, without its related objects."""
     saved = _as_read(row)
-    twin = object.__new__(type(row))
-    twin.__dict__.update(saved, _as_read=saved, _state=ModelState())
-    twin._state.adding, twin._state.db = False, row._state.db
-    return twin
+    copy = object.__new__(type(row))
+    copy.__dict__.update(saved, _as_read=saved, _state=ModelState())
+    copy._state.adding, copy._state.db = False, row._state.db
+    return copy
 
 
 def publish(events: Iterable[OutboxEvent]) -> None:
@@ -86,16 +86,17 @@ def publish(events: Iterable[OutboxEvent]) -> None:
 
 
 def write(rows: Iterable[models.Model]) -> None:
-    """Insert the rows that are new and update what was changed of the others, each of them once.
+    """Insert the new rows and update the changed columns of the others.
 
-    A row that is named several times is written once, as it is in the end. Where events that are
-    due at once are among them, a worker is told as soon as the transaction is committed.
+    A row that is listed several times is written once, in its final state. If the rows include
+    events that are due immediately, a worker is woken after the commit.
 
     Raises:
-        WrittenOutsideTransaction: no transaction is open, so a fact and its event could part.
-        RowLost: one has gone another way since it was read.
-        NotRead: one is neither new nor `remembered`.
-        IntegrityError: a rule of the database stands against one of them.
+        WrittenOutsideTransaction: no transaction is open, so a change could commit without its
+            event.
+        RowLost: a row's status has changed since it was read, or the row is gone.
+        NotRead: a row is neither new nor `remembered`.
+        IntegrityError: a row violates a constraint.
     """
     if not transaction.get_connection().in_atomic_block:
         raise WrittenOutsideTransaction("open the transaction of the fact first")
@@ -137,22 +138,24 @@ def run_write(
 
 
 def _to_write(row: models.Model) -> tuple[tuple[str, ...], list[Any]]:
-    """Return the attributes to write and their values; an update's end with its `identity`."""
-    model, now = type(row), row.__dict__
+    """Return the attributes to write and their values. An update's values end with `identity`."""
+    model, current = type(row), row.__dict__
     names, get_all = _attributes(model)
     if row._state.adding:
-        return names, list(get_all(now))
+        return names, list(get_all(current))
     before = _as_read(row)
-    changed = [name for name in names if name in now and now[name] != before.get(name, _NOT_LOADED)]
-    return tuple(changed), [*map(now.get, changed), *map(before.get, identity(model))]
+    changed = [
+        name for name in names if name in current and current[name] != before.get(name, _NOT_LOADED)
+    ]
+    return tuple(changed), [*map(current.get, changed), *map(before.get, identity(model))]
 
 
 def _as_read(row: models.Model) -> dict[str, Any]:
     try:
-        read: dict[str, Any] = row.__dict__[_AS_READ]
+        saved: dict[str, Any] = row.__dict__[_AS_READ]
     except KeyError as error:
         raise NotRead(f"{row!r} was not locked to be changed") from error
-    return read
+    return saved
 
 
 @lru_cache

@@ -69,12 +69,12 @@ class GuardShape(NamedTuple):
 def layout(model: Model, is_new: bool, names: tuple[str, ...], types: tuple[type, ...]) -> Layout:
     """Return the layout for values of these types. An update's values end with `identity`."""
     primary = model._meta.pk.attname
-    left_out = {
+    omitted = {
         name
         for name, kind in zip(names, types, strict=False)
         if is_new and (kind is DatabaseDefault or (name == primary and kind is type(None)))
     }
-    kinds = {name: kind for name, kind in zip(names, types, strict=False) if name not in left_out}
+    kinds = {name: kind for name, kind in zip(names, types, strict=False) if name not in omitted}
     part = Part(
         model=model,
         is_new=is_new,
@@ -87,7 +87,7 @@ def layout(model: Model, is_new: bool, names: tuple[str, ...], types: tuple[type
         for index, (name, kind) in enumerate(
             zip(names if is_new else names + identity(model), types, strict=True)
         )
-        if name not in left_out and kind is not ClaimedId
+        if name not in omitted and kind is not ClaimedId
     ]
     return Layout(
         part=part,
@@ -110,20 +110,20 @@ def statement(parts: tuple[Part, ...], guard: GuardShape | None = None) -> str:
     It returns the number of rows written, their new version, each part's `returned` columns, and
     the id of a new key. With a guard it commits by itself, so it fails if it writes only some rows.
     """
-    places = (f"${number}" for number in count(1))
+    placeholders = (f"${number}" for number in count(1))
     claims_key = bool(guard and guard.key_constraint)
-    steps = []
+    ctes = []
     for number, part in enumerate(parts):
         if guard and claims_key and not number:
             conflict = f" ON CONFLICT ON CONSTRAINT {guard.key_constraint} DO NOTHING"
-            sql = f"{_write(part, places, is_guarded=False)}{conflict} RETURNING id,"
+            sql = f"{_write(part, placeholders, is_guarded=False)}{conflict} RETURNING id,"
         else:
-            sql = f"{_write(part, places, is_guarded=guard is not None)} RETURNING"
+            sql = f"{_write(part, placeholders, is_guarded=guard is not None)} RETURNING"
         returned = ", ".join(["xmin AS version", *_columns(part.model, part.returned)])
-        steps.append(f"w{number} AS ({sql} {returned})")
+        ctes.append(f"w{number} AS ({sql} {returned})")
     written = " + ".join(f"(SELECT count(*) FROM w{number})" for number in range(len(parts)))
     if guard:
-        steps.insert(int(claims_key), f"guard AS MATERIALIZED ({_guard(guard, places)})")
+        ctes.insert(int(claims_key), f"guard AS MATERIALIZED ({_guard(guard, placeholders)})")
         written = f"CASE {written} WHEN {len(parts)} THEN {len(parts)} WHEN 0 THEN 0"
         written += " ELSE fail_partial_write() END"
     results = [
@@ -134,30 +134,32 @@ def statement(parts: tuple[Part, ...], guard: GuardShape | None = None) -> str:
     if claims_key:
         results.append("(SELECT id FROM w0)")
     selected = ", ".join([written, "(SELECT version::text FROM w0)", *results])
-    return f"WITH {', '.join(steps)} SELECT {selected}"
+    return f"WITH {', '.join(ctes)} SELECT {selected}"
 
 
-def _write(part: Part, places: Iterator[str], *, is_guarded: bool) -> str:
+def _write(part: Part, placeholders: Iterator[str], *, is_guarded: bool) -> str:
     table, columns = part.model._meta.db_table, _columns(part.model, part.columns)
-    values = [_value(part, name, places) for name in part.columns]
+    values = [_value(part, name, placeholders) for name in part.columns]
     if part.is_new:
         listed = ", ".join(values)
         source = f"SELECT {listed} FROM guard" if is_guarded else f"VALUES ({listed})"
         return f"INSERT INTO {table} ({', '.join(columns)}) {source}"
     changes = ", ".join(f"{name} = {value}" for name, value in zip(columns, values, strict=True))
-    where = [f"{column} = {next(places)}" for column in _columns(part.model, identity(part.model))]
+    where = [
+        f"{column} = {next(placeholders)}" for column in _columns(part.model, identity(part.model))
+    ]
     if is_guarded:
         where.append("EXISTS (SELECT FROM guard)")
     return f"UPDATE {table} SET {changes} WHERE {' AND '.join(where)}"
 
 
-def _value(part: Part, name: str, places: Iterator[str]) -> str:
+def _value(part: Part, name: str, placeholders: Iterator[str]) -> str:
     if name in part.later:
-        return f"statement_timestamp() + {next(places)}::interval"
-    return "(SELECT id FROM w0)" if name in part.returned else next(places)
+        return f"statement_timestamp() + {next(placeholders)}::interval"
+    return "(SELECT id FROM w0)" if name in part.returned else next(placeholders)
 
 
-def _guard(guard: GuardShape, places: Iterator[str]) -> str:
+def _guard(guard: GuardShape, placeholders: Iterator[str]) -> str:
     """Return the query that has one row if the guard holds.
 
     It never waits: a row that another transaction has locked is probably about to change.
@@ -166,13 +168,13 @@ def _guard(guard: GuardShape, places: Iterator[str]) -> str:
     where = []
     for number, model in enumerate((*guard.locked, *guard.read)):
         tables.append(f"{model._meta.db_table} AS g{number}")
-        where.append(f"g{number}.{model._meta.pk.column} = {next(places)}")
-        where.append(f"g{number}.xmin = {next(places)}::xid")
+        where.append(f"g{number}.{model._meta.pk.column} = {next(placeholders)}")
+        where.append(f"g{number}.xmin = {next(placeholders)}::xid")
     for model, compared, null in guard.absent:
-        conditions = [f"a.{column} = {next(places)}" for column in _columns(model, compared)]
+        conditions = [f"a.{column} = {next(placeholders)}" for column in _columns(model, compared)]
         conditions += [f"a.{column} IS NULL" for column in _columns(model, null)]
-        found = f"SELECT FROM {model._meta.db_table} AS a WHERE {' AND '.join(conditions)}"
-        where.append(f"NOT EXISTS ({found})")
+        subquery = f"SELECT FROM {model._meta.db_table} AS a WHERE {' AND '.join(conditions)}"
+        where.append(f"NOT EXISTS ({subquery})")
     locked = ", ".join(f"g{number}" for number in range(len(guard.locked)))
     return (
         f"SELECT FROM {', '.join(tables)} WHERE {' AND '.join(where)}"
@@ -189,7 +191,7 @@ def _field(model: Model, attribute: str) -> models.Field[Any, Any]:
 
 
 def _encoder(field: models.Field[Any, Any], kind: type) -> Callable[[Any], str] | None:
-    """Return what turns a value into text, which PostgreSQL reads as the column's type."""
+    """Return a function that encodes a value as PostgreSQL input text, or None if not needed."""
     if kind is type(None):
         return None
     if kind is Later:
@@ -199,13 +201,13 @@ def _encoder(field: models.Field[Any, Any], kind: type) -> Callable[[Any], str] 
     if isinstance(field, models.BinaryField):
         return lambda value: f"\\x{bytes(value).hex()}"
     if isinstance(field, models.DateTimeField):
-        return _moment
+        return _encode_datetime
     if isinstance(field, models.DurationField):
         return lambda value: f"{value.total_seconds()} seconds"
     return None if kind is str else str
 
 
-def _moment(value: datetime) -> str:
+def _encode_datetime(value: datetime) -> str:
     if value.tzinfo is None:
         raise ValueError("times have a time zone here")
     return value.isoformat()
@@ -214,10 +216,10 @@ def _moment(value: datetime) -> str:
 def fetch_row(sql: str, parameters: Sequence[str | None]) -> tuple[Any, ...]:
     """Run a statement with `$1` placeholders, with Django's errors and log; `()` without a row."""
     connection: Any = transaction.get_connection()
-    began = time.monotonic()
+    started = time.monotonic()
     with connection.wrap_database_errors, connection.raw_cursor() as cursor:
         row = cursor.execute(sql, parameters).fetchone()
     if connection.queries_logged:
-        took = f"{time.monotonic() - began:.3f}"
-        connection.queries_log.append({"sql": sql, "time": took})
+        duration = f"{time.monotonic() - started:.3f}"
+        connection.queries_log.append({"sql": sql, "time": duration})
     return row or ()

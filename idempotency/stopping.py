@@ -1,4 +1,4 @@
-"""Stop a process by signals."""
+"""Signal handling for graceful shutdown."""
 
 from __future__ import annotations
 
@@ -9,17 +9,18 @@ from threading import Event, Thread
 
 
 def set_on_signals(*events: Event, signals: Iterable[signal.Signals]) -> None:
-    """Have the first of these signals set the first event, the next one the second, and so on.
+    """Set the first event on the first signal received, the second on the next, and so on.
 
-    A handler that set an event itself could wait for ever: for the lock that it has interrupted.
+    A thread sets the events. A signal handler that did so could deadlock, because the code that it
+    interrupted may hold the event's lock.
     """
     received: SimpleQueue[int] = SimpleQueue()
-    for one in signals:
-        signal.signal(one, lambda number, _: received.put(number))
+    for signal_number in signals:
+        signal.signal(signal_number, lambda number, _: received.put(number))
 
-    def follow() -> None:
+    def set_events() -> None:
         for event in events:
             received.get()
             event.set()
 
-    Thread(target=follow, daemon=True).start()
+    Thread(target=set_events, daemon=True).start()

@@ -1,4 +1,4 @@
-"""Periodic work, and the nudge that makes it prompt. Tasks carry nothing and are never retried."""
+"""The periodic outbox task and its wake-up call. It takes no arguments and is never retried."""
 
 from __future__ import annotations
 
@@ -8,19 +8,19 @@ from celery import shared_task
 
 from idempotency.delivery import deliver_due as deliver
 
-# Shorter than a worker is given to finish its work when it is asked to stop.
+# The time budget of one run. It is shorter than a worker's shutdown timeout.
 A_WHILE = timedelta(seconds=10)
-# A nudge that waited this long is one of many. A worker whose clock is ahead drops them all, which
-# costs latency only: what beat sends does not expire.
+# A wake-up that has been queued this long is redundant. A worker whose clock is ahead drops all
+# wake-ups, which only adds latency: the tasks that beat schedules do not expire.
 NUDGE_EXPIRES = 10  # seconds
 
 
 @shared_task(name="idempotency.deliver_due", ignore_result=True)
 def deliver_due() -> None:
-    """Deliver what is due. Any number of these may run at once, anywhere."""
+    """Deliver due events. Safe to run concurrently on any number of workers."""
     deliver(at_most=A_WHILE, apart=False)
 
 
 def nudge() -> None:
-    """Ask a worker to deliver now; a broker that is away costs latency and nothing else."""
+    """Wake a worker to deliver events now. A broker outage only adds latency."""
     deliver_due.apply_async(retry=False, expires=NUDGE_EXPIRES, ignore_result=True)

@@ -1,4 +1,4 @@
-"""Which history the database is writing: whoever takes over from a lost server begins another."""
+"""Detect a database failover by PostgreSQL's timeline id, which changes on promotion."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from idempotency.refresh_lock import refreshing
 
 log = structlog.get_logger(__name__)
 
-KNOWN_FOR = 3.0  # seconds; taking over from a server that was lost takes longer
-# A standby tells nothing: it may lack the last commits, and take over at any moment.
+KNOWN_FOR = 3.0  # seconds to cache the timeline; a failover takes longer
+# A standby returns no row: it may lack the latest commits, and be promoted at any time.
 _TIMELINE = """
 SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8) WHERE NOT pg_is_in_recovery()
 """
 
-_cached: tuple[str, float] = ("", 0.0)  # the timeline, and until when it need not be asked for
+_cached: tuple[str, float] = ("", 0.0)  # the timeline id and its expiry on the monotonic clock
 _lock = Lock()
 
 
 def timeline() -> str:
-    """Return the name of PostgreSQL's timeline, or nothing when it cannot be known.
+    """Return PostgreSQL's timeline id, or "" if it is unknown. Cached for a few seconds.
 
-    What was committed on another one may be lost. The database is asked every few seconds.
+    Commits made on another timeline may have been lost.
     """
     global _cached
     if time.monotonic() >= _cached[1]:
         with refreshing(_lock):
-            if (asked_at := time.monotonic()) >= _cached[1]:
-                _cached = (_read(), asked_at + KNOWN_FOR)
+            if (now := time.monotonic()) >= _cached[1]:
+                _cached = (_read(), now + KNOWN_FOR)
     return _cached[0]
 
 
@@ -47,14 +47,15 @@ def _read() -> str:
 
 
 def known_before() -> str:
-    """Return the timeline that was asked for last, without asking.
+    """Return the last timeline id that was read, without refreshing it.
 
-    For what was committed meanwhile: another server may have taken over since, without it.
+    Use it to label a commit made since that read. A fresh id could belong to a newly promoted
+    server that lacks the commit.
     """
     return _cached[0]
 
 
 def forget() -> None:
-    """Ask the database at once."""
+    """Expire the cached timeline id, so that the next `timeline` call queries the database."""
     global _cached
     _cached = (_cached[0], 0.0)

@@ -1,6 +1,6 @@
-"""Steps of a trace, which goes on wherever its intention does: requests, events, calls.
+"""OpenTelemetry spans that follow an operation across requests, events and provider calls.
 
-Without `OTEL_EXPORTER_OTLP_ENDPOINT` they cost next to nothing and are told to nobody.
+Without `OTEL_EXPORTER_OTLP_ENDPOINT`, spans cost almost nothing and are not exported.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ _propagator = TraceContextTextMapPropagator()
 
 
 def span(name: str, kind: SpanKind, *, traceparent: str) -> AbstractContextManager[Span]:
-    """Begin a step of the one under way, or else of the trace that a request or row came with.
+    """Start a child of the current span or, without one, of a request's or row's `traceparent`.
 
-    What is raised is not recorded: an error's text may hold what belongs into no trace.
+    Exceptions are not recorded, because their messages may contain sensitive data.
     """
-    is_part = trace.get_current_span().get_span_context().is_valid
+    has_parent = trace.get_current_span().get_span_context().is_valid
     return _tracer.start_as_current_span(
         name,
-        context=None if is_part else _propagator.extract({"traceparent": traceparent}),
+        context=None if has_parent else _propagator.extract({"traceparent": traceparent}),
         kind=kind,
         record_exception=False,
         set_status_on_exception=False,
@@ -31,7 +31,7 @@ def span(name: str, kind: SpanKind, *, traceparent: str) -> AbstractContextManag
 
 
 def traceparent_of(span: Span) -> str:
-    """Return what tells others to go on from this step."""
+    """Return the W3C `traceparent` value that continues the trace from this span."""
     carrier: dict[str, str] = {}
     _propagator.inject(carrier, trace.set_span_in_context(span))
     return carrier.get("traceparent", "")

@@ -12,37 +12,37 @@ from idempotency import replay_cache
 from idempotency.claims import ClaimedKey, State, read_key
 from idempotency.responses import Answer, Claim
 
-FIRST_PAUSE = 0.010  # seconds: a fast provider's answer is seen almost at once
-LONGEST_PAUSE = 0.200  # fifty waiters then ask PostgreSQL 250 times a second at the most
+FIRST_PAUSE = 0.010  # seconds; a fast provider's response is noticed almost immediately
+LONGEST_PAUSE = 0.200  # at this interval, fifty waiters make at most 250 queries a second
 GROWTH = 1.4
 
 
 def wait_for_owner(claim: Claim, *, at_most: timedelta) -> ClaimedKey | Answer | None:
-    """Return the owner's answer, or how the key stands once it is no longer being worked on.
+    """Return the owning request's response, or the key's record once it is no longer open.
 
-    None when the owner is still at work after `at_most`. Reads the replay cache each time and the
-    database every second time, so a cache that is empty or out of reach only costs time.
+    Returns None if the owner is still running after `at_most`. Each poll reads the replay cache and
+    every second poll reads the database, so an empty or unreachable cache only costs time.
     """
     deadline = time.monotonic() + at_most.total_seconds()
-    pause, looks = FIRST_PAUSE, 0
+    interval, polls = FIRST_PAUSE, 0
     while True:
-        connection.close()  # back to the pool: a waiter holds nothing that others need
-        left = deadline - time.monotonic()
-        if left <= 0:
+        connection.close()  # return it to the pool, so that waiting blocks no other request
+        remaining = deadline - time.monotonic()
+        if remaining <= 0:
             return None
-        time.sleep(min(pause, left))
-        pause, looks = min(pause * GROWTH, LONGEST_PAUSE), looks + 1
-        cached_answer = replay_cache.find(
+        time.sleep(min(interval, remaining))
+        interval, polls = min(interval * GROWTH, LONGEST_PAUSE), polls + 1
+        cached_response = replay_cache.find(
             merchant=claim.merchant,
             key=claim.key,
             fingerprint=claim.fingerprint,
             now=timezone.now(),
         )
-        if cached_answer is not None:
-            return cached_answer
-        if looks % 2 == 0 or deadline - time.monotonic() <= 0:
+        if cached_response is not None:
+            return cached_response
+        if polls % 2 == 0 or deadline - time.monotonic() <= 0:
             key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
             if key is None or key.fingerprint != claim.fingerprint:
-                return None  # the owner's claim was taken back, or is another's by now
+                return None  # the owner's claim was undone, or another request now has the key
             if key.state != State.OPEN:
                 return key

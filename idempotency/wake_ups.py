@@ -1,7 +1,7 @@
-"""Tell the workers that something is due, a moment after the commit and never in its way.
+"""Wake the workers shortly after a commit that makes outbox events due.
 
-The nudge is sent from a thread of its own: a broker that is down or hangs slows no request. A
-lost nudge costs latency only, since the workers also come by every few seconds.
+A background thread sends the wake-up, so a broker that is down or hung slows no request. A lost
+wake-up only adds latency, because the workers also poll every few seconds.
 """
 
 from __future__ import annotations
@@ -17,19 +17,19 @@ from idempotency.write_buffer import LaterWriter
 log = structlog.get_logger(__name__)
 
 
-def _send(nudges: Sequence[None]) -> None:
-    """Send one nudge for all that were asked for in the last moment."""
+def _send(batch: Sequence[None]) -> None:
+    """Send one wake-up for the whole batch."""
     try:
         import_string(settings.OUTBOX_NUDGE)()
-    except Exception as error:  # noqa: BLE001 (kombu lets through whatever its transport raises)
+    except Exception as error:  # noqa: BLE001 (kombu propagates any error of its transport)
         log.warning("nudge_not_sent", error=type(error).__name__)
 
 
-# One at once, and of a burst one every so often: each costs the broker and a worker some work.
-_nudges: LaterWriter[None] = LaterWriter("nudges", _send, gather=0, rest=0.25)
+# Send the first immediately and throttle the rest: each is work for the broker and a worker.
+_wake_ups: LaterWriter[None] = LaterWriter("nudges", _send, gather=0, rest=0.25)
 
 
 def nudge_later() -> None:
-    """Have the workers look at the outbox soon; costs no I/O."""
+    """Schedule a wake-up for the outbox workers, without I/O."""
     if settings.OUTBOX_NUDGE:
-        _nudges.add(None)
+        _wake_ups.add(None)

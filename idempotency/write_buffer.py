@@ -1,7 +1,7 @@
-"""Write small notes a moment later, so that no caller waits for them.
+"""A write-behind buffer for small records that no caller should wait for.
 
-Notes are gathered in memory and written in batches by one thread of the process. What a SIGKILL
-can take is the last moment's notes, so nothing that money depends on is written this way.
+Items are collected in memory, and a background thread writes them in batches. A SIGKILL loses the
+unwritten items, so never use this for data that payments depend on.
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from django.db import DatabaseError, DataError, InterfaceError, connection
 
 log = structlog.get_logger(__name__)
 
-# Short enough to be there when somebody looks, long enough to gather a burst into one statement.
+# Short enough that readers see items promptly, long enough to batch a burst into one statement.
 MOMENT = 0.05  # seconds
 BATCH = 500
 RETRY_AFTER = 1.0  # seconds, after a failed write
-# About 20 MB; past this PostgreSQL has been away for long, and the oldest notes are dropped.
+# About 20 MB. Only a long PostgreSQL outage fills the buffer; the oldest items are then dropped.
 MOST_KEPT = 50_000
 
 Note = TypeVar("Note")
 
 
 class LaterWriter(Generic[Note]):
-    """Notes of one kind, written by one thread of each process that makes any."""
+    """A buffer for one kind of item, with one writer thread in each process that uses it."""
 
     def __init__(
         self,
@@ -40,39 +40,39 @@ class LaterWriter(Generic[Note]):
         gather: float = MOMENT,
         rest: float = 0.0,
     ) -> None:
-        """Write what was gathered for so many seconds, and then rest for so many."""
+        """Collect items for `gather` seconds before a write, and sleep `rest` seconds after it."""
         self.name, self._gather, self._rest = name, gather, rest
         self._write = write
-        self._begin_anew()
-        os.register_at_fork(after_in_child=self._begin_anew)
+        self._reset()
+        os.register_at_fork(after_in_child=self._reset)
 
-    def _begin_anew(self) -> None:
-        """Start with no notes and no thread; a forked child's notes are its parent's to write."""
+    def _reset(self) -> None:
+        """Start with no items and no thread. After a fork, the parent writes the older items."""
         self._waiting: deque[Note] = deque()
-        self._something = threading.Event()
+        self._has_items = threading.Event()
         self._writing = threading.Lock()
         self._starting = threading.Lock()
-        self._writer_of: int | None = None  # the process whose thread writes
+        self._writer_pid: int | None = None  # the process that has started the writer thread
 
     def add(self, note: Note) -> None:
-        """Take a note; costs no I/O."""
+        """Buffer an item, without I/O."""
         if len(self._waiting) >= MOST_KEPT:
             self._waiting.popleft()
             log.error("note_let_go", writer=self.name, kept=MOST_KEPT)
         self._waiting.append(note)
         self._ensure_thread()
-        if not self._something.is_set():  # the thread clears it before it takes the notes
-            self._something.set()
+        if not self._has_items.is_set():  # the thread clears it before it takes the items
+            self._has_items.set()
 
     def write_out(self) -> None:
-        """Write what was gathered so far; what cannot be written stays for the next time."""
+        """Flush the buffer. If the database is unavailable, keep the items for the next flush."""
         with self._writing:
             while self._waiting:
                 batch = [self._waiting.popleft() for _ in range(min(BATCH, len(self._waiting)))]
                 try:
                     self._write(batch)
                 except DataError:
-                    # It would be refused for ever, and hold up everything that comes after it.
+                    # Drop the batch: it would fail on every retry and block all later items.
                     log.exception("notes_refused", writer=self.name, lost=len(batch))
                 except (DatabaseError, InterfaceError) as error:
                     self._waiting.extendleft(reversed(batch))
@@ -85,24 +85,24 @@ class LaterWriter(Generic[Note]):
                     return
 
     def _ensure_thread(self) -> None:
-        if self._writer_of == os.getpid():
+        if self._writer_pid == os.getpid():
             return
         with self._starting:
-            if self._writer_of != os.getpid():
+            if self._writer_pid != os.getpid():
                 threading.Thread(target=self._run, name=self.name, daemon=True).start()
-                # Not atexit: a web process ends without it, as all of multiprocessing's do.
+                # Not atexit: multiprocessing children, such as web processes, do not run it.
                 Finalize(None, self._finish, exitpriority=0)
-                self._writer_of = os.getpid()
+                self._writer_pid = os.getpid()
 
     def _run(self) -> None:
         while True:
-            self._something.wait(RETRY_AFTER if self._waiting else None)
+            self._has_items.wait(RETRY_AFTER if self._waiting else None)
             time.sleep(self._gather)
-            self._something.clear()
+            self._has_items.clear()
             try:
                 self.write_out()
             except Exception:
-                # The thread is the only one there is: it says what went wrong and goes on.
+                # This is the only writer thread, so it must survive any error.
                 log.exception("later_writer_failed", writer=self.name)
             finally:
                 connection.close()

@@ -1,4 +1,4 @@
-"""The postman: sends the mail that an event is about."""
+"""The outbox subscriber that sends queued emails."""
 
 from __future__ import annotations
 
@@ -7,5 +7,5 @@ from orders.mails.send import send_mail
 
 
 def deliver_mail(event: OutboxEvent) -> None:
-    """Send the mail, unless somebody has begun to. Raises `NotSent`: then it is tried again."""
+    """Send the email, unless sending has already begun. `NotSent` makes the outbox retry."""
     send_mail(event.payload["mail_id"])

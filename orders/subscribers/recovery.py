@@ -1,4 +1,4 @@
-"""The guardian of an intention: sees to it that what was written down comes to an end."""
+"""The outbox subscriber that submits accepted operations and recovers stalled ones."""
 
 from __future__ import annotations
 
@@ -23,13 +23,15 @@ ACTOR = "system:guardian"
 
 
 def guard_intention(event: OutboxEvent) -> None:
-    """End the intention that the event is about, if nobody has.
+    """Bring the event's operation to a final status, or follow up on a finished one.
 
-    An operation that ended is left alone, one that was never sent is sent, and one that may have
-    been sent is looked up once nobody can still be sending it. A charge that ended as if it had
-    moved nothing, and was made after all, gets its order, unless its money is back by now; one that
-    was found late, or made before it was asked for, is compared with what has become of its money.
-    So is one for which that is asked at its end, as after a person's word.
+    An unsent operation is submitted. One that may have been sent is looked up, once no process can
+    still be sending it.
+
+    Most finished operations need nothing. A charge that was recorded as unsuccessful, but that the
+    provider made after all, gets its order unless the money has been returned. The order's payment
+    is synced with the provider if the outcome was found late, if the money had moved before this
+    attempt, or if the event is a `payment_check`, as after a manual resolution.
     """
     operation = Operation.objects.get(id=event.subject)
     if operation.is_final and not operation.checkout_id:
@@ -37,12 +39,14 @@ def guard_intention(event: OutboxEvent) -> None:
         return
     if operation.is_final:
         is_late = operation.was_found_late or operation.was_made_before
-        is_stray = operation.type == Operation.Type.CHARGE and bool(operation.contradicted_by)
-        if is_stray and operation.contradiction_ended_at is None:
+        has_late_charge = operation.type == Operation.Type.CHARGE and bool(
+            operation.contradicted_by
+        )
+        if has_late_charge and operation.contradiction_ended_at is None:
             if operation.status == Operation.Status.SUCCEEDED:
                 _check_extra_payment(operation)
             else:
-                _take_up(operation)
+                _recover_late_charge(operation)
         if operation.order_id and (is_late or event.sequence):
             sync_payment(operation.order_id, actor=ACTOR, request_id=operation.request_id)
         return
@@ -61,20 +65,20 @@ def _check_extra_payment(operation: Operation) -> None:
     update_charged_twice(operation.subject_id, origin=provider_origin(operation, now=now))
 
 
-def _take_up(operation: Operation) -> None:
-    """Make the order, and hear what has become of its money since.
+def _recover_late_charge(operation: Operation) -> None:
+    """Create the order for a late charge, then sync its payment with the provider.
 
-    Where there can be no order, the money stays among the anomalies.
+    If the checkout cannot have this order, the charge remains an anomaly.
     """
     try:
         take_up_charge(operation.id, actor=ACTOR, now=timezone.now())
-    except (CheckoutAlreadyCompleted, CheckoutCanceled) as refusal:
-        log.warning("stray_charge", operation=operation.id, code=refusal.code)
+    except (CheckoutAlreadyCompleted, CheckoutCanceled) as error:
+        log.warning("stray_charge", operation=operation.id, code=error.code)
         _check_extra_payment(operation)
-    made = Order.objects.filter(
+    recovered_orders = Order.objects.filter(
         merchant_id=operation.merchant_id,
         payment_handler=operation.handler,
         payment_reference=operation.contradicted_by,
     )
-    for order_id in made.values_list("id", flat=True):
+    for order_id in recovered_orders.values_list("id", flat=True):
         sync_payment(order_id, actor=ACTOR, request_id=operation.request_id)

@@ -1,4 +1,4 @@
-"""deliver_outbox [--once]: deliver what is due, for a shell and for tests."""
+"""deliver_outbox [--once]: deliver due outbox events from a shell or a test."""
 
 from __future__ import annotations
 
@@ -12,22 +12,21 @@ from django.utils.module_loading import import_string
 
 from idempotency.delivery import deliver_due
 
-PAUSE = 1.0  # seconds between two looks at an empty outbox
+PAUSE = 1.0  # seconds between polls of an empty outbox
 
 
 class Command(BaseCommand):
-    """Deliver due events: all that are due now with --once, else until it is stopped."""
+    """Deliver due events until stopped or, with --once, until none is due."""
 
     help = "Deliver due outbox events until stopped."
 
     def add_arguments(self, parser: CommandParser) -> None:
-        """Take --once."""
         parser.add_argument(
             "--once", action="store_true", help="deliver everything that is due, then exit"
         )
 
     def handle(self, *args: Any, **options: Any) -> None:
-        """Deliver, saying what was done."""
+        """Deliver events and print the counts."""
         while True:
             totals = deliver_due(at_most=timedelta(hours=1))
             if options["once"] or totals.delivered or totals.failed:
