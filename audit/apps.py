@@ -1,4 +1,4 @@
-"""The audit log: what was attempted, by whom, and how it ended."""
+"""Django app configuration."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from django.apps import AppConfig
 
 
 class AuditConfig(AppConfig):
-    """An app that knows facts and nothing of the things that they are about."""
+    """Stores audit entries, without depending on the domain models."""
 
     name = "audit"
     verbose_name = "Audit trail"

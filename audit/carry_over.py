@@ -53,14 +53,14 @@ def carry_over(*, pruned: Link | None, at_most: timedelta | None = None) -> tupl
 
 
 def carried_spans(*, by_present_secret: bool = False) -> dict[int, list[Span]]:
-    """Return the verified entries by link number. Only genuinely signed results count."""
+    """Return the verified entries by link number. Results without a valid signature are ignored."""
     links = Link.objects.filter(number__in=CarryOver.objects.values("number"))
     digests = dict(links.values_list("number", "digest"))
     carried = {}
     for row in CarryOver.objects.all():
         statement = _statement(digests.get(row.number, ""), row.spans)
-        genuine = is_genuine(statement, Signature(row.key_id, row.signature))
-        if genuine and (is_present(row.key_id) or not by_present_secret):
+        is_valid = is_genuine(statement, Signature(row.key_id, row.signature))
+        if is_valid and (is_present(row.key_id) or not by_present_secret):
             carried[row.number] = [(after, through) for after, through in row.spans]
     return carried
 

@@ -1,9 +1,11 @@
-"""The chain over the trail: a line that is changed or taken away later no longer fits its link.
+"""The hash chain that makes the audit log tamper-evident.
 
-Triggers keep the trail append-only for everybody but a table's owner. The chain is for that owner,
-and for whoever edits a backup: its links are made a moment after the lines, and signed with a
-secret that the database does not hold. Sealing is a task of its own, so no transaction waits for
-another's lines.
+Sealing hashes a batch of entries into a link, and signs the link with a key that the database does
+not hold. An entry that is changed or deleted afterwards no longer matches its link.
+
+Triggers keep the log append-only for every role but the table's owner. The chain detects changes by
+that owner, and edits to a backup. A separate task seals entries shortly after they are written, so
+that no transaction waits for another's entries.
 """
 
 from __future__ import annotations
@@ -24,11 +26,11 @@ from audit.signatures import Signature, is_genuine, known_key_ids, sign
 
 log = structlog.get_logger(__name__)
 
-MOST_LINES = 10_000  # in one link, so that one that does not fit narrows the search
+MOST_LINES = 10_000  # entries per link, so that a mismatch points to a small range
 GENESIS = "0" * 64
-# Lines are sealed every minute. What has waited longer than this was open to changes meanwhile.
+# Entries are sealed every minute. One that stays unsealed longer than this may have been altered.
 GRACE = timedelta(minutes=15)
-# Whoever holds the lock keeps every writer waiting; better to come again than to wait for it.
+# The lock blocks every writer of the audit log, so retry later rather than wait for it.
 LOCK_PATIENCE = "200ms"
 NOT_OURS = (
     "the newest link was changed, or signed with a secret that is not here"
@@ -40,7 +42,7 @@ FIELDS = [field.attname for field in MutationAttempt._meta.concrete_fields]
 
 @dataclass(frozen=True, slots=True)
 class Content:
-    """What a stretch of the trail says: its lines' SHA-256 and tree, their ends and times."""
+    """A summary of consecutive entries: their SHA-256, Merkle root, id range and time range."""
 
     digest: str
     root: str
@@ -52,10 +54,10 @@ class Content:
 
 
 def seal_trail() -> list[Link]:
-    """Link every settled line that no link holds yet; returns the new links, oldest first.
+    """Seal all committed entries that have no link yet. Return the new links, oldest first.
 
-    Of several at once one makes the next link, and the others find it made. Nothing is built on a
-    link that is not ours: its signature would vouch for whatever stands before it.
+    Of concurrent callers, only one creates each link. The chain is never extended from a link with
+    an invalid signature, because the new signature would authenticate everything before it.
     """
     links: list[Link] = []
     horizon = _horizon()
@@ -63,32 +65,32 @@ def seal_trail() -> list[Link]:
         link = _seal_next(horizon)
         if link is None:
             break
-        # The log is an outside witness, whoever has the trail sealed.
+        # Logged here so that every caller leaves a copy of the digest outside the database.
         log.info("audit_sealed", number=link.number, lines=link.line_count, digest=link.digest)
         links.append(link)
     return links
 
 
 def seal_lines_of(order_id: str) -> None:
-    """Seal the trail where that is missing for an order: everybody who writes to it has to wait."""
-    lines = MutationAttempt.objects.filter(order_id=order_id).exclude(order_id="")
-    newest = lines.order_by("-id").first()
+    """Seal the audit log only if the order has unsealed entries, since sealing blocks writers."""
+    entries = MutationAttempt.objects.filter(order_id=order_id).exclude(order_id="")
+    newest = entries.order_by("-id").first()
     if newest and not Link.objects.filter(last_id__gte=newest.id).exists():
         seal_trail()
 
 
 def content_between(after: int, through: int, *, at_most: int | None = None) -> Content | None:
-    """Read the lines after one id up to another; None where there are none."""
+    """Summarise the entries with `after < id <= through`. Return None if there are none."""
     content = sha256()
     leaves: list[bytes] = []
     ids: list[int] = []
     times: list[datetime] = []
-    for line in lines_between(after, through, at_most=at_most):
-        spelt_line = proofs.spelt_line(line)
-        content.update(len(spelt_line).to_bytes(8) + spelt_line)
-        leaves.append(proofs.leaf_of(spelt_line))
-        ids.append(line["id"])
-        times.append(line["recorded_at"])
+    for entry in lines_between(after, through, at_most=at_most):
+        serialized = proofs.spelt_line(entry)
+        content.update(len(serialized).to_bytes(8) + serialized)
+        leaves.append(proofs.leaf_of(serialized))
+        ids.append(entry["id"])
+        times.append(entry["recorded_at"])
     if not ids:
         return None
     return Content(
@@ -105,13 +107,13 @@ def content_between(after: int, through: int, *, at_most: int | None = None) -> 
 def lines_between(
     after: int, through: int, *, at_most: int | None = None
 ) -> Iterator[dict[str, Any]]:
-    """Yield the members of the lines after one id up to another."""
-    lines = MutationAttempt.objects.filter(id__gt=after, id__lte=through).order_by("id")
-    yield from lines.values(*FIELDS)[:at_most].iterator(chunk_size=2000)
+    """Yield the field values of the entries with `after < id <= through`."""
+    entries = MutationAttempt.objects.filter(id__gt=after, id__lte=through).order_by("id")
+    yield from entries.values(*FIELDS)[:at_most].iterator(chunk_size=2000)
 
 
 def difference(link: Link, content: Content | None) -> str:
-    """Say in what the lines differ from those that the link was made over; "" if in nothing."""
+    """Describe how the entries differ from those that the link sealed; "" if they match."""
     count = content.line_count if content else 0
     if count != link.line_count:
         return f"it was made over {link.line_count} lines, and there are {count}"
@@ -121,12 +123,12 @@ def difference(link: Link, content: Content | None) -> str:
 
 
 def digest_of(link: Link) -> str:
-    """Return the SHA-256 of all that a link says, the link before it included."""
+    """Return the SHA-256 of a link's fields, including the previous link's digest."""
     return proofs.digest_of(vars(link))
 
 
 def is_ours(link: Link) -> bool:
-    """Whether a secret that is here signed the link, as it stands."""
+    """Whether the link is unchanged and signed with a configured key."""
     return link.digest == digest_of(link) and is_genuine(
         link.digest, Signature(link.key_id, link.signature)
     )
@@ -135,10 +137,10 @@ def is_ours(link: Link) -> bool:
 def walk(
     *, after: Link | None = None, at_most: int | None = None
 ) -> Iterator[tuple[Link, int, str]]:
-    """Yield every link, the id after which its lines begin, and why it does not hold, if so.
+    """Yield each link, the id after which its entries begin, and why it is invalid, or "".
 
-    `after` is a link that is known to be ours, from which on the chain is walked.
-    A link of a former secret that is not here any more holds by the signature of a later one.
+    The walk starts after the link `after`, which must already be verified. A link that was signed
+    with a retired key is authenticated by a later link's signature.
     """
     verifiable = Link.objects.filter(key_id__in=known_key_ids()).aggregate(newest=Max("number"))
     previous, number, last_id = GENESIS, 0, 0
@@ -164,14 +166,14 @@ def walk(
 
 
 def take_chain() -> bool:
-    """Keep others from adding links and from pruning, until the transaction ends."""
+    """Try to take the lock for sealing and pruning. It is held until the transaction ends."""
     with connection.cursor() as cursor:
         cursor.execute("SELECT pg_try_advisory_xact_lock(hashtext('sarvex audit seal'))")
         return bool(cursor.fetchone()[0])
 
 
 def numbers_given_out() -> int:
-    """Return the newest number that a line can have got when it was written."""
+    """Return the highest entry id that the sequence may have issued."""
     with connection.cursor() as cursor:
         cursor.execute(f"SELECT last_value FROM {TRAIL}_id_seq")  # noqa: S608
         newest: int = cursor.fetchone()[0]
@@ -179,10 +181,10 @@ def numbers_given_out() -> int:
 
 
 def _horizon() -> int | None:
-    """Return the newest line below which none can appear any more; None when that is not known.
+    """Return the highest entry id below which no new entry can appear, or None if unknown.
 
-    Lines get their numbers when they are written and appear when they are committed. Once the
-    lock is had, everybody who had written has committed or gone.
+    An entry gets its id on insert, but becomes visible on commit. Once the lock is acquired, all
+    earlier writers have committed or rolled back.
     """
     try:
         with transaction.atomic(), connection.cursor() as cursor:
@@ -202,21 +204,21 @@ def _horizon() -> int | None:
 def _seal_next(horizon: int) -> Link | None:
     if not take_chain():
         return None
-    before = Link.objects.order_by("-number").first()
-    if before and not is_ours(before):
-        log.error("trail_not_sealed", link=before.number, reason=NOT_OURS)
+    previous = Link.objects.order_by("-number").first()
+    if previous and not is_ours(previous):
+        log.error("trail_not_sealed", link=previous.number, reason=NOT_OURS)
         return None
-    content = content_between(before.last_id if before else 0, horizon, at_most=MOST_LINES)
+    content = content_between(previous.last_id if previous else 0, horizon, at_most=MOST_LINES)
     if content is None:
         return None
     link = Link(
-        number=before.number + 1 if before else 1,
+        number=previous.number + 1 if previous else 1,
         first_id=content.first_id,
         last_id=content.last_id,
         line_count=content.line_count,
         content=content.digest,
         root=content.root,
-        previous=before.digest if before else GENESIS,
+        previous=previous.digest if previous else GENESIS,
         sealed_at=database_time(),
     )
     link.digest = digest_of(link)
@@ -227,7 +229,6 @@ def _seal_next(horizon: int) -> Link | None:
 
 
 def database_time() -> datetime:
-    """Return the database's time."""
     with connection.cursor() as cursor:
         cursor.execute("SELECT statement_timestamp()")
         now: datetime = cursor.fetchone()[0]

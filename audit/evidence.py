@@ -1,4 +1,4 @@
-"""Lines of the trail with the proof that they belong to it, to be given away."""
+"""Export audit entries with inclusion proofs, for third parties to verify."""
 
 from __future__ import annotations
 
@@ -17,25 +17,25 @@ LINK_FIELDS = [field.attname for field in Link._meta.concrete_fields]
 
 
 def proven(lines: Iterable[MutationAttempt]) -> dict[str, Any]:
-    """Return `{"links": […], "lines": [{"line", "link", "path"}]}`, in order of the lines' ids.
+    """Return `{"links": […], "lines": [{"line", "link", "path"}]}`, ordered by entry id.
 
-    `link` is null for a line that is not sealed yet, was sealed before there were proofs, or
+    `link` is null for an entry that is not sealed yet, was sealed before links had Merkle roots, or
     falls under a broken seal of 0.1.0.
     """
-    left = sorted(lines, key=lambda line: line.id)
+    remaining = sorted(lines, key=lambda entry: entry.id)
     links: list[Link] = []
-    shown: list[dict[str, Any]] = []
-    while left:
-        link = Link.objects.filter(last_id__gte=left[0].id).order_by("last_id").first()
-        held = [line for line in left if link and line.id <= link.last_id]
-        if link and link.root and not _has_broken_seal(link, held):
-            shown += _proven_by(link, {line.id for line in held})
+    exported: list[dict[str, Any]] = []
+    while remaining:
+        link = Link.objects.filter(last_id__gte=remaining[0].id).order_by("last_id").first()
+        covered = [entry for entry in remaining if link and entry.id <= link.last_id]
+        if link and link.root and not _has_broken_seal(link, covered):
+            exported += _export_with_proofs(link, {entry.id for entry in covered})
             links.append(link)
         else:
-            held = held or left
-            shown += [_shown(_members(line), None, []) for line in held]
-        left = left[len(held) :]
-    return {"links": [_plain(_members(link)) for link in links], "lines": shown}
+            covered = covered or remaining
+            exported += [_export_entry(_field_values(entry), None, []) for entry in covered]
+        remaining = remaining[len(covered) :]
+    return {"links": [_json_values(_field_values(link)) for link in links], "lines": exported}
 
 
 def _has_broken_seal(link: Link, entries: list[MutationAttempt]) -> bool:
@@ -50,31 +50,33 @@ def _has_broken_seal(link: Link, entries: list[MutationAttempt]) -> bool:
     return bool(check.broken)
 
 
-def _proven_by(link: Link, ids: set[int]) -> list[dict[str, Any]]:
-    """Return some lines of a link, each with its path to the link's root."""
+def _export_with_proofs(link: Link, ids: set[int]) -> list[dict[str, Any]]:
+    """Export the link's entries with these ids, each with its Merkle path."""
     leaves: list[bytes] = []
-    found: list[tuple[int, dict[str, Any]]] = []
-    for line in lines_between(link.first_id - 1, link.last_id):
-        if line["id"] in ids:
-            found.append((len(leaves), line))
-        leaves.append(leaf_of(spelt_line(line)))
-    return [_shown(line, link.number, path_of(leaves, index)) for index, line in found]
+    selected: list[tuple[int, dict[str, Any]]] = []
+    for entry in lines_between(link.first_id - 1, link.last_id):
+        if entry["id"] in ids:
+            selected.append((len(leaves), entry))
+        leaves.append(leaf_of(spelt_line(entry)))
+    return [_export_entry(entry, link.number, path_of(leaves, index)) for index, entry in selected]
 
 
-def _shown(line: dict[str, Any], link: int | None, path: list[tuple[str, str]]) -> dict[str, Any]:
+def _export_entry(
+    entry: dict[str, Any], link: int | None, path: list[tuple[str, str]]
+) -> dict[str, Any]:
     return {
-        "line": _plain({name: value for name, value in line.items() if value}),
+        "line": _json_values({name: value for name, value in entry.items() if value}),
         "link": link,
         "path": path,
     }
 
 
-def _members(row: Link | MutationAttempt) -> dict[str, Any]:
+def _field_values(row: Link | MutationAttempt) -> dict[str, Any]:
     names = LINK_FIELDS if isinstance(row, Link) else FIELDS
     return {name: getattr(row, name) for name in names}
 
 
-def _plain(members: dict[str, Any]) -> dict[str, Any]:
-    """Return members as JSON has them, so that they are spelt the same again."""
-    plain: dict[str, Any] = json.loads(spelt(members))
-    return plain
+def _json_values(fields: dict[str, Any]) -> dict[str, Any]:
+    """Convert values to JSON types, so that a verifier serialises them to the same bytes."""
+    values: dict[str, Any] = json.loads(spelt(fields))
+    return values

@@ -1,7 +1,7 @@
-"""Hand the chain's digests over, to a file or an HTTPS endpoint of the operator's choice.
+"""Export the hash chain's digests to a file or an HTTPS endpoint that the operator chooses.
 
-Each link goes there after the one before it, at least once. Nothing is handed over once the chain
-is another one than the place has: that is what the place is for.
+Links are exported in order, at least once. The export stops if the chain no longer matches the
+destination's copy, since that copy exists to expose a rewritten chain.
 """
 
 from __future__ import annotations
@@ -20,75 +20,75 @@ from audit.models import Handover, Link
 from audit.witness import AT_ONCE, Witnessed, line_of, read_line
 
 TIMEOUT = 15  # seconds
-LONGEST_LINE = 4096  # bytes, and more
+LONGEST_LINE = 4096  # bytes; well above the length of any line in the file
 
 
 class NotHandedOver(Exception):
-    """The digests stay here for now; the message says why."""
+    """The digests could not be exported this time. The message gives the reason."""
 
 
 class ChainMadeAnew(NotHandedOver):
-    """The chain is another one than was handed over."""
+    """The chain was rewritten: it no longer matches the exported digests."""
 
 
 class Place(Protocol):
-    """Where digests are kept."""
+    """A destination for exported digests."""
 
     def newest(self) -> Witnessed | None:
-        """Return the newest link that the place is known to have."""
+        """Return the newest link that the destination is known to have."""
         ...
 
     def take(self, links: Sequence[Link]) -> None:
-        """Keep some more, or raise `NotHandedOver`."""
+        """Store the links' digests, or raise `NotHandedOver`."""
         ...
 
 
 def hand_over(destination: str) -> int:
-    """Hand over every link that the destination does not have yet; returns how many.
+    """Export every link that the destination does not have yet, and return the count.
 
     Raises:
-        NotHandedOver: what is left is handed over the next time.
-        ChainMadeAnew: somebody has to look.
+        NotHandedOver: the export failed, and the next run continues it.
+        ChainMadeAnew: the chain was rewritten, and an operator must investigate.
     """
-    place = _place(destination)
+    target = _target(destination)
     count = 0
-    while links := _next(place.newest()):
-        place.take(links)
+    while links := _next_batch(target.newest()):
+        target.take(links)
         count += len(links)
     return count
 
 
 def compare_newest(destination: str) -> None:
-    """Raise `ChainMadeAnew` if the chain has not the newest link that was handed over."""
-    _require(_place(destination).newest())
+    """Raise `ChainMadeAnew` if the newest exported link is not in the chain."""
+    _require_in_chain(_target(destination).newest())
 
 
-def _place(destination: str) -> Place:
+def _target(destination: str) -> Place:
     return Endpoint(destination) if destination.startswith("http") else File(Path(destination))
 
 
-def _next(newest: Witnessed | None) -> list[Link]:
-    _require(newest)
+def _next_batch(newest: Witnessed | None) -> list[Link]:
+    _require_in_chain(newest)
     after = newest.number if newest else 0
     return list(Link.objects.filter(number__gt=after).order_by("number")[:AT_ONCE])
 
 
-def _require(newest: Witnessed | None) -> None:
+def _require_in_chain(newest: Witnessed | None) -> None:
     if newest and not Link.objects.filter(number=newest.number, digest=newest.digest).exists():
         raise ChainMadeAnew(f"link {newest.number} is not the one that was handed over")
 
 
 class File:
-    """A file that the operator has made: one that is missing may be a volume that is not mounted.
+    """A digest file. Its last line records how far the export has come.
 
-    The file itself says what it has.
+    The operator must create the file, because a missing one may mean an unmounted volume.
     """
 
     def __init__(self, path: Path) -> None:
         self.path = path
 
     def newest(self) -> Witnessed | None:
-        """Read the last line that is whole."""
+        """Read the last complete line."""
         try:
             with self.path.open("rb") as file:
                 size = file.seek(0, os.SEEK_END)
@@ -96,25 +96,25 @@ class File:
                 lines = [*map(read_line, file.read().splitlines())]
         except OSError as error:
             raise NotHandedOver(f"{self.path}: {error.strerror}; make it once, empty") from error
-        whole = [witnessed for witnessed in lines if witnessed is not None]
-        if size and not whole:
+        complete = [exported for exported in lines if exported is not None]
+        if size and not complete:
             raise NotHandedOver(f"{self.path} is no file of digests")
-        return whole[-1] if whole else None
+        return complete[-1] if complete else None
 
     def take(self, links: Sequence[Link]) -> None:
-        """Append the links, and return when the disk has them."""
+        """Append the links and sync the file to disk."""
         try:
             with self.path.open("r+b") as file:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 file.seek(0, os.SEEK_END)
-                # After what was cut off while it was written, a new line begins.
-                file.write(b"\n" * self._is_cut_off() + b"".join(map(line_of, links)))
+                # Start a new line if an interrupted write left a partial one.
+                file.write(b"\n" * self._has_partial_line() + b"".join(map(line_of, links)))
                 file.flush()
                 os.fsync(file.fileno())
         except OSError as error:
             raise NotHandedOver(f"{self.path}: {error.strerror}") from error
 
-    def _is_cut_off(self) -> bool:
+    def _has_partial_line(self) -> bool:
         with self.path.open("rb") as file:
             if file.seek(0, os.SEEK_END) == 0:
                 return False
@@ -123,9 +123,9 @@ class File:
 
 
 class Endpoint:
-    """An address that takes the same lines by POST and answers 2xx once it keeps them.
+    """A URL that receives the digest file's lines by POST, and returns 2xx once they are stored.
 
-    What it has is noted here, under a name that does not tell the address: it may have a secret.
+    Progress is recorded in the database under a hash of the URL, which may contain a secret.
     """
 
     def __init__(self, url: str) -> None:
@@ -133,12 +133,12 @@ class Endpoint:
         self.name = sha256(url.encode()).hexdigest()
 
     def newest(self) -> Witnessed | None:
-        """Return what it has said that it keeps."""
+        """Return the newest link that the endpoint has acknowledged."""
         handover = Handover.objects.filter(destination=self.name).first()
         return Witnessed(handover.number, handover.digest) if handover else None
 
     def take(self, links: Sequence[Link]) -> None:
-        """Send the links, and note the last one of them."""
+        """Post the links and record the last one."""
         try:
             response = requests.post(
                 self.url,

@@ -1,4 +1,4 @@
-"""Lines of the audit trail: written once, never changed, never deleted before their time."""
+"""Models for the audit log and its hash chain. Entries are immutable until they are pruned."""
 
 from __future__ import annotations
 
@@ -12,16 +12,18 @@ ABOUT_A_MANDATE = models.Q(operation_id="", handler_response__has_key="mandate_i
 
 
 class MutationAttempt(models.Model):
-    """One line about one attempt to change something; plain ids, so it outlives what it names.
+    """An audit entry for one phase of an attempted change.
 
-    An attempt has one line for each phase that it came through: `attempted` in the transaction
-    that wrote the intent down, `unresolved` when its outcome could not be known, `completed` in
-    the transaction of its effect (or of its refusal). A later line repeats what the earlier ones
-    say, so the newest line of a `mutation_id` tells the whole attempt.
+    An attempt has an entry for each phase that it reached: `attempted` in the transaction that
+    accepted it, `unresolved` if its outcome was unknown, and `completed` in the transaction that
+    applied or rejected it. Later entries repeat the earlier ones' data, so the newest entry of a
+    `mutation_id` describes the whole attempt.
+
+    Ids are plain columns, not foreign keys, so that an entry outlives the rows that it refers to.
     """
 
     class Phase(models.TextChoices):
-        """How far the attempt had come when the line was written."""
+        """The attempt's progress when the entry was written."""
 
         ATTEMPTED = "attempted"
         UNRESOLVED = "unresolved"
@@ -94,12 +96,12 @@ class MutationAttempt(models.Model):
 
 
 class Link(models.Model):
-    """A link of the chain over the trail: what its lines said when it was made.
+    """A link of the hash chain, which seals the entries from `first_id` to `last_id`.
 
-    `content` is the SHA-256 of every line from `first_id` to `last_id`, `root` the root of the hash
-    tree over them, by which one line can be proven alone, and `digest` the SHA-256 of all that the
-    link says, the digest of the link before included. `signature` is over the digest, so
-    one signature vouches for everything before it. `key_id` names its secret without telling it.
+    `content` is the SHA-256 of those entries. `root` is their Merkle root, which allows a proof for
+    a single entry. `digest` is the SHA-256 of the link's fields, including the previous link's
+    digest. `signature` signs the digest, and so authenticates all earlier links too. `key_id`
+    identifies the signing key without revealing it.
     """
 
     number = models.PositiveBigIntegerField(primary_key=True)
@@ -107,7 +109,7 @@ class Link(models.Model):
     last_id = models.BigIntegerField()
     line_count = models.PositiveIntegerField()
     content = models.CharField(max_length=64)
-    # Empty for links from before there were trees.
+    # Empty for links that predate Merkle roots.
     root = models.CharField(max_length=64, blank=True, default="", db_default="")
     previous = models.CharField(max_length=64)
     sealed_at = models.DateTimeField()
@@ -162,10 +164,11 @@ class CarryOver(models.Model):
 
 
 class Verification(models.Model):
-    """How far the present round has come in which every sealed line is compared with its link.
+    """The progress of background verification, which compares each link with its entries.
 
-    One row. `through` is the last link that held, `broken` says why the next one does not, and
-    `whole_at` is when the last complete round began: then, or later, every line was as sealed.
+    The table has one row. `through` is the last valid link of the current round, and `broken` says
+    why the next one failed. `whole_at` is the start of the last complete round: every sealed entry
+    was intact at that time or later.
     """
 
     through = models.PositiveBigIntegerField(default=0)
@@ -178,9 +181,9 @@ class Verification(models.Model):
 
 
 class Handover(models.Model):
-    """The newest link whose digest an endpoint of the operator's has taken.
+    """The newest link whose digest was exported to an operator's endpoint.
 
-    `destination` is the SHA-256 of its address, which may have a secret in it.
+    `destination` is the SHA-256 of the endpoint's URL, which may contain a secret.
     """
 
     destination = models.CharField(primary_key=True, max_length=64)

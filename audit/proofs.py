@@ -1,8 +1,8 @@
-"""Proofs that a line belongs to the trail; they hold without the database.
+"""Merkle inclusion proofs for audit entries, which can be verified without the database.
 
-The lines of a link are the leaves of a hash tree (RFC 9162, section 2.1). Whoever has one line and
-the hashes beside its way up can work out the root, which the link's digest vouches for, and learns
-nothing of the other lines.
+A link's entries are the leaves of a Merkle tree (RFC 9162, section 2.1). From one entry and the
+sibling hashes on its path, a verifier computes the root, which the link's digest covers. The proof
+reveals nothing about the other entries.
 """
 
 from __future__ import annotations
@@ -14,26 +14,26 @@ from hashlib import sha256
 from typing import Any
 
 LEFT, RIGHT = "left", "right"
-Path = list[tuple[str, str]]  # the side and the hash of each node beside the way up
+Path = list[tuple[str, str]]  # the side and hash of each sibling, from leaf to root
 
 
 def spelt(facts: Any) -> bytes:
-    """Spell facts in the one way in which they are hashed."""
-    return json.dumps(facts, sort_keys=True, separators=(",", ":"), default=_time_spelt).encode()
+    """Serialise a value to the canonical JSON that is hashed."""
+    return json.dumps(facts, sort_keys=True, separators=(",", ":"), default=_utc_isoformat).encode()
 
 
 def spelt_line(line: Mapping[str, Any]) -> bytes:
-    """Spell a line without what is empty: a column that the table gets later changes no old one."""
+    """Serialise an entry without its empty fields, so that a new column changes no old hash."""
     return spelt({name: value for name, value in line.items() if value})
 
 
 def leaf_of(spelt_line: bytes) -> bytes:
-    """Return the leaf of a line in its link's tree."""
+    """Return the leaf hash of a serialised entry."""
     return sha256(b"\0" + spelt_line).digest()
 
 
 def root_of(leaves: Sequence[bytes]) -> str:
-    """Return the root over the leaves, of which there is at least one."""
+    """Return the Merkle root of one or more leaves."""
     nodes = leaves
     while len(nodes) > 1:
         nodes = _parents(nodes)
@@ -41,49 +41,49 @@ def root_of(leaves: Sequence[bytes]) -> str:
 
 
 def path_of(leaves: Sequence[bytes], index: int) -> Path:
-    """Return what stands beside the way from a leaf up to the root."""
+    """Return the inclusion proof of the leaf at `index`."""
     path: Path = []
     nodes = leaves
     while len(nodes) > 1:
-        beside = index ^ 1
-        if beside < len(nodes):
-            path.append((LEFT if beside < index else RIGHT, nodes[beside].hex()))
+        sibling = index ^ 1
+        if sibling < len(nodes):
+            path.append((LEFT if sibling < index else RIGHT, nodes[sibling].hex()))
         nodes, index = _parents(nodes), index // 2
     return path
 
 
 def root_through(leaf: bytes, path: Path) -> str:
-    """Return the root to which a leaf leads."""
+    """Compute the Merkle root from a leaf and its inclusion proof."""
     node = leaf
-    for side, beside in path:
-        other = bytes.fromhex(beside)
-        node = _parent(other, node) if side == LEFT else _parent(node, other)
+    for side, sibling in path:
+        sibling_hash = bytes.fromhex(sibling)
+        node = _parent(sibling_hash, node) if side == LEFT else _parent(node, sibling_hash)
     return node.hex()
 
 
 def digest_of(link: Mapping[str, Any]) -> str:
-    """Return the SHA-256 of all that a link says, the digest of the link before it included."""
+    """Return the SHA-256 of a link's fields, including the previous link's digest."""
     names = ["number", "first_id", "last_id", "line_count", "content", "previous", "sealed_at"]
-    # Links from before there were trees have none.
-    facts = [link[name] for name in names] + ([link["root"]] if link["root"] else [])
-    return sha256(spelt(facts)).hexdigest()
+    # Older links have no Merkle root.
+    values = [link[name] for name in names] + ([link["root"]] if link["root"] else [])
+    return sha256(spelt(values)).hexdigest()
 
 
 def problems(trail: Mapping[str, Any]) -> Iterator[str]:
-    """Yield what does not hold of `{"links": […], "lines": […]}`, as `audit.evidence` makes it."""
+    """Verify an export of `audit.evidence.proven`, and yield a message for each failure."""
     links = {link["number"]: link for link in trail["links"]}
     for number, link in links.items():
         if digest_of(link) != link["digest"]:
             yield f"link {number} of the trail was changed"
-    for proven in trail["lines"]:
-        if proven["link"] is not None:
-            leaf = leaf_of(spelt_line(proven["line"]))
-            if root_through(leaf, proven["path"]) != links[proven["link"]]["root"]:
-                yield f"line {proven['line']['id']} is not the one that was sealed"
+    for proof in trail["lines"]:
+        if proof["link"] is not None:
+            leaf = leaf_of(spelt_line(proof["line"]))
+            if root_through(leaf, proof["path"]) != links[proof["link"]]["root"]:
+                yield f"line {proof['line']['id']} is not the one that was sealed"
 
 
 def _parents(nodes: Sequence[bytes]) -> list[bytes]:
-    pairs = [nodes[at : at + 2] for at in range(0, len(nodes), 2)]
+    pairs = [nodes[start : start + 2] for start in range(0, len(nodes), 2)]
     return [_parent(*pair) if len(pair) == 2 else pair[0] for pair in pairs]
 
 
@@ -91,5 +91,5 @@ def _parent(left: bytes, right: bytes) -> bytes:
     return sha256(b"\1" + left + right).digest()
 
 
-def _time_spelt(moment: datetime) -> str:
-    return moment.astimezone(UTC).isoformat()
+def _utc_isoformat(timestamp: datetime) -> str:
+    return timestamp.astimezone(UTC).isoformat()

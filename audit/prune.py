@@ -1,4 +1,4 @@
-"""Prune the trail: let lines go that have been kept long enough, whole links at a time."""
+"""Delete audit entries after their retention period, whole links at a time."""
 
 from __future__ import annotations
 
@@ -25,17 +25,16 @@ from audit.signatures import Signature, is_genuine, is_present, sign
 
 log = structlog.get_logger(__name__)
 
-PRUNED = "prune_audit"  # the line that says which links have lost their lines with good reason
-MOST_LINKS = 1000  # of one transaction, which also ends once it has MOST_LINES
+PRUNED = "prune_audit"  # the type of the entry that records a legitimate prune
+MOST_LINKS = 1000  # per transaction; a batch also ends once it has MOST_LINES entries
 
 
 def prune_trail(*, before: datetime, actor: str, now: datetime) -> int:
-    """Delete sealed lines that were recorded before a time, and say so in the trail itself.
+    """Delete sealed entries older than `before`, audit the deletion, and return the count.
 
-    A link goes as a whole, once its newest line is old enough, so that the rest of the chain can
-    still be verified. Nothing goes that does not fit its link: it stays for a person to see.
-    A role without DELETE is also held to the retention that the database stores.
-    Returns how many lines went.
+    A link's entries are deleted together, once the newest is old enough, so that the rest of the
+    chain stays verifiable. Entries that do not match their link are kept for investigation. A role
+    without DELETE is also limited by the retention that the database stores.
     """
     for link, _, reason in walk(after=pruned_through()):
         if reason:
@@ -45,16 +44,16 @@ def prune_trail(*, before: datetime, actor: str, now: datetime) -> int:
     if broken := carry_over(pruned=pruned_through()):
         log.error("trail_not_pruned", link=broken[0].number, reason=broken[1])
         return 0
-    before, gone = permitted_cutoff(before), 0
+    before, deleted = permitted_cutoff(before), 0
     while True:
-        step = _prune_oldest_links(before=before, actor=actor, now=now)
-        if step == 0:
-            return gone
-        gone += step
+        count = _prune_oldest_links(before=before, actor=actor, now=now)
+        if count == 0:
+            return deleted
+        deleted += count
 
 
 def pruned_through() -> Link | None:
-    """Return the newest link whose lines were pruned, by the evidence that a prune has signed."""
+    """Return the newest link whose entries were pruned, according to the signed prune entries."""
     signed = Link.objects.filter(digest__in=signed_digests()).order_by("-number")
     return next((link for link in signed if digest_of(link) == link.digest), None)
 
@@ -67,7 +66,7 @@ def renew_evidence(*, actor: str, now: datetime) -> None:
         carry_over(pruned=newest)
     if newest and newest.digest not in signed_digests(by_present_secret=True):
         with transaction.atomic():
-            record([_line(newest, 0, actor=actor, now=now)])
+            record([_prune_entry(newest, 0, actor=actor, now=now)])
 
 
 @transaction.atomic
@@ -91,27 +90,28 @@ def _prune_oldest_links(*, before: datetime, actor: str, now: datetime) -> int:
         return 0
     with connection.cursor() as cursor:
         cursor.execute("SELECT prune_audit_entries(%s, %s, %s)", [since, last.last_id, before])
-    record([_line(last, count, actor=actor, now=now)])
+    record([_prune_entry(last, count, actor=actor, now=now)])
     return count
 
 
 def signed_digests(*, by_present_secret: bool = False) -> list[str]:
-    """Return the digests of the links through which a prune says that lines have gone.
+    """Return the digest of the last link of each recorded prune.
 
-    Whoever may write to the trail can write such a line, so only a genuine signature counts.
+    Any role that writes to the audit log could forge a prune entry, so only those with a valid
+    signature count.
     """
-    lines = MutationAttempt.objects.filter(mutation_type=PRUNED, merchant_id="")
+    entries = MutationAttempt.objects.filter(mutation_type=PRUNED, merchant_id="")
     digests = []
-    for response in lines.values_list("handler_response", flat=True):
+    for response in entries.values_list("handler_response", flat=True):
         match response:
             case {"digest": str(digest), "key_id": str(key_id), "signature": str(value)}:
-                genuine = is_genuine(_statement(digest), Signature(key_id, value))
-                if genuine and (is_present(key_id) or not by_present_secret):
+                is_valid = is_genuine(_statement(digest), Signature(key_id, value))
+                if is_valid and (is_present(key_id) or not by_present_secret):
                     digests.append(digest)
     return digests
 
 
-def _line(link: Link, count: int, *, actor: str, now: datetime) -> MutationAttempt:
+def _prune_entry(link: Link, count: int, *, actor: str, now: datetime) -> MutationAttempt:
     signature = sign(_statement(link.digest))
     return line_at_once(
         PRUNED,

@@ -1,4 +1,4 @@
-"""Read the audit log: one row for each attempt, as its newest line has it."""
+"""Queries for the audit log's attempts and their entries (`lines_of_*`)."""
 
 from __future__ import annotations
 
@@ -14,29 +14,27 @@ MARGIN = timedelta(days=1)
 
 
 def attempts(*, merchant_id: str | None) -> QuerySet[MutationAttempt]:
-    """Return the newest line of every attempt at one merchant or, with None, at all of them.
+    """Return each attempt's newest entry, oldest attempt first. None selects all merchants.
 
-    The oldest attempt comes first.
-
-    One anti-join on the index of an attempt's lines, so that a page costs as much as its rows.
-    `checked_when_asked` holds the preconditions of an attempt that was written down before it
-    was sent, which its newest line does not repeat.
+    The query is one indexed anti-join, so a page's cost depends only on its size. The annotation
+    `checked_when_asked` holds the preconditions of the `attempted` entry, if any, because the
+    newest entry does not repeat them.
     """
-    of_line = ExpressionWrapper(OuterRef("phase"), output_field=CharField())
+    outer_phase = ExpressionWrapper(OuterRef("phase"), output_field=CharField())
     newer = (
-        MutationAttempt.objects.annotate(of_line=of_line)
+        MutationAttempt.objects.annotate(of_line=outer_phase)
         .filter(mutation_id=OuterRef("mutation_id"))
         .exclude(phase=Phase.ATTEMPTED)
         .exclude(phase=OuterRef("phase"))
         .exclude(of_line=Phase.COMPLETED)
     )
-    lines = MutationAttempt.objects.filter(
+    entries = MutationAttempt.objects.filter(
         mutation_id=OuterRef("mutation_id"), phase=Phase.ATTEMPTED
     )
     rows = MutationAttempt.objects.filter(~Exists(newer))
     if merchant_id is not None:
         rows = rows.filter(merchant_id=merchant_id)
-    return rows.annotate(checked_when_asked=Subquery(lines.values("preconditions")[:1])).order_by(
+    return rows.annotate(checked_when_asked=Subquery(entries.values("preconditions")[:1])).order_by(
         "mutation_id"
     )
 
@@ -44,23 +42,26 @@ def attempts(*, merchant_id: str | None) -> QuerySet[MutationAttempt]:
 def attempts_between(
     merchant_ids: Iterable[str], *, begin: datetime, end: datetime
 ) -> QuerySet[MutationAttempt]:
-    """Return the attempts at some merchants from `begin` to before `end`, oldest first.
+    """Return these merchants' attempts with `begin <= attempted_at < end`, oldest first.
 
-    Their names sort by time, and have an index; a day is left for servers whose clocks differ.
+    Mutation ids are indexed and sort by time, so the query filters on them too, with a day's margin
+    for clock skew between servers.
     """
     rows = attempts(merchant_id=None).filter(merchant_id__in=merchant_ids)
-    names = {"gte": _name_at(begin - MARGIN), "lt": _name_at(end + MARGIN)}
-    named = rows.filter(**{f"mutation_id__{side}": name for side, name in names.items()})
-    return named.filter(attempted_at__gte=begin, attempted_at__lt=end)
+    bounds = {"gte": _id_prefix(begin - MARGIN), "lt": _id_prefix(end + MARGIN)}
+    in_range = rows.filter(
+        **{f"mutation_id__{lookup}": prefix for lookup, prefix in bounds.items()}
+    )
+    return in_range.filter(attempted_at__gte=begin, attempted_at__lt=end)
 
 
-def _name_at(moment: datetime) -> str:
-    """Return how the names of that time begin."""
-    return f"mut_{max(int(moment.timestamp() * 1000), 0):012x}"
+def _id_prefix(when: datetime) -> str:
+    """Return the prefix of the mutation ids generated at this time."""
+    return f"mut_{max(int(when.timestamp() * 1000), 0):012x}"
 
 
 def lines_of_order(order_id: str, *, at_most: int) -> list[MutationAttempt]:
-    """Return the lines about an order, every phase of every attempt, oldest first."""
+    """Return an order's entries, for every phase of every attempt, oldest first."""
     return list(
         MutationAttempt.objects.filter(order_id=order_id)
         .exclude(order_id="")
@@ -71,18 +72,18 @@ def lines_of_order(order_id: str, *, at_most: int) -> list[MutationAttempt]:
 def lines_of_checkout(
     merchant_id: str, checkout_id: str, *, begin: datetime, end: datetime, at_most: int
 ) -> list[MutationAttempt]:
-    """Return the lines about a checkout from a short period: its id has no index."""
+    """Return a checkout's entries in a period. Keep it short: the checkout id has no index."""
     return list(
         MutationAttempt.objects.filter(
             merchant_id=merchant_id,
-            mutation_id__range=(_name_at(begin), _name_at(end)),
+            mutation_id__range=(_id_prefix(begin), _id_prefix(end)),
             checkout_session_id=checkout_id,
         ).order_by("mutation_id", "id")[:at_most]
     )
 
 
 def lines_of_keys(merchant_id: str, keys: Iterable[str], *, at_most: int) -> list[MutationAttempt]:
-    """Return the lines that were written under some keys of a merchant, oldest first."""
+    """Return a merchant's entries for these idempotency keys, oldest first."""
     return list(
         MutationAttempt.objects.filter(merchant_id=merchant_id, idempotency_key__in=sorted(keys))
         .exclude(idempotency_key="")
@@ -91,18 +92,18 @@ def lines_of_keys(merchant_id: str, keys: Iterable[str], *, at_most: int) -> lis
 
 
 def lines_of_attempt(mutation_id: str, *, merchants: Sequence[str] | None) -> list[MutationAttempt]:
-    """Return an attempt's lines, oldest first, at these merchants or, with None, at any."""
-    return list(_lines_at(merchants).filter(mutation_id=mutation_id).order_by("id"))
+    """Return an attempt's entries at these merchants (None: all), oldest first."""
+    return list(_entries_of(merchants).filter(mutation_id=mutation_id).order_by("id"))
 
 
 def lines_of_request(
     request_id: str, *, merchants: Sequence[str] | None, at_most: int
 ) -> list[MutationAttempt]:
-    """Return the lines that one request wrote at these merchants (None: any), oldest first."""
-    lines = _lines_at(merchants).filter(request_id=request_id).exclude(request_id="")
-    return list(lines.order_by("id")[:at_most])
+    """Return a request's entries at these merchants (None: all), oldest first."""
+    entries = _entries_of(merchants).filter(request_id=request_id).exclude(request_id="")
+    return list(entries.order_by("id")[:at_most])
 
 
-def _lines_at(merchants: Sequence[str] | None) -> QuerySet[MutationAttempt]:
-    lines = MutationAttempt.objects.all()
-    return lines if merchants is None else lines.filter(merchant_id__in=merchants)
+def _entries_of(merchants: Sequence[str] | None) -> QuerySet[MutationAttempt]:
+    entries = MutationAttempt.objects.all()
+    return entries if merchants is None else entries.filter(merchant_id__in=merchants)

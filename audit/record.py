@@ -1,4 +1,4 @@
-"""Lines of the trail, and how they are written by themselves."""
+"""Build audit entries and append them to the log."""
 
 from __future__ import annotations
 
@@ -13,31 +13,32 @@ from audit.models import MutationAttempt
 
 
 class RecordedOutsideTransaction(Exception):
-    """A line of the trail was written apart from the effect that it reports."""
+    """An audit entry was written outside the transaction of the change that it records."""
 
 
 def new_mutation_id() -> str:
-    """Name an attempt; names sort by the time at which they were made (UUIDv7, RFC 9562)."""
+    """Return a new attempt id. Ids sort by creation time (UUIDv7, RFC 9562)."""
     return f"mut_{uuid6.uuid7().hex}"
 
 
 def line_at_once(mutation_type: str, *, now: datetime, **facts: Any) -> MutationAttempt:
-    """Return the line of what began and ended at once, `succeeded` unless `facts` say otherwise."""
-    at_once: dict[str, Any] = {
+    """Build the entry of a single-phase attempt, `succeeded` unless `facts` override that."""
+    defaults: dict[str, Any] = {
         "mutation_id": new_mutation_id(),
         "phase": MutationAttempt.Phase.COMPLETED,
         "attempted_at": now,
         "completed_at": now,
         "local_status": "succeeded",
     }
-    return MutationAttempt(mutation_type=mutation_type, **{**at_once, **facts})
+    return MutationAttempt(mutation_type=mutation_type, **{**defaults, **facts})
 
 
 def record(lines: Iterable[MutationAttempt]) -> None:
-    """Append lines to the trail with one statement; they stand or fall with the caller's effect.
+    """Append entries in one statement. They commit or roll back with the caller's change.
 
     Raises:
-        RecordedOutsideTransaction: no transaction is open, so line and effect could part.
+        RecordedOutsideTransaction: no transaction is open, so an entry and its change could commit
+            separately.
     """
     if not transaction.get_connection().in_atomic_block:
         raise RecordedOutsideTransaction("open the transaction of the effect first")

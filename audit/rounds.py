@@ -1,4 +1,4 @@
-"""Verify the trail in rounds, a little every minute, so that nobody has to think of it."""
+"""Verify the whole audit log automatically, in daily rounds that advance every minute."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ from audit.prune import pruned_through
 
 log = structlog.get_logger(__name__)
 
-PAUSE = timedelta(days=1)  # from the beginning of one round to that of the next
-MOST_LINKS = 5000  # at once: behind a pooler all that is asked for comes into memory
+PAUSE = timedelta(days=1)  # between the starts of two rounds
+MOST_LINKS = 5000  # per batch, because behind a pooler the whole result is loaded into memory
 
 
 def go_on_verifying(*, at_most: timedelta) -> None:
-    """Compare the next links with their lines. One that does not hold is looked at until it does.
+    """Compare the next links with their entries. A broken link is rechecked until it passes.
 
-    Of several at once one runs.
+    Of concurrent callers, only one advances the round.
     """
     pruned = pruned_through()
     broken = carry_over(pruned=pruned, at_most=at_most)
@@ -39,14 +39,14 @@ def _continue_round(legacy_problem: str, *, at_most: timedelta) -> None:
     round_ = Verification.objects.select_for_update(skip_locked=True).filter(id=1).first()
     if round_ is None:
         return
-    round_.broken = _made_anew() or legacy_problem or _verify_next(round_, at_most=at_most)
+    round_.broken = _export_mismatch() or legacy_problem or _verify_next(round_, at_most=at_most)
     if round_.broken:
         log.error("trail_broken", reason=round_.broken)
     round_.save()
 
 
-def _made_anew() -> str:
-    """Say whether the chain is another one than was handed over; "" where nobody can tell."""
+def _export_mismatch() -> str:
+    """Describe how the chain differs from its export; "" if it matches or cannot be compared."""
     try:
         if settings.SARVEX_DIGESTS_TO:
             compare_newest(settings.SARVEX_DIGESTS_TO)
@@ -58,22 +58,22 @@ def _made_anew() -> str:
 
 
 def _verify_next(round_: Verification, *, at_most: timedelta) -> str:
-    """Take a round as far as the time allows; returns why the next link does not hold, or ""."""
-    now, began = database_time(), time.monotonic()
+    """Advance the round for up to `at_most`. Return why the next link is broken, or ""."""
+    now, started = database_time(), time.monotonic()
     if round_.whole_at == round_.began_at:
         if now < round_.began_at + PAUSE:
             return ""
         round_.began_at, round_.through = now, 0
-    known = Link.objects.filter(number=round_.through).first()
+    last_verified = Link.objects.filter(number=round_.through).first()
     pruned = pruned_through()
     if pruned and pruned.number > round_.through:
-        known = pruned
+        last_verified = pruned
     count = 0
-    for link, since, reason in walk(after=known, at_most=MOST_LINKS):
+    for link, since, reason in walk(after=last_verified, at_most=MOST_LINKS):
         if problem := reason or _difference(link, since):
             return f"{link}: {problem}"
         round_.through, count = link.number, count + 1
-        if count == MOST_LINKS or time.monotonic() - began > at_most.total_seconds():
+        if count == MOST_LINKS or time.monotonic() - started > at_most.total_seconds():
             return ""
     round_.whole_at = round_.began_at
     return ""
@@ -82,5 +82,5 @@ def _verify_next(round_: Verification, *, at_most: timedelta) -> str:
 def _difference(link: Link, since: int) -> str:
     problem = difference(link, content_between(since, link.last_id))
     if problem and (pruned := pruned_through()) and link.number <= pruned.number:
-        return ""  # meanwhile
+        return ""  # a concurrent prune deleted the entries
     return problem

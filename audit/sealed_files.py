@@ -1,8 +1,8 @@
-"""Files that anybody can verify: a ZIP archive whose comment is a signature over all before it.
+"""Signed ZIP archives. The archive's comment ends with a signature of all preceding bytes.
 
-The signature is Ed25519 (RFC 8032) with a key that follows from SECRET_KEY. Its public half stands
-in the file, so one changed byte shows on any machine. Who signed shows by that key alone: whoever
-makes a file anew signs it with another one.
+The signature is Ed25519 (RFC 8032), with a key derived from SECRET_KEY. The file includes the
+public key, so any machine can detect a changed byte. Only that key identifies the signer: a forged
+archive can have a valid signature too, but under a different key.
 """
 
 from __future__ import annotations
@@ -18,46 +18,46 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from django.conf import settings
 
-# Lower-case only: of two spellings of a byte one would be a change that nobody sees.
+# Lower case only, or changing the case of a hex digit would go undetected.
 _COMMENT = re.compile(rb"sarvex ed25519 ([0-9a-f]{64}) ([0-9a-f]{128})\Z")
-_SIGNATURE = 128  # characters
-_BEGINNING_OF_ZIP_TIME = (1980, 1, 1, 0, 0, 0)
+_SIGNATURE_LENGTH = 128  # characters
+_ZIP_EPOCH = (1980, 1, 1, 0, 0, 0)
 
 
 class NotSealed(Exception):
-    """The file is not as it was when it was signed, or was never signed."""
+    """The file is unsigned, or was changed after it was signed."""
 
 
 @dataclass(frozen=True, slots=True)
 class SealedFile:
-    """What a verified file holds, and the public key of whoever signed it."""
+    """The files in a verified archive, and the signer's public key."""
 
     members: dict[str, bytes]
     key: str
 
 
 def seal(members: dict[str, bytes]) -> bytes:
-    """Return a ZIP archive of the members, signed with the present secret."""
+    """Return a ZIP archive of the files, signed with the current key."""
     private_key = _private_keys()[0]
     buffer = BytesIO()
     with ZipFile(buffer, "w", ZIP_DEFLATED) as archive:
         for name, content in members.items():
-            info = ZipInfo(name, _BEGINNING_OF_ZIP_TIME)
+            info = ZipInfo(name, _ZIP_EPOCH)
             archive.writestr(info, content, ZIP_DEFLATED)
-        comment = f"sarvex ed25519 {_public(private_key)} "
-        archive.comment = comment.encode() + b"0" * _SIGNATURE
-    signed = buffer.getvalue()[:-_SIGNATURE]
+        comment = f"sarvex ed25519 {_public_key(private_key)} "
+        archive.comment = comment.encode() + b"0" * _SIGNATURE_LENGTH
+    signed = buffer.getvalue()[:-_SIGNATURE_LENGTH]
     return signed + private_key.sign(signed).hex().encode()
 
 
 def open_sealed(content: bytes) -> SealedFile:
-    """Return what a file holds. Raises `NotSealed` where a single byte was changed."""
-    found = _COMMENT.search(content)
-    if found is None:
+    """Verify and unpack an archive. Raises `NotSealed` if any byte was changed."""
+    match = _COMMENT.search(content)
+    if match is None:
         raise NotSealed("it does not end with a signature of Sarvex")
-    key, signature = (bytes.fromhex(part.decode()) for part in found.groups())
+    key, signature = (bytes.fromhex(part.decode()) for part in match.groups())
     try:
-        Ed25519PublicKey.from_public_bytes(key).verify(signature, content[:-_SIGNATURE])
+        Ed25519PublicKey.from_public_bytes(key).verify(signature, content[:-_SIGNATURE_LENGTH])
     except InvalidSignature:
         raise NotSealed("it was changed after it was signed") from None
     with ZipFile(BytesIO(content)) as archive:
@@ -65,11 +65,11 @@ def open_sealed(content: bytes) -> SealedFile:
 
 
 def own_keys() -> list[str]:
-    """Return the public keys of this installation, the present one first."""
-    return [_public(private_key) for private_key in _private_keys()]
+    """Return this installation's public keys, the current one first."""
+    return [_public_key(private_key) for private_key in _private_keys()]
 
 
-def _public(private_key: Ed25519PrivateKey) -> str:
+def _public_key(private_key: Ed25519PrivateKey) -> str:
     return private_key.public_key().public_bytes_raw().hex()
 
 

@@ -1,6 +1,6 @@
-"""Signatures that the database cannot make: their secrets follow from SECRET_KEY.
+"""HMAC signatures with keys derived from SECRET_KEY, so database access cannot forge them.
 
-New ones are made with the present key; those of SECRET_KEY_FALLBACKS are still recognised.
+The current key signs. Keys from SECRET_KEY_FALLBACKS only verify.
 """
 
 from __future__ import annotations
@@ -15,20 +15,20 @@ from django.utils.encoding import force_bytes
 
 @dataclass(frozen=True, slots=True)
 class Signature:
-    """An HMAC-SHA-256 in hex, and the name of its secret, which does not tell the secret."""
+    """A hex HMAC-SHA-256, and an id that identifies its key without revealing it."""
 
     key_id: str
     value: str
 
 
 def sign(text: str | bytes) -> Signature:
-    """Sign a text with the present secret."""
+    """Sign the text with the current key."""
     key_id, secret = next(iter(_secrets().items()))
     return Signature(key_id, hmac.digest(secret, force_bytes(text), "sha256").hex())
 
 
 def is_genuine(text: str | bytes, signature: Signature) -> bool:
-    """Whether a secret that is here, present or former, made this signature of the text."""
+    """Whether the signature is valid under the current key or a fallback."""
     secret = _secrets().get(signature.key_id)
     if secret is None:
         return False
@@ -37,17 +37,17 @@ def is_genuine(text: str | bytes, signature: Signature) -> bool:
 
 
 def known_key_ids() -> list[str]:
-    """Return the names of the secrets that are here, the present one first."""
+    """Return the ids of the configured keys, the current one first."""
     return list(_secrets())
 
 
 def is_present(key_id: str) -> bool:
-    """Whether this is the name of the secret that new signatures are made with."""
+    """Whether this is the id of the current signing key."""
     return key_id == next(iter(_secrets()))
 
 
 def _secrets() -> dict[str, bytes]:
-    """Return the secrets by their names, the present one first."""
+    """Return the signing keys by id, the current one first."""
     secrets = {}
     for key in map(str, (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS)):
         secret = sha256(b"sarvex audit chain\0" + key.encode()).digest()

@@ -1,4 +1,4 @@
-"""Read many rows as they were at one moment, however they move meanwhile."""
+"""Run several queries against one consistent database snapshot."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from django.db import connection, transaction
 
 @contextmanager
 def one_moment() -> Iterator[None]:
-    """Show all reads within the state of the tables at the first of them.
+    """Run the block in a read-only transaction, on the snapshot that its first query takes.
 
-    By themselves two reads in a row may both miss what moves from the one table to the other in
-    between. Nothing can be written. Inside a transaction that is open already it changes nothing.
+    Otherwise two consecutive queries could both miss data that moves between their tables. Inside
+    an open transaction, that transaction's isolation level and access mode apply instead.
     """
     outermost = not connection.in_atomic_block
     with transaction.atomic():

@@ -1,4 +1,4 @@
-"""Periodic work on the trail. Tasks carry nothing and are never retried."""
+"""Periodic audit log tasks. They take no arguments and are never retried."""
 
 from __future__ import annotations
 
@@ -20,28 +20,28 @@ A_WHILE = timedelta(seconds=5)
 
 @shared_task(name="audit.seal_trail", ignore_result=True)
 def seal() -> None:
-    """Seal what was written since the last time."""
+    """Seal the entries written since the last run."""
     seal_trail()
 
 
 @shared_task(name="audit.verify_trail", ignore_result=True)
 def verify() -> None:
-    """Compare some more links with their lines."""
+    """Verify the next batch of links against their entries."""
     go_on_verifying(at_most=A_WHILE)
 
 
 @shared_task(name="audit.hand_over_digests", ignore_result=True)
 def hand_over_digests() -> None:
-    """Hand the digests of new links over, where the operator has named a place for them.
+    """Export the digests of new links, if SARVEX_DIGESTS_TO is set.
 
-    Where they were not taken the task has not succeeded, and an alert tells after an hour.
+    A failed export does not count as a successful run, so an alert fires after an hour.
     """
     if not settings.SARVEX_DIGESTS_TO:
         return
     try:
         hand_over(settings.SARVEX_DIGESTS_TO)
     except ChainMadeAnew as error:
-        log.error("trail_made_anew", reason=str(error))  # noqa: TRY400 (the reason says it all)
+        log.error("trail_made_anew", reason=str(error))  # noqa: TRY400 (no traceback is needed)
         raise Ignore from error
     except NotHandedOver as error:
         log.warning("digests_not_handed_over", reason=str(error))

@@ -1,4 +1,4 @@
-"""Verify the trail: nothing in the database is believed that no signature of ours vouches for."""
+"""Verify the audit log, trusting only data that a valid signature covers."""
 
 from __future__ import annotations
 
@@ -90,20 +90,20 @@ def report(*, late_through: int = 0) -> Iterator[Finding]:
             ):
                 yield from _late_link(link, old, accepted=link.number <= late_through)
         sealed_through = link.last_id
-    yield from _lines_outside(pruned_id, sealed_through, old, now=now)
+    yield from _entries_outside_chain(pruned_id, sealed_through, old, now=now)
 
 
 def unsealed_lines() -> int:
-    """Return how many lines no link or 0.1.0 seal holds yet."""
+    """Return the number of entries that no link or 0.1.0 seal covers yet."""
     seal = legacy.last_seal()
     last = max(_last_linked_id(), seal.last_id if seal else 0)
     return MutationAttempt.objects.filter(id__gt=last).count()
 
 
 def is_whole() -> bool:
-    """Whether the newest link is ours, and nothing was broken when the others were last compared.
+    """Whether the newest link is authentic, and background verification last found no problem.
 
-    Nothing is built on a link that is not ours.
+    Sealing stops if the newest link is not authentic.
     """
     newest = Link.objects.order_by("-number").first()
     is_broken = Verification.objects.exclude(broken="").exists()
@@ -111,19 +111,19 @@ def is_whole() -> bool:
 
 
 def whole_at() -> datetime | None:
-    """Return since when nobody has compared every link with its lines."""
+    """Return when the last complete verification round started."""
     return Verification.objects.values_list("whole_at", flat=True).first()
 
 
 def unsealed_since() -> datetime | None:
-    """Return when the oldest line was written that no link holds yet."""
+    """Return when the oldest unsealed entry was written."""
     newest = Link.objects.order_by("-number").first()
-    lines = MutationAttempt.objects.filter(id__gt=newest.last_id if newest else 0).order_by("id")
-    return lines.values_list("recorded_at", flat=True).first()
+    entries = MutationAttempt.objects.filter(id__gt=newest.last_id if newest else 0).order_by("id")
+    return entries.values_list("recorded_at", flat=True).first()
 
 
 def needs_former_secret() -> bool:
-    """Whether the present secret alone could not vouch for the chain and for what was pruned."""
+    """Whether the current key alone cannot verify the chain and its prunes."""
     newest, pruned = Link.objects.order_by("-number").first(), pruned_through()
     return bool(
         (newest and not (is_present(newest.key_id) and is_ours(newest)))
@@ -180,16 +180,18 @@ def _late_link(link: Link, old: _OldChain, *, accepted: bool) -> Iterator[Findin
         )
 
 
-def _lines_outside(
+def _entries_outside_chain(
     pruned_through: int, sealed_through: int, old: _OldChain, *, now: datetime
 ) -> Iterator[Finding]:
     """Report entries with impossible ids, and entries that are overdue for sealing."""
-    lines = MutationAttempt.objects
-    unsealed = lines.filter(id__gt=sealed_through)
+    entries = MutationAttempt.objects
+    unsealed = entries.filter(id__gt=sealed_through)
     overdue = unsealed.exclude(recorded_at__range=(now - GRACE, now + GRACE))
     overdue = overdue.exclude(_within(*old.checked))
     misplaced = {
-        "they stand before the first line that there can be": lines.filter(id__lte=pruned_through),
+        "they stand before the first line that there can be": entries.filter(
+            id__lte=pruned_through
+        ),
         "their numbers were never given out": unsealed.filter(id__gt=numbers_given_out()),
         f"no link has taken them for more than {GRACE}": overdue.exclude(_within(old.tail)),
     }

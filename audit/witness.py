@@ -1,7 +1,7 @@
-"""Digests of the chain where the operator keeps them: one line of JSON for each link.
+"""The format of exported digests, one JSON line per link, and their comparison with the chain.
 
-Whoever owns the database can take its whole history away and have another one sealed. He cannot
-change what was handed over before.
+The database's owner can replace the whole audit log and have the replacement sealed, but cannot
+change digests that were already exported.
 """
 
 from __future__ import annotations
@@ -16,45 +16,45 @@ from django.db.models.functions import Now
 from audit.chain import GRACE
 from audit.models import Link
 
-AT_ONCE = 1000  # links
+AT_ONCE = 1000  # links per batch
 
 
 class NoWitness(Exception):
-    """The file says nothing: it cannot be read, or has no digests."""
+    """The digest file is unreadable or has no digests."""
 
 
 @dataclass(frozen=True, slots=True)
 class Witnessed:
-    """What was handed over about one link."""
+    """The exported digest of one link."""
 
     number: int
     digest: str
 
 
 def line_of(link: Link) -> bytes:
-    """Return what is handed over about a link."""
-    facts = {"number": link.number, "digest": link.digest, "sealed_at": link.sealed_at}
-    return orjson.dumps(facts) + b"\n"
+    """Return a link's line for the digest file."""
+    fields = {"number": link.number, "digest": link.digest, "sealed_at": link.sealed_at}
+    return orjson.dumps(fields) + b"\n"
 
 
 def read_line(line: bytes) -> Witnessed | None:
-    """Return what a line says; None for one that was cut off while it was written."""
+    """Parse a line. Return None if it is malformed, as after an interrupted write."""
     try:
-        facts = orjson.loads(line)
-        return Witnessed(int(facts["number"]), str(facts["digest"]))
+        fields = orjson.loads(line)
+        return Witnessed(int(fields["number"]), str(fields["digest"]))
     except (ValueError, KeyError, TypeError):
         return None
 
 
 def read_witness(path: Path) -> Iterator[Witnessed]:
-    """Yield what a file says, in its order. Raises `NoWitness`."""
+    """Yield a file's digests in order. Raises `NoWitness`."""
     is_empty = True
     try:
         with path.open("rb") as file:
-            for witnessed in map(read_line, file):
-                if witnessed is not None:
+            for exported in map(read_line, file):
+                if exported is not None:
                     is_empty = False
-                    yield witnessed
+                    yield exported
     except OSError as error:
         raise NoWitness(f"{path} cannot be read: {error.strerror}") from error
     if is_empty:
@@ -62,29 +62,29 @@ def read_witness(path: Path) -> Iterator[Witnessed]:
 
 
 def contradictions(witness: Iterable[Witnessed]) -> Iterator[str]:
-    """Yield where the chain is another one than was handed over, and what was never handed over.
+    """Yield messages for links that differ from their exported digests or were never exported.
 
-    A witness that ends early says nothing of what came after it.
+    An export that ends early proves nothing about the later links.
     """
     newest = 0
     batch: list[Witnessed] = []
-    for witnessed in witness:
-        if witnessed.number > newest + 1 and newest:
-            yield f"links {newest + 1} to {witnessed.number - 1} are missing there"
-        newest = max(newest, witnessed.number)
-        batch.append(witnessed)
+    for exported in witness:
+        if exported.number > newest + 1 and newest:
+            yield f"links {newest + 1} to {exported.number - 1} are missing there"
+        newest = max(newest, exported.number)
+        batch.append(exported)
         if len(batch) == AT_ONCE:
-            yield from _other_digests(batch)
+            yield from _mismatches(batch)
             batch.clear()
-    yield from _other_digests(batch)
-    later = Link.objects.filter(number__gt=newest, sealed_at__lt=Now() - GRACE)
-    if count := later.count():
+    yield from _mismatches(batch)
+    overdue = Link.objects.filter(number__gt=newest, sealed_at__lt=Now() - GRACE)
+    if count := overdue.count():
         yield f"{count} links after link {newest} are not there, though it was time"
 
 
-def _other_digests(witness: list[Witnessed]) -> Iterator[str]:
-    numbers = [witnessed.number for witnessed in witness]
+def _mismatches(batch: list[Witnessed]) -> Iterator[str]:
+    numbers = [exported.number for exported in batch]
     links = dict(Link.objects.filter(number__in=numbers).values_list("number", "digest"))
-    for witnessed in witness:
-        if links.get(witnessed.number) != witnessed.digest:
-            yield f"link {witnessed.number} was handed over with another digest: it was made anew"
+    for exported in batch:
+        if links.get(exported.number) != exported.digest:
+            yield f"link {exported.number} was handed over with another digest: it was made anew"

@@ -46,15 +46,15 @@ class Command(BaseCommand):
 
     def handle(self, *args: Any, **options: Any) -> None:
         """Print the findings and a summary."""
-        with one_moment():  # lines are sealed and pruned meanwhile
+        with one_moment():  # entries may be sealed and pruned concurrently
             broken = self._verify(options["digest"], late_through=options["late_through"])
-        if options["digests"]:  # which may have links of this very moment
+        if options["digests"]:  # outside the snapshot, because the file may have newer links
             broken += self._compare(options["digests"])
         if broken:
             raise CommandError("the audit log failed verification")
 
     def _compare(self, file: Path) -> int:
-        """Print where the chain is another one than was handed over."""
+        """Print the differences between the chain and the digest file, and return their count."""
         try:
             broken = 0
             for reason in contradictions(read_witness(file)):
