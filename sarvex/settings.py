@@ -1,7 +1,7 @@
-"""Every setting of Sarvex, read from the environment (and `.env`), in titled sections.
+"""All of Sarvex's settings, read from the environment and `.env`.
 
-A value that is wrong, or that contradicts another, stops the start and names its variable.
-Durations are whole or decimal seconds; `24h`, `90d`, `500ms` and `10m` are understood too.
+An invalid or conflicting value stops startup with an error that names its variable. Durations are
+whole or decimal seconds, or have a unit: `500ms`, `10m`, `24h`, `90d`.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ BASE_DIR = IMPORT_ROOT
 variables.load_file()
 
 
-# --- Where things are ---------------------------------------------------------------------------
+# --- Paths and hosts ------------------------------------------------------------------------------
 
 SARVEX_HOME = home_folder()
 # The documentation that the back office serves.
 DOCS_DIR = RESOURCES / "docs"
-# What is not given is the embedded server of this home, as `make run` wrote it down. When none was
-# started it is port 1, which refuses at once on every machine: settings load without servers.
+# The URLs default to the embedded servers that `make run` recorded in SARVEX_HOME. Without those
+# they point to port 1, which refuses connections immediately, so settings load without servers.
 _embedded = {
     "DATABASE_URL": "postgresql://sarvex@127.0.0.1:1/sarvex",
     "REDIS_URL": "redis://127.0.0.1:1/0",
@@ -49,18 +49,18 @@ ALLOWED_HOSTS = hosts("ALLOWED_HOSTS", ",".join(LOOPBACK_HOSTS))
 _keys = read_keys(SARVEX_HOME)
 SECRET_KEY = _keys.secret
 SECRET_KEY_IS_OURS = not env.str("SECRET_KEY", default="")
-# Former secret keys, newest first: they still open and verify, and nothing new is made with them.
-# `rotate_secrets` says when nothing needs them any more.
+# Previous secret keys, newest first. They only decrypt and verify. `rotate_secrets` reports when
+# they are no longer needed.
 SECRET_KEY_FALLBACKS = _keys.fallbacks
 DEBUG = switch("DEBUG")
-# Fernet keys for merchants' provider secrets, newest first; rotation is a new key in front.
-# Without any, one is derived from SECRET_KEY.
+# Fernet keys for merchants' provider secrets, newest first. To rotate, prepend a new key. If the
+# list is empty, a key is derived from SECRET_KEY.
 SARVEX_ENCRYPTION_KEYS = _keys.encryption
-# What earlier versions read differently: see sarvex.config.keys.
+# Keys that earlier versions parsed differently: see sarvex.config.keys.
 MISREAD_ENCRYPTION_KEYS = _keys.misread_encryption
 MISREAD_KEY_VARIABLES = _keys.misread_variables
 
-# --- The promise's durations --------------------------------------------------------------------
+# --- Timeouts and retention -----------------------------------------------------------------------
 
 SARVEX_PROVIDER_TIMEOUT = seconds("SARVEX_PROVIDER_TIMEOUT", "20")
 SARVEX_DUPLICATE_WAIT = seconds("SARVEX_DUPLICATE_WAIT", "10")
@@ -82,8 +82,8 @@ if SARVEX_AUDIT_RETENTION < SARVEX_REPLAY_WINDOW:
         " kept while they can be replayed"
     )
 
-# Where the digests of the trail's chain are handed over: a file, or an HTTPS endpoint. Whoever owns
-# the database cannot change what is there.
+# A file or HTTPS endpoint that receives the audit log's digests, so that there is a copy that the
+# database's owner cannot change.
 SARVEX_DIGESTS_TO = env.str("SARVEX_DIGESTS_TO", default="").strip()
 if SARVEX_DIGESTS_TO and not SARVEX_DIGESTS_TO.startswith(("/", "https://")):
     raise ImproperlyConfigured("SARVEX_DIGESTS_TO must be an absolute file path or an https:// URL")
@@ -92,21 +92,21 @@ if SARVEX_DIGESTS_TO and not SARVEX_DIGESTS_TO.startswith(("/", "https://")):
 
 DATABASE_URL_IS_GIVEN = bool(env.str("DATABASE_URL", default=""))
 DATABASE_URL = url("DATABASE_URL", {"postgres", "postgresql"}) or _embedded["DATABASE_URL"]
-# Between us and PostgreSQL, a pooler that lends its connections for one transaction (PgBouncer).
+# Set this when connecting through a pooler in transaction mode, such as PgBouncer.
 SARVEX_DATABASE_POOLER = env.str("SARVEX_DATABASE_POOLER", default="").strip().lower()
 if SARVEX_DATABASE_POOLER not in {"", "transaction"}:
     raise invalid("SARVEX_DATABASE_POOLER", "must be transaction or empty")
 DATABASES = {"default": database_settings(DATABASE_URL, pooler=bool(SARVEX_DATABASE_POOLER))}
-# A request is answered within this time if the database stops responding.
+# A request gets a response within this time even if the database hangs.
 SARVEX_DB_DEADLINE = seconds("SARVEX_DB_DEADLINE", "30")
 DEFAULT_AUTO_FIELD = "django.db.models.BigAutoField"
 
-# --- Redis: replay cache, rate limits, Celery broker; never the only place of anything ----------
+# --- Redis: replay cache, rate limits, Celery broker; never the source of truth -------------------
 
 REDIS_URL_IS_GIVEN = bool(env.str("REDIS_URL", default="").strip())
-# It carries all connection options, in the syntax of `redis.Redis.from_url`.
+# The URL carries all connection options, in the syntax of `redis.Redis.from_url`.
 REDIS_URL = client_url(url("REDIS_URL", {"redis", "rediss", "unix"})) or _embedded["REDIS_URL"]
-# How long Redis may keep a request waiting before it is left alone, and for how long it is.
+# The timeout of a Redis command, and how long Redis is skipped after a failure.
 SARVEX_REDIS_TIMEOUT = seconds("SARVEX_REDIS_TIMEOUT", "50ms")
 SARVEX_REDIS_REST = seconds("SARVEX_REDIS_REST", "5")
 
@@ -131,15 +131,15 @@ CELERY_BROKER_CONNECTION_RETRY_ON_STARTUP = True
 CELERY_BROKER_CONNECTION_MAX_RETRIES = None  # a worker outlives any outage of Redis
 CELERY_TIMEZONE = "UTC"
 CELERY_WORKER_PREFETCH_MULTIPLIER = 1
-# So many tasks share a process's database pool; Celery's default makes one for each task.
+# The number of tasks that reuse a process's database pool. By default each task gets a new one.
 CELERY_DB_REUSE_MAX = 1000
-# A worker that is asked to stop finishes what it has in hand, for so long at the most.
+# Seconds for a worker to finish its running tasks at shutdown.
 CELERY_WORKER_SOFT_SHUTDOWN_TIMEOUT = 25.0
-# A broker that hangs is found out; the default waits for ever.
+# Detect a hung broker. By default there is no timeout.
 CELERY_BROKER_TRANSPORT_OPTIONS = {"socket_timeout": 10.0, "socket_connect_timeout": 2.0}
 CELERY_BROKER_CONNECTION_TIMEOUT = 2.0
-# What somebody waits for has a queue of its own, and so has what may take long; `Procfile` starts a
-# worker for each. A worker that is started without `--queues` does both.
+# Urgent tasks and long-running tasks have separate queues, and `Procfile` starts a worker for each.
+# A worker without `--queues` serves both.
 CELERY_TASK_QUEUES = {name: {"exchange": name, "routing_key": name} for name in ("celery", "long")}
 CELERY_TASK_ROUTES = {
     "orders.catch_up_index": {"queue": "celery"},
@@ -148,9 +148,9 @@ CELERY_TASK_ROUTES = {
     "audit.verify_trail": {"queue": "long"},
 }
 CELERY_BEAT_SCHEDULER = "sarvex.beat.Scheduler"
-# None of these expires: a worker compares that with its own clock, and one that is ahead of beat's
-# would drop them all. After hours without a worker thousands wait, and do no harm: the first of
-# each does what is due, and the others find nothing and end at once.
+# These tasks never expire: a worker checks expiry by its own clock, so one that is ahead of beat
+# would drop them all. Hours without a worker queue thousands of tasks, which is harmless: the first
+# of each kind does the work that is due, and the rest return immediately.
 CELERY_BEAT_SCHEDULE = {
     "deliver what no nudge told of": {"task": "idempotency.deliver_due", "schedule": 2.0},
     "look up unknown outcomes": {"task": "orders.reconcile_operations", "schedule": 5.0},
@@ -193,7 +193,7 @@ STORE_CONNECTORS = {
     "http": "orders.stores.http.connector.HttpStore",
 }
 API_BASE_SETTINGS = {name: setting for name, (_, setting) in _PROVIDERS.items()}
-# Empty means the provider itself. Beside a running `make run`, the default is its sandbox.
+# Empty means the real provider. While `make run` is running, the default is its sandbox.
 _API_BASES = {
     setting: url(setting, {"http", "https"})
     or sandbox_url(SARVEX_HOME, database_url=DATABASE_URL, setting=setting)
@@ -210,9 +210,9 @@ if not re.fullmatch(r"[0-9]{4}-[0-9]{2}-[0-9]{2}[ -~]*", STRIPE_PREVIEW_VERSION)
         "STRIPE_PREVIEW_VERSION", "is not a Stripe API version (example: 2026-08-26.preview)"
     )
 
-# --- Mail to buyers, staff and merchants' people ------------------------------------------------
+# --- Email to buyers, staff and merchants' users --------------------------------------------------
 
-# Without a mail server nothing is sent, and nothing is offered that would send something.
+# Without a mail server, no email is sent and actions that would send one are not offered.
 EMAIL_HOST = env.str("EMAIL_HOST", default="").strip()
 EMAIL_PORT = whole("EMAIL_PORT", 25)
 EMAIL_HOST_USER = env.str("EMAIL_HOST_USER", default="")
@@ -229,7 +229,7 @@ if EMAIL_USE_TLS and EMAIL_USE_SSL:
         "EMAIL_USE_TLS (STARTTLS) and EMAIL_USE_SSL are mutually exclusive: set the one that the"
         " mail server's port uses"
     )
-# Where people open Sarvex, for the links in mails.
+# The public URL of Sarvex, for links in emails.
 SARVEX_URL = url("SARVEX_URL", {"http", "https"})
 # The merchant that agents discover at any allowed host that no other merchant has.
 SARVEX_DEFAULT_MERCHANT = env.str("SARVEX_DEFAULT_MERCHANT", default="").strip()
@@ -241,17 +241,17 @@ OUTBOX_SUBSCRIBERS = {
     "mail.due": ["orders.mails.automatic.write_due_mail"],
     "mail.queued": ["orders.subscribers.mailer.deliver_mail"],
 }
-# Left to the process that sends webhooks: a mail server that hangs must hold up no worker.
+# Topics that the webhook process delivers, so that a hung mail server blocks no Celery worker.
 OUTBOX_APART = ["mail.due", "mail.queued"] if SENDS_MAIL else []
-# What tells the workers that something is due; empty where nobody is to be told.
+# The function that wakes the workers when an event is due. Empty disables wake-ups.
 OUTBOX_NUDGE = "idempotency.tasks.nudge"
-# What `deliver_outbox --once` also runs. In service, `deliver_webhooks` does this work.
+# The store sync that `deliver_outbox --once` also runs. In production, `deliver_webhooks` runs it.
 OUTBOX_STORE_SYNC = "orders.stores.sender.sync_due"
 
 # --- Webhooks to merchants ----------------------------------------------------------------------
 
-# Development: webhooks may go to this machine and its network, also without TLS. Commands beside
-# a running `make run` on the same database inherit that, so that they reach its simulated store.
+# For development: allow webhooks to loopback and private addresses, even without TLS. Commands that
+# share a database with a running `make run` inherit this, to reach its simulated store.
 SARVEX_WEBHOOK_ALLOW_PRIVATE = switch(
     "SARVEX_WEBHOOK_ALLOW_PRIVATE",
     default=bool(sandbox_url(SARVEX_HOME, database_url=DATABASE_URL)),
@@ -265,7 +265,7 @@ WEBHOOK_FORMATS = {
 # --- Apps, middleware, templates ----------------------------------------------------------------
 
 INSTALLED_APPS = [
-    # The back office is a site of its own (orders.admin.site), which says itself what it shows.
+    # No autodiscovery: the back office (orders.admin.site) is a separate admin site.
     "django.contrib.admin.apps.SimpleAdminConfig",
     "django.contrib.auth",
     "django.contrib.contenttypes",
@@ -286,7 +286,7 @@ INSTALLED_APPS = [
     "sarvex",
 ]
 
-# The API passes through the first three only; the rest stand aside unless the path is for people.
+# API requests use only the first three. The rest apply only to UI paths.
 MIDDLEWARE = [
     "sarvex.middleware.RequestContext",
     "sarvex.database.deadlines.RequestDeadline",
@@ -319,7 +319,7 @@ TEMPLATES = [
     },
 ]
 
-# --- People: sign-in, sessions, cookies, transport ----------------------------------------------
+# --- Users: sign-in, sessions, cookies, transport -------------------------------------------------
 
 PASSWORD_HASHERS = ["orders.ui.sign_in.hashing.OneAtATime"]
 AUTH_PASSWORD_VALIDATORS = [
@@ -330,34 +330,33 @@ AUTH_PASSWORD_VALIDATORS = [
 ]
 PASSWORD_RESET_TIMEOUT = 3600  # seconds; the email and the pages say "one hour"
 AUTHENTICATION_BACKENDS = [
-    # Counts wrong passwords, and lets nobody try who has tried too often; knows no users itself.
+    # Only enforces the lockout after too many failed sign-ins. It authenticates no users.
     "axes.backends.AxesStandaloneBackend",
     "django.contrib.auth.backends.ModelBackend",
 ]
-# Guessing: so many wrong passwords for one name from one address, then a pause. Counting by both
-# keeps a stranger from locking somebody out, and one office from locking out another. An IPv6 /64
-# is one address.
+# Lock out password guessing per username and IP address. Counting by both keeps a stranger from
+# locking a user out, and one office from locking out another. An IPv6 /64 counts as one address.
 AXES_LOCKOUT_PARAMETERS = [["username", "ip_address"]]
 AXES_FAILURE_LIMIT = whole("SARVEX_SIGN_IN_TRIES", 5, most=100)
 AXES_COOLOFF_TIME = seconds("SARVEX_SIGN_IN_PAUSE", "15m")
 AXES_RESET_COOL_OFF_ON_FAILURE_DURING_LOCKOUT = False
 AXES_RESET_ON_SUCCESS = True
-# Only failures are kept, without what was typed, and only for as long as they count.
+# Store only failures, without the submitted form data, and only while they count towards a lockout.
 AXES_DISABLE_ACCESS_LOG = True
 AXES_HANDLER = "orders.ui.sign_in.lockout.CountingHandler"
 AXES_ENABLE_ADMIN = False
 AXES_VERBOSE = False
-# Proxies in front, each of which appends to X-Forwarded-For; with 0 the header is not believed.
+# The number of reverse proxies that append to X-Forwarded-For. With 0 the header is ignored.
 SARVEX_PROXIES = whole("SARVEX_PROXIES", 0, least=0, most=10)
 AXES_CLIENT_IP_CALLABLE = "orders.base.client_address.counted_address"
 
-# The second factor is there for everybody who sets it up; staff can be required to.
+# Any user can set up two-factor authentication. `staff` makes it mandatory for staff.
 SARVEX_SECOND_FACTOR = env.str("SARVEX_SECOND_FACTOR", default="optional").strip().lower()
 if SARVEX_SECOND_FACTOR not in {"optional", "staff"}:
     raise invalid("SARVEX_SECOND_FACTOR", "must be optional or staff")
 OTP_TOTP_ISSUER = "Sarvex"
 
-# Pages run no script but our own files and carry no style but our own sheets.
+# Pages load only Sarvex's own script and style files, and nothing inline.
 CONTENT_SECURITY_POLICY = {
     "DIRECTIVES": {
         "default-src": ["'none'"],
@@ -372,13 +371,13 @@ CONTENT_SECURITY_POLICY = {
     }
 }
 
-# Plain HTTP is for development on the machine itself; `make run` switches it on.
+# Plain HTTP is for local development. `make run` enables it.
 SARVEX_INSECURE_HTTP = switch("SARVEX_INSECURE_HTTP")
 SESSION_COOKIE_SECURE = CSRF_COOKIE_SECURE = not SARVEX_INSECURE_HTTP
 SESSION_COOKIE_HTTPONLY = CSRF_COOKIE_HTTPONLY = True
-SESSION_COOKIE_AGE = 8 * 3600  # a working day, however busy it was
+SESSION_COOKIE_AGE = 8 * 3600  # one working day, regardless of activity
 SESSION_EXPIRE_AT_BROWSER_CLOSE = True
-# Somebody who has not asked for a page for so long has left the desk.
+# A session ends after this long without a page request.
 SARVEX_SESSION_IDLE = seconds("SARVEX_SESSION_IDLE", "1h")
 SESSION_COOKIE_SAMESITE = CSRF_COOKIE_SAMESITE = "Strict"
 SECURE_SSL_REDIRECT = not SARVEX_INSECURE_HTTP
@@ -388,8 +387,8 @@ SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
 X_FRAME_OPTIONS = "DENY"
 CSRF_FAILURE_VIEW = "orders.pages.errors.csrf_failed"
 LOGIN_URL = "pages:sign-in"
-# Django looks for its own middlewares by their dotted names; `sarvex.middleware` subclasses them.
-# The sign-in pages say themselves that somebody is locked out, so the guard needs no middleware.
+# Django's checks look for its middleware by dotted path, and miss the subclasses in
+# `sarvex.middleware`. The sign-in pages report lockouts, so django-axes needs no middleware.
 SILENCED_SYSTEM_CHECKS = ["security.W001", "security.W002", "security.W003", "axes.W002"]
 
 # --- Language, time, static files ---------------------------------------------------------------
@@ -403,17 +402,17 @@ STATICFILES_DIRS = [RESOURCES / "static"]
 STATIC_ROOT = env.str("STATIC_ROOT", default="") or None
 WHITENOISE_USE_FINDERS = True
 
-# --- Bodies -------------------------------------------------------------------------------------
+# --- Request bodies -------------------------------------------------------------------------------
 
-# 256 KiB: room for the most line items that are allowed (500) with the longest names in ASCII. In
-# other scripts, which take two to four bytes a character, fewer of them fit.
+# 256 KiB fits the maximum of 500 line items with the longest ASCII names. Fewer fit in other
+# scripts, which take two to four bytes per character.
 DATA_UPLOAD_MAX_MEMORY_SIZE = 256 * 1024
 
 # --- Web server ---------------------------------------------------------------------------------
 
-# Threads of one web process, as `sarvex web` starts it, and how many of its requests may wait for
-# providers at once. One merchant gets half of those: fifty equal requests fit in one process. Eight
-# threads are left for everything that is quick.
+# The threads per `sarvex web` process, and how many of its requests may wait for providers
+# concurrently. One merchant gets half of those slots, enough for fifty duplicates in one process.
+# Eight threads are reserved for fast requests.
 SARVEX_WEB_THREADS = whole("SARVEX_WEB_THREADS", 256, least=4, most=1000)
 SARVEX_SLOW_REQUESTS = max(SARVEX_WEB_THREADS - 8, SARVEX_WEB_THREADS // 2)
 
@@ -447,7 +446,7 @@ SPECTACULAR_SETTINGS = {
     "SERVE_PERMISSIONS": [],
     "SWAGGER_UI_DIST": "SIDECAR",
     "SWAGGER_UI_FAVICON_HREF": "SIDECAR",
-    # Its tags, and the modules of generated clients, are what comes after it.
+    # The path segment after this prefix names the tag, and the module in generated clients.
     "SCHEMA_PATH_PREFIX": r"/merchants/\{merchant_id\}",
     "ENUM_NAME_OVERRIDES": {
         "CheckoutSessionCapture": ["automatic", "manual"],
@@ -465,7 +464,7 @@ SPECTACULAR_SETTINGS = {
 
 # --- Metrics ------------------------------------------------------------------------------------
 
-# Whoever scrapes /metrics sends it as a bearer token. Without one it is open in development only.
+# The bearer token for /metrics. Without one, the endpoint is open only in development.
 SARVEX_METRICS_TOKEN = env.str("SARVEX_METRICS_TOKEN", default="").strip()
 count_in(metrics_folder(SARVEX_HOME))
 

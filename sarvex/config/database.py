@@ -79,15 +79,15 @@ def _connection_options(database: dict[str, Any], *, pooler: bool) -> dict[str, 
     if "," in (database["HOST"] or str(options.get("host", ""))):
         options.setdefault("target_session_attrs", "read-write")  # skip the standbys
     if not pooler:
-        given = str(options.get("options", ""))
-        named = re.findall(r"(?:^|\s)(?:-c\s*|--)([\w-]+)=", given)
+        from_url = str(options.get("options", ""))
+        named = re.findall(r"(?:^|\s)(?:-c\s*|--)([\w-]+)=", from_url)
         overridden = {name.lower().replace("-", "_") for name in named}
-        ours = [
+        defaults = [
             f"-c {name}={value}"
             for name, value in SESSION_DEFAULTS.items()
             if name not in overridden
         ]
-        options["options"] = " ".join([*ours, given]).strip()
+        options["options"] = " ".join([*defaults, from_url]).strip()
     return options
 
 

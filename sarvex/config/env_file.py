@@ -1,7 +1,8 @@
 """Parse `.env`: one NAME=value per line. Errors name the line and never show its content.
 
 python-dotenv does not fit: it decodes backslashes in quoted passwords, lets an unclosed quote
-swallow the following lines, and rejects `"Name" <address>`, all of which releases read correctly.
+swallow the following lines, and rejects `"Name" <address>`. Earlier releases read all three
+correctly.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ _SINGLE_QUOTED = re.compile(r"'([^']*)'(?:\s*#.*)?")
 _DOUBLE_QUOTED = re.compile(r'"((?:\\.|[^"\\])*)"(?:\s*#.*)?')
 _NAMED_ADDRESS = re.compile(r'("[^"]*"\s*<[^<>]+>)(?:\s+#.*)?')
 _QUOTES = tuple("'\"\u2018\u2019\u201c\u201d\u201e")
-# Whitespace, and what copying from a web page or joining two files leaves at the ends of a line.
+# Whitespace, and invisible characters left by copying from a web page or joining two files.
 _MARGINS = re.compile(r"^[\s\ufeff\u200b]+|[\s\ufeff\u200b]+$")
 _UNREADABLE = re.compile(r"[\x00\ufffd]")
 _OUR_NAMES = re.compile(r"(?i)SARVEX_\w+|SECRET_KEY\w*|DATABASE_URL|REDIS_URL|ALLOWED_HOSTS")

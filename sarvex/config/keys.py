@@ -1,8 +1,8 @@
-"""SECRET_KEY, its fallbacks and the encryption keys, including what releases misread them as.
+"""Read SECRET_KEY, its fallbacks and the encryption keys, and their misparsed variants.
 
 Releases up to 0.2.0 kept trailing spaces and comments in a key, and ran on the development key if
 they skipped its line. Such a key may protect stored data, so it counts as a fallback for as long as
-the line stays as it is. Nothing is written down: replacing a leaked key retires its variants too.
+the line is unchanged. Variants are never stored, so replacing a leaked key retires them too.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def read_keys(home: Path) -> Keys:
     fallbacks = items("SECRET_KEY_FALLBACKS")
     encryption = items("SARVEX_ENCRYPTION_KEYS")
 
-    old_secret, old_fallbacks, old_encryption = _keys_of_releases()
+    old_secret, old_fallbacks, old_encryption = _legacy_keys()
     known = {"", secret, *fallbacks}
     known_bytes = {b"", *map(_fernet_bytes, encryption)}
     misread = {
@@ -54,7 +54,7 @@ def read_keys(home: Path) -> Keys:
     )
 
 
-def _keys_of_releases() -> tuple[str, list[str], list[str]]:
+def _legacy_keys() -> tuple[str, list[str], list[str]]:
     """Return the secret key, fallbacks and encryption keys as django-environ alone reads them."""
 
     class ReleasedEnv(environ.Env):  # type: ignore[misc]
@@ -64,7 +64,7 @@ def _keys_of_releases() -> tuple[str, list[str], list[str]]:
 
     try:
         lines = variables.file_content.decode().splitlines()
-        # It would log each line that it skips, secrets included.
+        # django-environ would log each line that it skips, secrets included.
         accepted = [line for line in lines if re.match(r"(export )?[A-Za-z_0-9]+=", line)]
         ReleasedEnv.read_env(StringIO("\n".join(accepted)))
         old = ReleasedEnv()
@@ -75,7 +75,7 @@ def _keys_of_releases() -> tuple[str, list[str], list[str]]:
             old.list("SARVEX_ENCRYPTION_KEYS", default=[]),
         )
     except (UnicodeDecodeError, RecursionError):
-        return "", [], []  # releases did not start with this
+        return "", [], []  # earlier releases could not start with this file
 
 
 def _fernet_bytes(key: str) -> bytes:

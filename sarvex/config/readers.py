@@ -20,7 +20,7 @@ env.escape_proxy = True
 
 
 def invalid(name: str, problem: str) -> ImproperlyConfigured:
-    """Return the error for a setting that is no secret.
+    """Return the error for an invalid setting whose value is not secret.
 
     A line of `.env` is never shown: a missing line break can put a secret into any value.
     """
@@ -30,7 +30,7 @@ def invalid(name: str, problem: str) -> ImproperlyConfigured:
 
 
 def seconds(name: str, default: str) -> timedelta:
-    """Read a positive duration; the error names the variable and what it may look like."""
+    """Read a positive duration, such as `20` (seconds), `500ms` or `24h`."""
     text = env.str(name, default=default).strip()
     match = re.fullmatch(r"(\d+(?:\.\d+)?)\s*(ms|s|m|h|d|)", text)
     unit = {"ms": 0.001, "s": 1, "": 1, "m": 60, "h": 3600, "d": 86400}
@@ -41,7 +41,7 @@ def seconds(name: str, default: str) -> timedelta:
 
 
 def whole(name: str, default: int, *, least: int = 1, most: int = 65535) -> int:
-    """Read an integer between two bounds; the error names the variable."""
+    """Read an integer from `least` to `most`, inclusive."""
     text = env.str(name, default=str(default)).strip()
     if not re.fullmatch(r"\d{1,9}", text) or not least <= int(text) <= most:
         raise invalid(name, f"is not a whole number from {least} to {most}")
@@ -49,7 +49,7 @@ def whole(name: str, default: int, *, least: int = 1, most: int = 65535) -> int:
 
 
 def switch(name: str, *, default: bool = False) -> bool:
-    """Read a yes or no; the error names the variable."""
+    """Read a boolean."""
     text = env.str(name, default="1" if default else "0").strip().lower()
     if text not in {"1", "true", "yes", "on", "0", "false", "no", "off", ""}:
         raise invalid(name, "must be 1 (yes) or 0 (no)")
@@ -57,7 +57,7 @@ def switch(name: str, *, default: bool = False) -> bool:
 
 
 def url(name: str, schemes: set[str]) -> str:
-    """Read a URL of one of the schemes, or nothing; the error names the variable."""
+    """Read a URL with one of the schemes. Return "" if the variable is unset."""
     text = env.str(name, default="").strip()
     scheme, separator, rest = text.partition("://")
     if text and (not separator or scheme.lower() not in schemes):
@@ -84,7 +84,7 @@ def hosts(name: str, default: str) -> list[str]:
 def home_folder(source: environ.Env = env) -> Path:
     """Return SARVEX_HOME, or `.sarvex` in the working folder."""
     home = Path(source.str("SARVEX_HOME", default="") or working_folder() / ".sarvex")
-    # Releases took `~` for a folder's name, and may have stored data in it.
+    # Earlier releases did not expand `~`, and may have stored data in a folder of that name.
     if not os.path.isdir(home):  # noqa: PTH112 Path.is_dir raises in a forbidden folder
         with suppress(RuntimeError):  # no such user
             home = home.expanduser()

@@ -21,8 +21,8 @@ _SECRET_NAME = re.compile("KEY|PASSWORD|SECRET|TOKEN")
 class Variables(Mapping[str, str]):
     """A view of `os.environ` for django-environ, whose `escape_proxy` must be on.
 
-    django-environ takes every value that starts with `$` for a reference, and returns the default
-    if there is no such variable. This view resolves references itself and escapes each other `$`.
+    django-environ treats every value that starts with `$` as a reference, and returns the default
+    if there is no such variable. This view resolves references itself and escapes any other `$`.
     """
 
     def __init__(self) -> None:
@@ -30,7 +30,9 @@ class Variables(Mapping[str, str]):
         self._assignments: dict[str, Assignment] = {}
 
     def load_file(self) -> None:
-        """Copy `.env` into the environment, for libraries and child processes. Set variables stay.
+        """Copy `.env` into the environment, for libraries and child processes.
+
+        Variables that are already set keep their values.
 
         Raises:
             ImproperlyConfigured: the file is malformed or cannot be read.
