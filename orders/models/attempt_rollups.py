@@ -39,9 +39,10 @@ class AttemptRollup(models.Model):
 
 
 class AttemptRollupCursor(models.Model):
-    """Everything before `rolled_until` is in a merchant's rollups.
+    """A merchant's rollup progress: all attempts before `rolled_until` are counted.
 
-    The request log before `retries_since` was past its retention when it was counted.
+    Request log entries before `retries_since` were already past their retention when the rollups
+    were computed.
     """
 
     id = models.BigAutoField(primary_key=True)

@@ -1,4 +1,4 @@
-"""The merchant's balance at its provider, as the provider tells it."""
+"""Merchants' balance transactions, as reported by their providers."""
 
 from __future__ import annotations
 
@@ -12,17 +12,17 @@ from orders.models.merchants import Merchant
 
 
 class BalanceTransaction(models.Model):
-    """One change of a merchant's balance, as the provider's own report has it.
+    """One change to a merchant's balance, copied from the provider's report.
 
-    Amounts are in minor units of `currency`, which may be another than the sale's: `gross` is
-    positive where the merchant gets money, and `net` is `gross` less `fee`. Rows stay as they are;
-    only `payout`, the provider's id of the payout that it was part of, is added once it is known.
-    A payout's own rows name that payout until a later one includes them.
+    Amounts are in minor units of `currency`, which can differ from the sale's currency. `gross` is
+    positive if the merchant receives money, and `net` is `gross` less `fee`.
+
+    Rows are immutable except for `payout`, the provider's id of the payout that included the
+    transaction, which is set once it is known. A payout's own rows refer to that payout until a
+    later one includes them.
     """
 
     class Kind(models.TextChoices):
-        """What has changed the balance."""
-
         CHARGE = "charge"
         REFUND = "refund"
         DISPUTE = "dispute"
@@ -37,7 +37,7 @@ class BalanceTransaction(models.Model):
     handler = models.CharField(max_length=40)
     reference = models.CharField(max_length=255)
     kind = models.CharField(max_length=10, choices=Kind)
-    category = models.CharField(max_length=64)  # the provider's own word
+    category = models.CharField(max_length=64)  # the provider's own category name
     gross = models.BigIntegerField()
     fee = models.BigIntegerField()
     fee_tax = models.BigIntegerField()
@@ -71,10 +71,10 @@ class BalanceTransaction(models.Model):
 
 
 class BalanceReading(models.Model):
-    """How far a merchant's balance has been read at one provider.
+    """The progress of importing a merchant's balance transactions from one provider.
 
-    Everything before `read_until` is there, and the next part is due at `due_at`. `step` is how
-    much time a part covers. `error` says why the last part could not be read.
+    The import is complete up to `read_until`, and the next batch is due at `due_at`. `step` is the
+    time span of a batch. `error` is the reason why the last batch failed.
     """
 
     id = models.BigAutoField(primary_key=True)

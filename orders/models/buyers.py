@@ -1,8 +1,8 @@
 """Expressions that identify a buyer: email, name, street and phone number.
 
-The expressions are of built-in functions over the row's own JSON, so that an index can be made of
-them without an extension; their literals are spelt out, because an index is only used by an
-expression that is spelt like its own.
+They apply only built-in functions to the row's own JSON, so they can be indexed without an
+extension. Their literals are inlined because PostgreSQL uses an expression index only if the
+query's expression matches it exactly.
 """
 
 from __future__ import annotations
@@ -13,14 +13,14 @@ from django.db.models.functions import Coalesce
 
 
 class BuyerEmail(Func):
-    """The buyer's address in lower case; NULL where there is none."""
+    """The buyer's email in lower case; NULL if there is none."""
 
     template = "(lower(%(expressions)s ->> 'email'))"
     output_field: Field = TextField()  # type: ignore[type-arg]
 
 
 class RequestedBuyerEmail(Func):
-    """The address in lower case that came with a request to pay; NULL where none did."""
+    """The buyer's email from a payment request, in lower case; NULL if there is none."""
 
     template = "(lower(%(expressions)s -> 'buyer' ->> 'email'))"
     output_field: Field = TextField()  # type: ignore[type-arg]

@@ -55,8 +55,8 @@ class Card(models.Model):
         """Why the card is frozen."""
 
         REQUESTED = "requested"
-        MANDATE = "mandate"  # the only freeze that resuming the mandate ends
-        PROVIDER = "provider"  # the only freeze that the provider's dashboard ends
+        MANDATE = "mandate"  # resuming the mandate lifts only this kind of freeze
+        PROVIDER = "provider"  # the provider's dashboard lifts only this kind of freeze
         UNAPPROVED_SPENDING = "unapproved_spending"
         ACTIVATION_FAILED = "activation_failed"
 

@@ -1,4 +1,4 @@
-"""Comments: what people note about a purchase, and when somebody is to look at it again."""
+"""Users' comments on purchases, with optional follow-up reminders."""
 
 from __future__ import annotations
 
@@ -11,14 +11,13 @@ from orders.models.merchants import Merchant
 
 
 class Comment(models.Model):
-    """A note about a purchase, which nobody changes.
+    """A note about a purchase. Its text cannot be edited.
 
-    Staff of the back office and people of the merchant each see the comments of their own side:
-    `is_by_staff` says whose it is. From `follow_up_at` on, somebody is to look at the purchase
-    again, until it is `followed_up_at`.
+    Staff and the merchant's users each see only their own side's comments, according to
+    `is_by_staff`. A follow-up is due from `follow_up_at` until `followed_up_at` is set.
     """
 
-    # Chosen for the form that it is written in, so that a form that is sent twice comments once.
+    # Fixed for each form, so that submitting the form twice creates one comment.
     id = models.CharField(primary_key=True, max_length=40)
     merchant = models.ForeignKey(
         Merchant, on_delete=models.PROTECT, related_name="comments", db_index=False
@@ -60,5 +59,5 @@ class Comment(models.Model):
 
     @property
     def is_to_follow_up(self) -> bool:
-        """Whether somebody is still to look at the purchase again."""
+        """Whether the comment has an outstanding follow-up."""
         return self.follow_up_at is not None and self.followed_up_at is None

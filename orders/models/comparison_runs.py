@@ -1,4 +1,4 @@
-"""Days that somebody has compared by hand and whose comparison has not come to its end."""
+"""Checkpoints of manually started reconciliation runs."""
 
 from __future__ import annotations
 
@@ -8,9 +8,10 @@ from orders.models.merchants import Merchant
 
 
 class ComparisonRun(models.Model):
-    """An unfinished comparison of one day, which goes on at `compared_until` after a kill.
+    """An unfinished reconciliation of one day. If interrupted, it resumes at `compared_until`.
 
-    The counts are those up to there. It is deleted at its end: another one begins anew.
+    The counts cover the period up to that time. The row is deleted when the run finishes, so the
+    next run starts from the beginning.
     """
 
     id = models.BigAutoField(primary_key=True)

@@ -24,7 +24,7 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
     """A request that `actor` wants to send, and a person's decision about it."""
 
     class Action(models.TextChoices):
-        """The requests that widen spending."""
+        """The requests that increase spending authority."""
 
         CREATE_MANDATE = "create_mandate"
         RESUME_MANDATE = "resume_mandate"

@@ -19,7 +19,7 @@ class DailyRollup(models.Model):
     class Source(models.TextChoices):
         """The rows that are summed."""
 
-        PAYMENTS = "payments"  # captured when they were made
+        PAYMENTS = "payments"  # captured immediately
         CAPTURES = "captures"  # captured later
         REFUNDS = "refunds"
         BALANCE = "balance"
@@ -63,7 +63,7 @@ class DailyRollup(models.Model):
 
     @classmethod
     def try_lock(cls, merchant_id: str, source: str) -> bool:
-        """Keep other writers out until the transaction ends; False if one is at work."""
+        """Try to lock out other writers until the transaction ends; False if the lock is held."""
         return _lock("pg_try_advisory_xact_lock", merchant_id, source)
 
 

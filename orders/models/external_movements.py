@@ -1,4 +1,4 @@
-"""External movements: money that went back without our having sent it."""
+"""Refunds and disputes that originate outside Sarvex."""
 
 from __future__ import annotations
 
@@ -14,33 +14,34 @@ from orders.models.orders import Order
 
 
 class ExternalMovement(models.Model):
-    """A refund made at the provider's own desk, or a dispute, as the provider tells it now.
+    """A dashboard refund or a dispute, as the provider last reported it.
 
-    It counts against what may still be refunded, and never sends money. `amount` is in minor
-    units of `currency`, and whatever the provider tells, nothing and less included. `overlaps`
-    says that a person should look: a refund of ours was there for the same money when it came, or
-    it has no place in the order's figures. `operation` names a refund of ours that it turned out
-    to be, and then it counts there instead. `operation_name` and `request_digits` are what a refund
-    of ours was sent with whose operation this database has lost. `trace_reference` is by what the
-    buyer's bank finds a refund, and `answer_due_at` until when a dispute can be answered, while it
-    waits for an answer.
+    It reduces the refundable amount and never causes Sarvex to send money.
+
+    - `amount` is in minor units of `currency`. It is stored as reported, even if zero or negative.
+    - `overlaps` flags the row for review: a Sarvex refund already covered the same money, or the
+      row cannot be counted in the order's amounts.
+    - `operation` is set if this turns out to be a Sarvex refund. The amount then counts on that
+      operation instead.
+    - `operation_name` and `request_digits` are the metadata of a Sarvex refund whose operation was
+      lost from the database.
+    - `trace_reference` lets the buyer's bank trace a refund.
+    - `answer_due_at` is the deadline of a dispute that awaits a response.
     """
 
     class Kind(models.TextChoices):
-        """Who took the money back."""
-
-        REFUND = "refund"  # somebody at the merchant, elsewhere
-        DISPUTE = "dispute"  # the buyer's bank
+        REFUND = "refund"  # made by the merchant outside Sarvex
+        DISPUTE = "dispute"  # opened by the buyer's bank
 
     class Status(models.TextChoices):
-        """The movement's state at the provider."""
+        """The state at the provider."""
 
         PENDING = "pending"
         SUCCEEDED = "succeeded"
         FAILED = "failed"
         INQUIRY = "inquiry"
         OPEN = "open"
-        WON = "won"  # by the merchant: the money is there again
+        WON = "won"  # the merchant won and has the funds again
         LOST = "lost"
 
     COUNTED = (Status.PENDING, Status.SUCCEEDED, Status.OPEN, Status.LOST)
@@ -70,11 +71,11 @@ class ExternalMovement(models.Model):
     answer_due_at = models.DateTimeField(null=True)
     # When a refund was made, by the provider's clock; `created_at` is when Sarvex learnt of it.
     made_at = models.DateTimeField(null=True)
-    # When Sarvex first saw that a dispute had taken the money.
+    # When Sarvex first saw that a dispute had withdrawn the funds.
     withdrawn_at = models.DateTimeField(null=True)
     # The provider's code or text for a failed refund.
     failure_reason = models.CharField(max_length=100, blank=True, default="", db_default="")
-    # An undecided dispute awaits no response from the merchant.
+    # True if an undecided dispute needs no response from the merchant.
     is_under_review = models.BooleanField(default=False, db_default=False)
     created_at = models.DateTimeField(db_default=Now())
     updated_at = models.DateTimeField(db_default=Now())
@@ -119,9 +120,9 @@ class ExternalMovement(models.Model):
 
     @classmethod
     def made_instead_of(cls, refund: Operation) -> QuerySet[ExternalMovement]:
-        """Return the refunds of its amount that came from elsewhere since it was first asked for.
+        """Return external refunds of the same amount, recorded since `refund` was first requested.
 
-        Both times are the database's.
+        Both timestamps come from the database's clock.
         """
         refunds = cls.objects.filter(order=refund.order_id, kind=cls.Kind.REFUND, operation=None)
         return refunds.exclude(status=cls.Status.FAILED).filter(
@@ -130,13 +131,13 @@ class ExternalMovement(models.Model):
 
     @classmethod
     def lost_refunds(cls, order: Order) -> QuerySet[ExternalMovement]:
-        """Return the refunds of ours whose operation the database has lost, and nobody took up."""
+        """Return Sarvex refunds whose operation was lost from the database and not recovered."""
         refunds = cls.objects.filter(order=order, kind=cls.Kind.REFUND, operation=None)
         return refunds.exclude(operation_name="").exclude(status=cls.Status.FAILED)
 
     @classmethod
     def on_their_way(cls, order: Order) -> QuerySet[ExternalMovement]:
-        """Return the refunds from elsewhere that the bank has not confirmed: they may come back."""
+        """Return external refunds that the bank has not confirmed, and that can still fail."""
         return cls.objects.filter(order=order, operation=None, status=cls.Status.PENDING)
 
     @property
@@ -151,13 +152,12 @@ class ExternalMovement(models.Model):
 
     @property
     def counts(self) -> bool:
-        """Whether the money is gone, or held."""
+        """Whether the funds are withdrawn or held, and no operation accounts for them."""
         return self.operation_id is None and self.status in self.COUNTED
 
     def counts_in(self, currency: str) -> bool:
-        """Whether it has a place in the figures of an order in this currency.
+        """Whether the row counts towards the amounts of an order in this currency.
 
-        What is told in another currency, or to have moved nothing or less, has none; it stands out
-        for a person instead.
+        A row in another currency, or with a zero or negative amount, is flagged for review instead.
         """
         return self.counts and self.currency == currency and self.amount > 0

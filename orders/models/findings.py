@@ -1,4 +1,4 @@
-"""Findings: what should not be, from when it was first seen until it is gone."""
+"""Findings: stored anomalies, tracked from detection until they end."""
 
 from __future__ import annotations
 
@@ -10,22 +10,23 @@ from orders.models.merchants import Merchant
 
 
 class Finding(models.Model):
-    """Something that should not be, for as long as it is there.
+    """One occurrence of an anomaly.
 
-    `subject` is the id of what it is about: an order, an operation, a provider's payment. Each run
-    that sees it sets `last_seen_at` to the time at which that run began. It ends when a complete
-    run has looked and it was not there any more; silence ends nothing. A person may close it
-    before, which hides it for as long as it says the same. `detail` is the sentence for people,
-    `evidence` has the ids, and `occurred_at` is when it came about.
+    `subject` is the id of the affected order, operation or provider payment. `detail` describes the
+    anomaly to users, `evidence` holds the related ids, and `occurred_at` is when it arose.
+
+    Each run that detects the anomaly sets `last_seen_at` to the run's start time. The finding ends
+    when a complete run no longer detects it; a missing or incomplete run proves nothing. A user can
+    close it earlier, which hides it until its content changes.
     """
 
     class End(models.TextChoices):
         """Why a finding ended."""
 
-        GONE = "gone"  # a complete run looked for it, and it was not there any more
-        MENDED = "mended"  # the comparison that found it took over what the provider has
-        CHANGED = "changed"  # it was closed and says something else now, as a new finding
-        LAPSED = "lapsed"  # no run looks so far back; nobody says that it was put right
+        GONE = "gone"  # a complete run no longer detected it
+        MENDED = "mended"  # the reconciliation that detected it synced the provider's state
+        CHANGED = "changed"  # it changed after being closed, so a new finding replaces it
+        LAPSED = "lapsed"  # too old for any run to check; not necessarily fixed
 
     id = models.BigAutoField(primary_key=True)
     merchant = models.ForeignKey(
@@ -79,24 +80,24 @@ class Finding(models.Model):
 
     @classmethod
     def present(cls) -> QuerySet[Finding]:
-        """Return the findings that the latest complete run still saw, closed ones included."""
+        """Return the findings that have not ended, including closed ones."""
         return cls.objects.filter(ended_at=None)
 
     @classmethod
     def still_open(cls) -> QuerySet[Finding]:
-        """Return the findings that need a person."""
+        """Return the findings that need review."""
         return cls.present().filter(closed_at=None)
 
     @property
     def is_open(self) -> bool:
-        """Whether it still needs a person."""
+        """Whether the finding still needs review."""
         return self.ended_at is None and self.closed_at is None
 
 
 class AnomalyRun(models.Model):
-    """When the latest complete run began that looked for a kind of anomaly.
+    """The start time of the latest complete check for one kind of anomaly.
 
-    What came about before it is in the findings.
+    Anomalies that arose before that time are recorded as findings.
     """
 
     kind = models.CharField(primary_key=True, max_length=40)

@@ -1,4 +1,4 @@
-"""Purchases that look like one made twice, of which a person has said that both were meant."""
+"""Apparent duplicate purchases that a user has confirmed as intentional."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from orders.models.merchants import Merchant
 
 
 class IntendedRepeat(models.Model):
-    """Two purchases that are no likely duplicates of one another, whatever they look like.
+    """A pair of purchases that is excluded from duplicate detection.
 
-    Each pair is written in one way only: `first` has the smaller id.
+    Each pair is stored once: `first` has the smaller id.
     """
 
     id = models.BigAutoField(primary_key=True)

@@ -20,7 +20,7 @@ class Invitation(models.Model):
         PENDING = "pending"
         ACCEPTED = "accepted"
         REVOKED = "revoked"
-        REPLACED = "replaced"  # by a newer invitation to the same address
+        REPLACED = "replaced"  # by a newer invitation to the same email
 
     id = models.BigAutoField(primary_key=True)
     merchant = models.ForeignKey(

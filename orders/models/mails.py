@@ -1,4 +1,4 @@
-"""Mails: what is written to buyers, staff and merchants' people, and what became of each."""
+"""Emails to buyers, staff and merchants' users, with their delivery status."""
 
 from __future__ import annotations
 
@@ -13,21 +13,19 @@ from orders.models.secrets import decrypt
 
 
 def new_mail_id() -> str:
-    """Name a mail; names sort by the time at which they were made."""
+    """Return an id that sorts by creation time."""
     return f"mail_{uuid6.uuid7().hex}"
 
 
 class Mail(models.Model):
-    """One mail to one address, as it was written when somebody or something asked for it.
+    """One email to one recipient, rendered when it was requested.
 
-    It is `sending` before the mail server hears of it, so that whatever happens then, nobody sends
-    it a second time by itself: `unknown` means that it may have been sent. Sending it again is a
-    mail of its own, which a person asks for.
+    The status becomes `sending` before the mail server receives the message, so a crash never
+    causes an automatic second send. `unknown` means that the email may have been sent. Only a user
+    can request a resend, which creates a new row.
     """
 
     class Kind(models.TextChoices):
-        """What it is about."""
-
         RECEIPT = "receipt"
         REFUND_REQUESTED = "refund_requested"
         REFUND_DECIDED = "refund_decided"
@@ -42,16 +40,16 @@ class Mail(models.Model):
 
         QUEUED = "queued"
         SENDING = "sending"
-        SENT = "sent"  # the mail server has taken it
-        REFUSED = "refused"  # it was not sent, and is not tried again; `error` says why
-        UNKNOWN = "unknown"  # the mail server may have taken it
+        SENT = "sent"  # the mail server accepted it
+        REFUSED = "refused"  # not sent and not retried; `error` has the reason
+        UNKNOWN = "unknown"  # the mail server may have accepted it
 
     id = models.CharField(primary_key=True, max_length=40)
     # Null for mail about a staff account.
     merchant = models.ForeignKey(
         Merchant, on_delete=models.PROTECT, null=True, related_name="mails", db_index=False
     )
-    # The purchase that it is about, if it is about one.
+    # The related purchase, if any.
     checkout = models.ForeignKey(
         CheckoutSession, on_delete=models.PROTECT, null=True, related_name="mails", db_index=False
     )

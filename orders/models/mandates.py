@@ -1,4 +1,4 @@
-"""Mandates: how much an agent may spend, on what, and until when."""
+"""Mandates: the limits, scope and validity period of an agent's spending."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
 
     @transition(field=status, source=Status.ACTIVE, target=Status.SUSPENDED)
     def suspend(self) -> None:
-        """Allow nothing new until it is resumed."""
+        """Block new spending until the mandate is resumed."""
 
     @transition(field=status, source=Status.SUSPENDED, target=Status.ACTIVE)
     def resume(self) -> None:
@@ -101,4 +101,4 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
 
     @transition(field=status, source=[Status.ACTIVE, Status.SUSPENDED], target=Status.REVOKED)
     def revoke(self) -> None:
-        """Allow nothing new, permanently."""
+        """Block new spending permanently."""

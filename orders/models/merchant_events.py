@@ -1,4 +1,4 @@
-"""What merchants are told: each merchant's events, numbered without a gap."""
+"""Each merchant's event stream, with gapless sequence numbers."""
 
 from __future__ import annotations
 
@@ -10,15 +10,15 @@ from django.db.models.functions import Now
 
 from orders.models.merchants import Merchant
 
-# How long merchants can read an event, and see what became of its deliveries.
+# The retention period of events and their delivery history.
 KEPT = timedelta(days=30)
 
 
 class MerchantEventStream(models.Model):
-    """How far a merchant's events are numbered. Whoever numbers the next ones locks the row.
+    """A merchant's last event number. Lock this row before numbering new events.
 
-    The database itself counts `last_sequence` up with the events that are inserted, and refuses
-    those that leave a number out or take one twice (`merchant_events_have_no_gap`).
+    The database advances `last_sequence` as events are inserted, and rejects inserts that skip or
+    repeat a number (`merchant_events_have_no_gap`).
     """
 
     merchant = models.OneToOneField(
@@ -31,10 +31,10 @@ class MerchantEventStream(models.Model):
 
 
 class MerchantEvent(models.Model):
-    """One event as a merchant is told of it: `body` is what is signed and sent, byte for byte.
+    """An event published to a merchant. `body` is the exact payload that is signed and sent.
 
-    `event_id` is the `webhook-id` of every delivery, and the outbox's name of the event. Rows never
-    change, and stay for 30 days. A test event has no sequence, and belongs to no stream.
+    `event_id` is the outbox event's id and the `webhook-id` of every delivery. Rows are immutable
+    and are kept for 30 days. A test event has no sequence and belongs to no stream.
     """
 
     id = models.BigAutoField(primary_key=True)

@@ -1,4 +1,4 @@
-"""Merchants, the keys of their machines and the memberships of their people."""
+"""Merchants, their API keys and their team members."""
 
 from __future__ import annotations
 
@@ -21,13 +21,13 @@ from django.db.models.functions import Now
 from orders.base.emails import validate_email
 from orders.models.secrets import decrypt
 
-# An object of currencies and whole amounts, as PostgreSQL writes it.
+# Matches a JSON object of currency codes and integer amounts, in PostgreSQL's text format.
 LIMITS = r'^\{("[a-z]{3}": [0-9]{1,15}(, )?)*\}$'
 MERCHANT_ID = r"^[a-z0-9][a-z0-9_-]{0,62}$"
 
 
 def known_time_zone(name: str) -> None:
-    """Demand a name of the IANA time zone database. Raises `ValidationError`."""
+    """Validate an IANA time zone name. Raises `ValidationError`."""
     try:
         ZoneInfo(name)
     except (ValueError, ZoneInfoNotFoundError, OSError) as error:
@@ -37,22 +37,22 @@ def known_time_zone(name: str) -> None:
 
 
 class Merchant(models.Model):
-    """A tenant: whose orders, keys, people and provider account something is."""
+    """A tenant, which owns orders, API keys, users and provider accounts."""
 
     class Confirm(models.TextChoices):
-        """Who confirms an order whose money is captured."""
+        """How an order is confirmed once its payment is captured."""
 
         AUTOMATIC = "automatic"
         MANUAL = "manual"
 
     class Idempotency(models.TextChoices):
-        """Whether completing a checkout without an idempotency key is refused."""
+        """Whether completing a checkout requires an idempotency key."""
 
         REQUIRED = "required"
         OPTIONAL = "optional"
 
     class OrderPayments(models.TextChoices):
-        """How many checkouts may be paid for one order of the merchant's own shop."""
+        """How many checkouts can be paid for one merchant order id."""
 
         ONE = "one"
         MANY = "many"
@@ -68,17 +68,17 @@ class Merchant(models.Model):
     currency = models.CharField(max_length=3)
     confirm = models.CharField(max_length=10, choices=Confirm, default=Confirm.AUTOMATIC)
     idempotency = models.CharField(max_length=10, choices=Idempotency, default=Idempotency.REQUIRED)
-    # The database's default is for merchants from before there was a choice: they may be used to
-    # several payments for one order, and keep them.
+    # The database default applies to merchants that predate this setting, which may rely on several
+    # payments per order.
     order_payments = models.CharField(
         max_length=10,
         choices=OrderPayments,
         default=OrderPayments.ONE,
         db_default=OrderPayments.MANY,
     )
-    # Whether an API request that widens spending needs a person's confirmation.
+    # Whether an API request that increases spending authority needs a user's approval.
     requires_confirmation = models.BooleanField(default=False, db_default=False)
-    # Where buyers' replies to receipts go.
+    # The Reply-To of receipts.
     support_email = models.CharField(
         max_length=254, blank=True, default="", db_default="", validators=[validate_email]
     )
@@ -93,13 +93,14 @@ class Merchant(models.Model):
         editable=False,
         db_index=False,
     )
-    # Where the merchant's days begin and end, for its people; the API uses UTC.
+    # The time zone that defines days for the merchant's users. The API uses UTC.
     time_zone = models.CharField(max_length=64, default="UTC", validators=[known_time_zone])
-    # What support may refund of one order without a second person: currency → minor units. Nothing
-    # in a currency that is not named.
+    # The amount that support can refund per order without approval: currency → minor units. The
+    # limit for an unlisted currency is zero.
     support_refund_limits = models.JSONField(default=dict, db_default={}, blank=True)
-    # After a restore no money is moved until the provider's list was compared from `restored_since`
-    # on; `compared_until` says how far that has come, and `closed_at` since when nothing is sent.
+    # After a restore, no money moves until payments since `restored_since` are reconciled with the
+    # provider. `compared_until` is the progress so far, and `closed_at` is when submissions
+    # stopped.
     restored_since = models.DateTimeField(null=True, blank=True)
     compared_until = models.DateTimeField(null=True, blank=True)
     closed_at = models.DateTimeField(null=True, blank=True)
@@ -154,29 +155,29 @@ class Merchant(models.Model):
 
     @property
     def confirms_at_once(self) -> bool:
-        """Whether an order is confirmed as soon as its money is taken."""
+        """Whether an order is confirmed as soon as its payment is captured."""
         return self.confirm == self.Confirm.AUTOMATIC
 
     @property
     def stripe_secret_key(self) -> str:
-        """The merchant's Stripe key in the clear; raises `SecretUnreadable`."""
+        """The merchant's decrypted Stripe key. Raises `SecretUnreadable`."""
         return decrypt(self.stripe_secret_key_sealed)
 
     @property
     def stripe_webhook_secret(self) -> str:
-        """The merchant's Stripe signing secret in the clear; raises `SecretUnreadable`."""
+        """The merchant's decrypted Stripe signing secret. Raises `SecretUnreadable`."""
         return decrypt(self.stripe_webhook_secret_sealed)
 
 
 class ApiKey(models.Model):
-    """A machine's key, of which only a hash is kept. Keys of one name are one actor.
+    """An API key, stored only as a hash. Keys with the same role and name are one actor.
 
-    The secret part has 256 random bits, so a plain SHA-256 is enough; the prefix names the key
-    to people and may be shown and logged.
+    The secret part has 256 random bits, so a plain SHA-256 is enough. The prefix identifies the key
+    to users and is safe to show and log.
     """
 
     class Role(models.TextChoices):
-        """What the bearer may do."""
+        """The key's permission level."""
 
         AGENT = "agent"
         MERCHANT = "merchant"
@@ -192,7 +193,7 @@ class ApiKey(models.Model):
     requires_mandate = models.BooleanField(default=False, db_default=False)
     # Whether requests must be signed. It stays set when the last public key is revoked.
     requires_signature = models.BooleanField(default=False, db_default=False)
-    # The actor who was shown its secret; empty where nobody wrote it down.
+    # The actor who was shown the secret; empty if that was not recorded.
     created_by = models.CharField(max_length=255, blank=True, default="", db_default="")
     created_at = models.DateTimeField(db_default=Now())
     last_used_at = models.DateTimeField(null=True)
@@ -214,7 +215,7 @@ class ApiKey(models.Model):
 
     @property
     def actor(self) -> str:
-        """Who acts with this key: `agent:NAME`, `merchant:NAME`, `operator:NAME`."""
+        """The key's actor: `agent:NAME`, `merchant:NAME` or `operator:NAME`."""
         return f"{self.role}:{self.name}"
 
     @classmethod
@@ -225,11 +226,11 @@ class ApiKey(models.Model):
 
 
 def new_api_key(role: str, intent: str = "", *, secret_key: str = "") -> tuple[str, str, str]:
-    """Return a fresh key as (whole key, readable prefix, hash); the whole key is shown once.
+    """Generate an API key as (full key, prefix, hash). The full key is shown once.
 
-    The same intent, which is a random text that nobody else knows, always makes the same key: a
-    form that is sent twice makes one, and both answers can show it although it is kept nowhere.
-    `secret_key` is a former one, for a form that was sent again after the change.
+    `intent` is a secret random seed, and the same seed always gives the same key. A form that is
+    submitted twice therefore creates one key, and both responses can show it without storing it.
+    Pass a previous `SECRET_KEY` as `secret_key` for a form that is resubmitted after a rotation.
     """
     signing_key = (secret_key or settings.SECRET_KEY).encode()
     seed = intent.encode() or secrets.token_bytes(32)
@@ -243,15 +244,15 @@ def new_api_key(role: str, intent: str = "", *, secret_key: str = "") -> tuple[s
 
 
 def hash_api_key(full_key: str) -> str:
-    """Return what is stored of a key."""
+    """Return the digest that is stored instead of the key."""
     return sha256(full_key.encode()).hexdigest()
 
 
 class Member(models.Model):
-    """A person who may use one merchant's order pages."""
+    """A user with access to one merchant's order pages."""
 
     class Role(models.TextChoices):
-        """Whether the person may act or only look."""
+        """Viewers have read-only access; managers can make changes."""
 
         VIEWER = "viewer"
         MANAGER = "manager"

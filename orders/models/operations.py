@@ -1,4 +1,4 @@
-"""Operations: intended movements of money, written down before anyone is asked to move it."""
+"""Operations: writes to a provider, each recorded before it is submitted."""
 
 from __future__ import annotations
 
@@ -47,37 +47,37 @@ def _has_only(subject: str) -> Q:
 
 
 def new_operation_id() -> str:
-    """Name an operation; names sort by the time at which they were made."""
+    """Return an id that sorts by creation time."""
     return f"op_{uuid6.uuid7().hex}"
 
 
 def handler_key(*, merchant: str, key: str, generation: int, step: str = "", longest: int) -> str:
-    """Return the key under which a provider sees an operation: the same on every resend.
+    """Return the idempotency key to send to the provider. It is the same for every attempt.
 
-    `{merchant}:{key}`, then the generation when it is not the first, then the step when one
-    operation makes several calls; hashed (SHA-256, hex) where the provider takes less.
+    The format is `{merchant}:{key}`, followed by the generation if it is not the first, and by the
+    step if the operation makes several calls. A key longer than `longest`, the provider's limit, is
+    hashed (SHA-256, hex).
     """
     parts = [merchant, key, *([str(generation)] if generation else []), *([step] if step else [])]
     name = ":".join(parts)
     if not generation and AMBIGUOUS.search(key):
-        # `K:1` in its first life must not be taken for the second life of `K`, or a step of it.
+        # Generation 0 of a key such as `K:1` must not collide with a later generation or a step of
+        # `K`.
         name = ":".join([merchant, key, "0", *([step] if step else [])])
     return name if len(name) <= longest else sha256(name.encode()).hexdigest()[:longest]
 
 
 class Operation(ConcurrentTransitionMixin, models.Model):
-    """One intended write at one provider, under one key that never changes.
+    """One intended write at one provider, under a key that never changes.
 
     Its subject is a checkout, card, beneficiary or payout, depending on its type.
 
-    `handler_key` goes to the provider with every send. A try that is proven not to have
-    been sent ends `failed`; the next one is a row of its own with `retry_count` one higher and
-    the same `handler_key` and `root_id`, so that what the provider sees is the same request.
+    Every submission sends `handler_key` to the provider. An attempt that is proven not to have been
+    sent ends as `failed`. The next attempt is a new row with `retry_count` incremented and the same
+    `handler_key` and `root_id`, so the provider sees the same request.
     """
 
     class Type(models.TextChoices):
-        """What the provider is asked to do."""
-
         CHARGE = "charge"
         CAPTURE = "capture"
         REFUND = "refund"
@@ -97,7 +97,7 @@ class Operation(ConcurrentTransitionMixin, models.Model):
         ACCEPTED = "accepted"  # not sent: safe to send, safe to cancel
         SUBMITTING = "submitting"  # may have been sent: never send again
         SUCCEEDED = "succeeded"
-        FAILED = "failed"  # known to have moved nothing
+        FAILED = "failed"  # definitely moved no money
         INDETERMINATE = "indeterminate"  # may have moved money: look it up, never send
         CANCELLED = "cancelled"
 
@@ -121,9 +121,10 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     handler = models.CharField(max_length=40)
     handler_key = models.CharField(max_length=255)
     handler_request = models.JSONField(default=dict)
-    # The handler's digest of the credentials that it is sent with; empty for those of before.
+    # The handler's digest of the credentials used to submit it; empty for older operations.
     credentials = models.CharField(max_length=64, blank=True, default="", db_default="")
-    # The row that held them. Null before it is sent, for earlier releases, and without such a row.
+    # The row that held those credentials. Null before submission, for operations from earlier
+    # releases, and if there is no such row.
     provider_credential = models.ForeignKey(
         ProviderCredential, on_delete=models.PROTECT, related_name="+", null=True, db_index=False
     )
@@ -134,9 +135,9 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     # Committed before the first `cancel_charge`.
     cancel_requested_at = models.DateTimeField(null=True)
     reference = models.CharField(max_length=255, blank=True, default="")
-    # What a charge was paid with, or was to be: `type`, and of a card `brand`, `last4`, `wallet`.
+    # A charge's payment method: `type` and, for a card, `brand`, `last4` and `wallet`.
     payment_method = models.JSONField(default=dict, db_default={})
-    # By what the buyer's bank finds a refund.
+    # The reference that the buyer's bank uses to trace a refund.
     trace_reference = models.CharField(max_length=100, blank=True, default="", db_default="")
     checkout = models.ForeignKey(
         CheckoutSession, on_delete=models.PROTECT, related_name="operations", null=True
@@ -171,7 +172,7 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     error_message = models.TextField(blank=True, default="")
     # The provider's own reason for a decline. Agents do not see the fraud-related ones.
     decline_code = models.CharField(max_length=64, blank=True, default="", db_default="")
-    # Set while `indeterminate` means pending: the provider has it, so its outcome is not unknown.
+    # Set if the provider reports an `indeterminate` operation as pending, so its state is known.
     waiting_for = models.CharField(
         max_length=10, choices=WaitingFor, blank=True, default="", db_default=""
     )
@@ -181,9 +182,10 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     # The provider responded with an internal error, and may complete the request hours later.
     may_complete_late = models.BooleanField(default=False, db_default=False)
     misconfigured = models.BooleanField(default=False)
-    # The provider's id of a movement that it made although the operation had ended without one.
+    # The provider's id, if it carried out the operation after Sarvex had recorded it as having no
+    # effect. For a charge, this is called a late charge.
     contradicted_by = models.CharField(max_length=255, blank=True, default="")
-    # When all the money of that movement was back with the buyer.
+    # When that money was fully returned to the buyer.
     contradiction_ended_at = models.DateTimeField(null=True)
     # A payment made in error for this charge, usually of another amount or currency. It has no
     # order. `mismatch_status` is `authorized`, `captured` or `voided`, as last read.
@@ -191,16 +193,17 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     mismatch_currency = models.CharField(max_length=3, blank=True, default="", db_default="")
     mismatch_status = models.CharField(max_length=10, blank=True, default="", db_default="")
     mismatch_refunded = models.BigIntegerField(null=True)
-    # When the provider gave up a charge that had only reserved money, whoever asked for it.
+    # When the provider released an uncaptured charge's authorisation, regardless of who requested
+    # it.
     released_at = models.DateTimeField(null=True)
-    # When the bank turned back a refund that the provider had reported as done.
+    # When the bank reversed a refund that the provider had reported as successful.
     reversed_at = models.DateTimeField(null=True)
     # The provider's reason for a reversed refund; `EXPIRED` for a charge released by expiry.
     reversal_reason = models.CharField(max_length=100, blank=True, default="", db_default="")
     created_at = models.DateTimeField()
     submitted_at = models.DateTimeField(null=True)
-    # By the provider's clock: when it was sent, where that is known and it may have left us; and
-    # when the provider was first asked about it and showed no trace of it.
+    # Both use the provider's clock. `provider_sent_at` is the submission time, if it is known and
+    # the request may have been sent. `provider_missed_at` is the first look-up that found nothing.
     provider_sent_at = models.DateTimeField(null=True)
     provider_missed_at = models.DateTimeField(null=True)
     settled_at = models.DateTimeField(null=True)
@@ -370,7 +373,7 @@ class Operation(ConcurrentTransitionMixin, models.Model):
                 condition=Q(type="charge", status="succeeded", order__isnull=True),
                 name="charges_without_an_order",
             ),
-            # The purchases that were refused, for lists of one merchant's and of everybody's.
+            # For listing declined purchases, per merchant and across all merchants.
             models.Index(
                 fields=["merchant", "-created_at", "-id"],
                 condition=Q(type="charge", status="failed"),
@@ -408,48 +411,51 @@ class Operation(ConcurrentTransitionMixin, models.Model):
 
     @classmethod
     def stray_charges(cls) -> QuerySet[Operation]:
-        """Return the charges that ended without money, that the provider made after all, and that
-        no later try under their key has taken up. Those are over whose money is all back.
+        """Return unresolved late charges: recorded as failed, but made by the provider.
+
+        Excludes charges that a later attempt has recovered, and those fully returned to the buyer.
         """
-        later = cls.objects.filter(
+        later_attempts = cls.objects.filter(
             root_id=OuterRef("root_id"), retry_count__gt=OuterRef("retry_count")
         ).exclude(status=cls.Status.CANCELLED)
         failed_charges = cls.objects.filter(
             type=cls.Type.CHARGE, status=cls.Status.FAILED, contradiction_ended_at=None
         )
-        return failed_charges.exclude(contradicted_by="").exclude(Exists(later))
+        return failed_charges.exclude(contradicted_by="").exclude(Exists(later_attempts))
 
     @classmethod
     def speaking_for(cls, checkout: CheckoutSession) -> QuerySet[Operation]:
-        """Return a checkout's charges: first what holds it, then any other that moved money.
+        """Return a checkout's charges: the live one, then unreturned late charges, then the rest.
 
-        Which one was the last is told by the clocks of the servers that took them, and those
-        differ.
+        `created_at` only breaks ties, because it comes from the accepting server's clock and those
+        clocks differ.
         """
         moved_nothing = Q(status__in=[cls.Status.FAILED, cls.Status.CANCELLED])
-        holds = ~moved_nothing & Q(released_at=None)
-        strays = moved_nothing & ~Q(contradicted_by="") & Q(contradiction_ended_at=None)
-        rank = Case(When(holds, then=0), When(strays, then=1), default=2)
+        is_live = ~moved_nothing & Q(released_at=None)
+        is_late = moved_nothing & ~Q(contradicted_by="") & Q(contradiction_ended_at=None)
+        rank = Case(When(is_live, then=0), When(is_late, then=1), default=2)
         charges = cls.objects.filter(checkout=checkout, type=cls.Type.CHARGE)
         return charges.order_by(rank, "-created_at", "-id")
 
     @classmethod
     def tries_under(cls, merchant_id: str, key: str) -> QuerySet[Operation]:
-        """Return all tries of the operations of a key, whichever key they ended under.
+        """Return all attempts of a key's operations, including attempts under other keys.
 
-        Where a key has its final answer, its charge gets the order under one of ours.
+        If a key already has a final response, its late charge gets its order under an internal key.
         """
         operations = cls.objects.filter(merchant_id=merchant_id, idempotency_key=key)
         return cls.objects.filter(merchant_id=merchant_id, root_id__in=operations.values("root_id"))
 
     def newest_try(self) -> Operation:
-        """Return the try that speaks for the key: the newest that was not taken back."""
-        tries = Operation.objects.filter(root_id=self.root_id).exclude(status=self.Status.CANCELLED)
-        rows = tries.select_related("record", "checkout", "merchant")
+        """Return the newest attempt that was not cancelled. It determines the key's outcome."""
+        attempts = Operation.objects.filter(root_id=self.root_id).exclude(
+            status=self.Status.CANCELLED
+        )
+        rows = attempts.select_related("record", "checkout", "merchant")
         return rows.order_by("-retry_count").first() or self
 
     def is_of(self, amount: int | None, currency: str) -> bool:
-        """Whether the provider's amount is the one that was to be moved."""
+        """Whether the amount and currency match this operation's. True if it has no amount."""
         return not self.amount or (amount, currency) == (self.amount, self.currency)
 
     @property
@@ -473,7 +479,7 @@ class Operation(ConcurrentTransitionMixin, models.Model):
 
     @property
     def buyer(self) -> dict[str, Any]:
-        """The buyer of a charge: from the payment, or else from the basket."""
+        """The buyer of a charge: from the payment request, or else from the checkout."""
         buyer: dict[str, Any] = self.handler_request.get("buyer") or self.purchase.buyer
         return buyer
 
@@ -484,42 +490,42 @@ class Operation(ConcurrentTransitionMixin, models.Model):
 
     @property
     def provider_metadata(self) -> dict[str, str]:
-        """What the provider keeps with its movement, so that its lists can be searched for it."""
+        """The metadata stored at the provider, which identifies this operation in its lists."""
         is_purchase = self.subject_field == "checkout"
         subject = "order" if is_purchase else self.subject_field
         return {
-            # The first try's id on every try: what the provider sees never changes.
+            # Every attempt sends the first attempt's id, so the provider sees the same request.
             "sarvex_operation": self.root_id,
             "sarvex_merchant": self.merchant_id,
             f"sarvex_{subject}": self.planned_order_id if is_purchase else self.subject_id,
-            # Only those that were begun with them have them.
+            # Only present if it was stored when the operation was created.
             **self.handler_request.get("metadata", {}),
         }
 
     @property
     def names_itself(self) -> bool:
-        """Whether `reference` is its own movement's, and not that of the payment it belongs to."""
+        """Whether `reference` identifies its own provider object, not the parent payment."""
         return self.type in (self.Type.CHARGE, self.Type.REFUND, *CREATIONS)
 
     @property
     def takes_up_a_lost_one(self) -> bool:
-        """Whether its movement was sent by an operation that this database has lost."""
+        """Whether this attempt recovers an operation that was lost from the database."""
         return self.root_id != self.id and not Operation.objects.filter(id=self.root_id).exists()
 
     @property
     def was_found_late(self) -> bool:
-        """Whether a look-up brought its end, so late that others may have moved its money since."""
+        """Whether a look-up settled it so late that the payment may have changed externally."""
         if not (self.looks and self.submitted_at and self.settled_at):
             return False
         return bool(self.settled_at - self.submitted_at >= settings.SARVEX_STALE_AFTER)
 
     @property
     def was_made_before(self) -> bool:
-        """Whether it took its movement up: a lost one, or an earlier try's that came too late."""
+        """Whether it recovered a lost operation or an earlier attempt's late success."""
         if self.root_id == self.id:
             return False
-        tries = Operation.objects.filter(root_id=self.root_id).exclude(id=self.id)
-        return tries.filter(contradicted_by=self.reference).exists() or self.takes_up_a_lost_one
+        attempts = Operation.objects.filter(root_id=self.root_id).exclude(id=self.id)
+        return attempts.filter(contradicted_by=self.reference).exists() or self.takes_up_a_lost_one
 
     @property
     def is_waiting(self) -> bool:
@@ -533,29 +539,28 @@ class Operation(ConcurrentTransitionMixin, models.Model):
 
     @property
     def is_final(self) -> bool:
-        """Whether the outcome stands."""
         return self.status in self.FINAL
 
     @transition(field=status, source=Status.ACCEPTED, target=Status.SUBMITTING)
     def begin(self) -> None:
-        """It is about to be sent: from now on it may have moved money."""
+        """Mark the operation as being submitted. From now on, money may have moved."""
 
     @transition(
         field=status, source=[Status.SUBMITTING, Status.INDETERMINATE], target=Status.SUCCEEDED
     )
     def succeed(self) -> None:
-        """The provider says that the money moved."""
+        """Record that the provider confirmed the operation."""
 
     @transition(
         field=status, source=[Status.SUBMITTING, Status.INDETERMINATE], target=Status.FAILED
     )
     def fail(self) -> None:
-        """The provider says, or its silence now proves, that no money moved."""
+        """Record that no money moved: the provider reported a failure, or absence is proven."""
 
     @transition(field=status, source=Status.SUBMITTING, target=Status.INDETERMINATE)
     def lose_sight(self) -> None:
-        """Whether it moved money is not known."""
+        """Record that the outcome is not known yet."""
 
     @transition(field=status, source=Status.ACCEPTED, target=Status.CANCELLED)
     def cancel(self) -> None:
-        """It was taken back before it was sent."""
+        """Cancel the operation before it is submitted."""

@@ -1,4 +1,4 @@
-"""Orders: purchases whose money is taken or reserved, moving forward only."""
+"""Orders: authorised or captured purchases, whose status only moves forward."""
 
 from __future__ import annotations
 
@@ -24,24 +24,24 @@ from orders.models.merchants import Merchant
 def derive_order_id(
     *, claimed_at: datetime, merchant: str, key: str, generation: int, salt: int = 0
 ) -> str:
-    """Return the order id that belongs to a claim: the same for every retry of it.
+    """Derive an order id from an idempotency claim, so that every retry gets the same id.
 
-    Eight hex digits of the claim's unix second, then those of its request. `salt` counts up only
-    where an id is taken.
+    The id is the claim's Unix time in seconds as eight hex digits, followed by `request_digits`.
+    `salt` is incremented only after a collision.
     """
     digits = request_digits(merchant=merchant, key=key, generation=generation, salt=salt)
     return f"{int(claimed_at.timestamp()) & 0xFFFFFFFF:08x}{digits}"
 
 
 def request_digits(*, merchant: str, key: str, generation: int, salt: int = 0) -> str:
-    """Return the part of an order's id that hangs on no clock, so that a lost one is recognised.
+    """Return the time-independent part of an order id, which identifies a lost order.
 
-    The first 64 bits of SHA-256 over the parts, each with its length before it, so that no two
-    different claims spell the same text.
+    It is the first 64 bits of a SHA-256 over the arguments. Each is prefixed with its length, so
+    different claims never produce the same input.
     """
     parts = [merchant, key, str(generation), *([str(salt)] if salt else [])]
-    spelt = b"".join(b"%d:%s" % (len(part.encode()), part.encode()) for part in parts)
-    return sha256(spelt).hexdigest()[:16]
+    encoded = b"".join(b"%d:%s" % (len(part.encode()), part.encode()) for part in parts)
+    return sha256(encoded).hexdigest()[:16]
 
 
 def is_captured(order: Any) -> bool:
@@ -50,29 +50,28 @@ def is_captured(order: Any) -> bool:
 
 
 def nothing_is_captured(order: Any) -> bool:
-    """No money has been taken."""
     return bool(order.amount_captured == 0)
 
 
 def is_in_stock(order: Any) -> bool:
-    """The merchant has not said that the goods are missing."""
+    """The merchant has not reported the items as out of stock."""
     return bool(order.stock_available)
 
 
 def all_money_is_back(order: Any) -> bool:
-    """Everything that was captured has been refunded, or more by somebody else's hand."""
+    """The captured amount is fully refunded. External refunds can exceed it."""
     return bool(0 < order.amount_captured <= order.amount_refunded)
 
 
-# How `Order.provider_differs` begins after a failed capture.
+# The prefix of `Order.provider_differs` after a failed capture.
 CAPTURE_FAILED = "capture failed"
 
 
 class Order(ConcurrentTransitionMixin, models.Model):
     """One purchase. Amounts are integers in minor units of `currency`.
 
-    A transition sets fields of its own row and nothing else; its conditions read its own row
-    only. `orders.core.rules.transitions` says in words why one is refused.
+    Transitions and their conditions read and write only this row. `orders.core.rules.transitions`
+    has the error messages for transitions that are not allowed.
     """
 
     class Status(models.TextChoices):
@@ -85,7 +84,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
         REFUNDED = "refunded"
 
     class Payment(models.TextChoices):
-        """What has happened to the money."""
+        """The status of the order's payment."""
 
         AUTHORIZED = "authorized"
         CAPTURED = "captured"
@@ -112,11 +111,11 @@ class Order(ConcurrentTransitionMixin, models.Model):
     amount_captured = models.BigIntegerField(default=0)
     amount_refunded = models.BigIntegerField(default=0)
     amount_refund_pending = models.BigIntegerField(default=0)
-    # Of `amount_refunded`, what went back at the provider without our having sent it.
+    # The part of `amount_refunded` that was refunded at the provider, outside Sarvex.
     amount_refunded_externally = models.BigIntegerField(default=0, db_default=0)
     # The sum of its `OfflineRefund`s. It is not part of `amount_refunded`.
     amount_refunded_offline = models.BigIntegerField(default=0, db_default=0)
-    # What buyers' banks have taken back, or hold until a dispute is decided.
+    # The amount of open and lost disputes.
     amount_disputed = models.BigIntegerField(default=0, db_default=0)
     # The provider still refunds the part of the payment that is not disputed.
     dispute_allows_refund = models.BooleanField(default=False, db_default=False)
@@ -142,11 +141,12 @@ class Order(ConcurrentTransitionMixin, models.Model):
     # The search vector (`orders.search.searchable_fields`); null until the indexer writes it.
     search = SearchVectorField(null=True)
     event_sequence = models.PositiveIntegerField(default=0)
-    # When the provider was last asked about the whole payment, by the database's clock.
+    # When the whole payment was last read from the provider, by the database's clock.
     provider_seen_at = models.DateTimeField(null=True)
-    # How the provider had the payment then, where that is not what we have and cannot become it.
+    # A discrepancy found by that read that syncing cannot resolve.
     provider_differs = models.CharField(max_length=100, blank=True, default="", db_default="")
-    # Copied from its charge. A constraint would share the mandate's busy row lock for nothing.
+    # Copied from the charge. A foreign key constraint would needlessly take a shared lock on the
+    # mandate's contended row.
     mandate = models.ForeignKey(
         Mandate,
         on_delete=models.PROTECT,
@@ -185,7 +185,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 name="one_order_per_payment",
             ),
             models.CheckConstraint(
-                # No bound above: a provider may have captured more than was agreed.
+                # No upper bound: a provider may have captured more than was agreed.
                 condition=Q(
                     amount_total__gte=0,
                     amount_captured__gte=0,
@@ -198,7 +198,8 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 name="order_amounts_are_in_range",
             ),
             models.CheckConstraint(
-                # Ours alone: what others send back is a fact, and must find its place.
+                # Limits only Sarvex's refunds. External ones have already happened and must be
+                # recorded.
                 condition=Q(
                     amount_captured__gte=F("amount_refunded")
                     - F("amount_refunded_externally")
@@ -242,12 +243,12 @@ class Order(ConcurrentTransitionMixin, models.Model):
             models.Index(fields=["payment_reference"], name="orders_by_payment_reference"),
             # Indexes for the queries in `orders.search`.
             models.Index(fields=["-created_at", "-id"], name="orders_by_time_everywhere"),
-            # Without the merchant: PostgreSQL would prefer so small an index for other queries too.
+            # Omits the merchant, or PostgreSQL would choose this small index for other queries too.
             models.Index(fields=["currency"], name="orders_by_currency"),
             models.Index(
                 fields=["merchant", "amount_total", "-created_at"], name="orders_by_amount"
             ),
-            # Most orders are captured: who lists those finds enough by their time.
+            # Most orders are captured, so the time index is enough to list those.
             models.Index(
                 fields=["merchant", "payment_status", "-created_at", "-id"],
                 condition=~Q(payment_status="captured"),
@@ -297,7 +298,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 name="orders_the_provider_has_else",
             ),
             models.Index(
-                # The refund of such an order has come back, so this index stays next to empty.
+                # These orders had a refund reversed, so the index stays nearly empty.
                 fields=["merchant"],
                 condition=Q(
                     status="refunded",
@@ -332,7 +333,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 condition=Q(payment_status="authorized"),
                 name="authorised_amounts",
             ),
-            # Oldest first, at all merchants.
+            # For work queues: oldest first, across all merchants.
             models.Index(
                 fields=["created_at", "id"], condition=Q(status="confirmed"), name="orders_to_ship"
             ),
@@ -342,7 +343,8 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 name="orders_to_capture",
             ),
             models.Index(
-                # By time: PostgreSQL takes the condition for common, and prefers what is in order.
+                # Sorted by time: PostgreSQL overestimates how many rows match, and prefers an index
+                # in the query's order.
                 fields=["-created_at", "-id"],
                 condition=Q(amount_captured__gt=F("amount_total") + F("amount_refunded")),
                 name="orders_captured_beyond_total",
@@ -359,9 +361,9 @@ class Order(ConcurrentTransitionMixin, models.Model):
 
     @property
     def amount_refundable(self) -> int:
-        """What may still be sent back: captured, and not refunded, pending or paid another way.
+        """The captured amount less disputes and completed, pending and offline refunds.
 
-        A dispute blocks all refunds, unless the provider allows them for the undisputed rest.
+        A dispute blocks all refunds, unless the provider allows them for the undisputed remainder.
         """
         is_blocked = self.amount_disputed and not self.dispute_allows_refund
         return 0 if is_blocked else max(0, self.amount_undisputed - self.amount_refunded_offline)
@@ -373,7 +375,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
 
     @property
     def amount_kept(self) -> int:
-        """What was captured and is neither back nor on its way, whoever disputes it."""
+        """The captured amount less completed and pending refunds, ignoring disputes."""
         return max(0, self.amount_captured - self.amount_refunded - self.amount_refund_pending)
 
     @property
@@ -383,19 +385,19 @@ class Order(ConcurrentTransitionMixin, models.Model):
 
     @property
     def must_not_ship(self) -> bool:
-        """Whether its goods would be sent for money that the buyer's bank disputes."""
+        """Whether the order is unshipped and its payment is disputed."""
         return self.amount_disputed > 0 and self.status in self.UNSHIPPED
 
     @property
     def is_being_refunded(self) -> bool:
-        """Whether its goods would be sent while all of its money is, or may be, on its way back."""
-        is_all_under_way = (
+        """Whether the order is unshipped and refunds, even unresolved ones, cover its payment."""
+        is_fully_covered = (
             self.amount_captured > 0 and self.amount_kept <= self.amount_refunded_offline
         )
-        return is_all_under_way and self.status in self.UNSHIPPED
+        return is_fully_covered and self.status in self.UNSHIPPED
 
     def tell_payment_status(self) -> None:
-        """Set the payment's status to what the amounts say, once there are any."""
+        """Derive `payment_status` from the amounts. Does nothing before a capture."""
         if not self.amount_captured:
             return
         if self.amount_refunded >= self.amount_captured:
@@ -412,11 +414,10 @@ class Order(ConcurrentTransitionMixin, models.Model):
         conditions=[is_captured, is_in_stock],
     )
     def confirm(self) -> None:
-        """The money is taken and the goods are there: the merchant stands by the order."""
+        """Confirm an order that is paid and in stock."""
 
     @transition(field=status, source=Status.CONFIRMED, target=Status.SHIPPED)
     def ship(self, *, carrier: str | None, tracking_number: str | None) -> None:
-        """The goods are on their way."""
         self.carrier, self.tracking_number = carrier, tracking_number
 
     @transition(
@@ -426,7 +427,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
         conditions=[nothing_is_captured],
     )
     def cancel(self) -> None:
-        """The order is off, and nothing was taken."""
+        """Cancel an order whose payment was not captured."""
 
     @transition(
         field=status,
@@ -435,7 +436,7 @@ class Order(ConcurrentTransitionMixin, models.Model):
         conditions=[all_money_is_back],
     )
     def refund(self) -> None:
-        """All the money is back."""
+        """Close an unshipped order that is fully refunded."""
 
 
 PRECONDITIONS: dict[str, list[tuple[str, Callable[[Order], bool]]]] = {

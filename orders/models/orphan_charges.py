@@ -1,4 +1,4 @@
-"""Orphan charges: payments of ours at a provider whose operation this database has lost."""
+"""Orphan charges: Sarvex payments at a provider whose operation was lost from the database."""
 
 from __future__ import annotations
 
@@ -12,20 +12,21 @@ from orders.models.checkouts import CheckoutSession
 from orders.models.merchants import Merchant
 from orders.models.operations import Operation
 
-# What the provider's clock and the database's may differ by.
+# The tolerated clock skew between the provider and the database.
 CLOCK_SLACK = timedelta(hours=1)
 
 
 class OrphanCharge(models.Model):
-    """A charge that the provider has, sent by an operation that is not here.
+    """A charge that exists at the provider but has no operation in the database.
 
-    That happens when the database has lost its last commits. The charge holds its checkout,
-    whatever key comes, until its own request or a person has made its order (`operation`), or a
-    person has released it. It counts as released, too, once that order's money was given up and
-    the checkout can be bought again: its own request never buys twice. `operation_name`,
-    `planned_order_id`, `request_digits` and `checkout_session_id` are what it was sent with, as the
-    provider tells it; they may name no row of ours. `amount` is in minor units of `currency`;
-    `made_at` is the provider's time.
+    This happens when the database loses its latest commits. The charge blocks new payments for its
+    checkout, under any idempotency key, until a retry of the original request or a user recovers
+    its order (`operation`), or a user releases it. It also counts as released once that order's
+    authorisation is released and the checkout reopens, so the original request never pays twice.
+
+    `operation_name`, `planned_order_id`, `request_digits` and `checkout_session_id` come from the
+    charge's metadata at the provider, and may refer to rows that no longer exist. `amount` is in
+    minor units of `currency`. `made_at` uses the provider's clock.
     """
 
     id = models.BigAutoField(primary_key=True)
@@ -38,13 +39,13 @@ class OrphanCharge(models.Model):
     planned_order_id = models.CharField(max_length=64, blank=True, default="")
     request_digits = models.CharField(max_length=64, blank=True, default="")
     checkout_session_id = models.CharField(max_length=64, blank=True, default="")
-    # Of the merchant's own order that it was for; empty also for charges of before.
+    # See `CheckoutSession.shop_order_digits`. Also empty for charges that predate this field.
     shop_order_digits = models.CharField(max_length=64, blank=True, default="", db_default="")
     amount = models.BigIntegerField()
     currency = models.CharField(max_length=3)
     made_at = models.DateTimeField()
     found_at = models.DateTimeField(db_default=Now())
-    # The operation of ours that stands for the charge since its order was made.
+    # The operation that represents the charge once its order is recovered.
     operation = models.ForeignKey(
         Operation, on_delete=models.PROTECT, related_name="orphan_charges", null=True
     )
@@ -73,12 +74,12 @@ class OrphanCharge(models.Model):
 
     @classmethod
     def without_order(cls) -> QuerySet[OrphanCharge]:
-        """Return the charges whose order was not made again, and perhaps never will be."""
+        """Return the charges with no recovered order, including released ones."""
         return cls.objects.filter(operation=None)
 
     @classmethod
     def held(cls) -> QuerySet[OrphanCharge]:
-        """Return the charges that hold their checkouts."""
+        """Return the charges that block their checkouts."""
         return cls.without_order().filter(released_at=None)
 
     @classmethod
@@ -88,15 +89,15 @@ class OrphanCharge(models.Model):
 
     @classmethod
     def named(cls, merchant_id: str, names: set[str]) -> QuerySet[OrphanCharge]:
-        """Return the charges whose lost checkout, order or operation had one of the names."""
+        """Return the charges whose lost checkout, order or operation id is in `names`."""
         names = names - {""}
-        is_named = Q(checkout_session_id__in=names) | Q(planned_order_id__in=names)
-        is_named |= Q(operation_name__in=names)
-        return cls.objects.filter(is_named, merchant_id=merchant_id)
+        matches = Q(checkout_session_id__in=names) | Q(planned_order_id__in=names)
+        matches |= Q(operation_name__in=names)
+        return cls.objects.filter(matches, merchant_id=merchant_id)
 
     @classmethod
     def holds(cls, checkout: CheckoutSession) -> bool:
-        """Whether a lost charge for the checkout keeps others from paying for it."""
+        """Whether an orphan charge for this checkout blocks other payments for it."""
         orphans = cls.held().filter(merchant_id=checkout.merchant_id)
         return orphans.filter(checkout_session_id=checkout.id).exists()
 
@@ -104,21 +105,21 @@ class OrphanCharge(models.Model):
     def held_for(cls, checkout: CheckoutSession) -> QuerySet[OrphanCharge]:
         """Return the held charges that may have paid for a checkout.
 
-        Charges from before they named their checkout may be for any of their amount that was there.
-        One whose checkout was lost, too, is known by the merchant's order that both are for.
+        Older charges carry no checkout id, so they match any checkout of the same amount that
+        existed at the time. A charge whose checkout was also lost is matched by its merchant order.
         """
-        is_for = Q(checkout_session_id=checkout.id) | Q(
+        matches = Q(checkout_session_id=checkout.id) | Q(
             checkout_session_id="",
             amount=checkout.amount_total,
             currency=checkout.currency,
             made_at__gte=checkout.created_at - CLOCK_SLACK,
         )
-        takes_one = checkout.merchant.order_payments == Merchant.OrderPayments.ONE
-        if takes_one and checkout.shop_order_digits:
-            is_for |= Q(shop_order_digits=checkout.shop_order_digits)
-        return cls.held().filter(is_for, merchant_id=checkout.merchant_id)
+        allows_one_payment = checkout.merchant.order_payments == Merchant.OrderPayments.ONE
+        if allows_one_payment and checkout.shop_order_digits:
+            matches |= Q(shop_order_digits=checkout.shop_order_digits)
+        return cls.held().filter(matches, merchant_id=checkout.merchant_id)
 
     @property
     def is_held(self) -> bool:
-        """Whether it still waits for its order, or for a person."""
+        """Whether the charge is neither recovered nor released."""
         return self.operation_id is None and self.released_at is None

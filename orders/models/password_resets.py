@@ -6,7 +6,7 @@ from django.db import models
 
 
 class PasswordResetRequest(models.Model):
-    """One request, whether or not an account has the address."""
+    """One reset request, whether or not an account has that email."""
 
     id = models.BigAutoField(primary_key=True)
     email_hash = models.CharField(max_length=64)

@@ -25,7 +25,7 @@ def new_payout_id() -> str:
 
 
 def reference_digest(destination: str, reference: str) -> str:
-    """Return what identifies a payout at its provider even if this database loses it."""
+    """Return a digest that identifies a payout at its provider even if the database loses it."""
     return sha256(f"{destination}\n{reference}".encode()).hexdigest()[:32]
 
 
@@ -81,7 +81,7 @@ class Payout(models.Model):
 
     class Status(models.TextChoices):
         PENDING = "pending"
-        PAID = "paid"  # also after money has come back: see `amount_returned`
+        PAID = "paid"  # also after funds are returned: see `amount_returned`
         FAILED = "failed"
         CANCELLED = "cancelled"
         INDETERMINATE = "indeterminate"
@@ -95,7 +95,7 @@ class Payout(models.Model):
     amount = models.BigIntegerField()
     amount_returned = models.BigIntegerField(default=0)
     currency = models.CharField(max_length=3)
-    # The caller's name for what is being paid, such as an invoice number.
+    # The caller's reference for the payment, such as an invoice number.
     reference = models.CharField(max_length=255)
     status = models.CharField(max_length=20, choices=Status, default=Status.PENDING)
     # Why it is pending or unknown, or has failed or been cancelled.
@@ -143,8 +143,10 @@ class Payout(models.Model):
 
     def rivals(self) -> QuerySet[Payout]:
         """Return the beneficiary's other open or paid payouts with this reference."""
-        same = Payout.objects.filter(beneficiary_id=self.beneficiary_id, reference=self.reference)
-        return same.filter(HOLDS_REFERENCE).exclude(id=self.id)
+        payouts = Payout.objects.filter(
+            beneficiary_id=self.beneficiary_id, reference=self.reference
+        )
+        return payouts.filter(HOLDS_REFERENCE).exclude(id=self.id)
 
     def orphans(self) -> QuerySet[OrphanPayout]:
         """Return the lost payouts to the same destination that hold this reference."""

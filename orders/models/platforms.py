@@ -1,4 +1,4 @@
-"""What a merchant publishes to agent platforms, and the platforms that it knows."""
+"""Agent platforms, and the settings, hosts and keys that merchants publish to them."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ class Platform(models.Model):
     """A merchant's rules for the agent with this name. An agent without a row needs its API key."""
 
     class Authentication(models.TextChoices):
-        """The least that a request must present. Each choice also accepts those above it."""
+        """The minimum credentials for a request. Each choice also accepts those above it."""
 
         API_KEY = "api_key", "API key"
         SIGNATURE = "signature", "API key or signature"

@@ -1,4 +1,4 @@
-"""Which account at its provider each of the merchants' credentials opens."""
+"""The mapping from provider credentials to provider accounts."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from django.db.models.functions import Now
 
 
 class ProviderAccount(models.Model):
-    """The account that a secret key opens, read once from the provider; it never changes.
+    """The account that a secret key belongs to. It is read once from the provider and is fixed.
 
-    `credentials` is the handler's digest of the key. A key that was replaced stays here, as there
-    may be operations that were sent with it.
+    `credentials` is the handler's digest of the key. Rows for replaced keys are kept, because
+    operations may have been submitted with them.
     """
 
     credentials = models.CharField(primary_key=True, max_length=64)

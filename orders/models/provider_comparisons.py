@@ -1,4 +1,4 @@
-"""How far each merchant's payments have been compared with its provider's."""
+"""The progress of each merchant's scheduled reconciliation with its providers."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from orders.models.merchants import Merchant
 
 
 class ProviderComparison(models.Model):
-    """One merchant's payments at one provider, compared day after day, in parts.
+    """The cursor for reconciling one merchant's payments with one provider, in batches.
 
-    Everything before `compared_until` is done, and the next part is due at `due_at`. `step` is how
-    much time a part covers: less where many payments are made.
+    Reconciliation is complete up to `compared_until`, and the next batch is due at `due_at`. `step`
+    is the time span of a batch, which shrinks when payment volume is high.
     """
 
     id = models.BigAutoField(primary_key=True)

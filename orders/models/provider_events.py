@@ -1,4 +1,4 @@
-"""Webhooks of the providers: stored with their evidence before they take effect."""
+"""Incoming provider webhooks, stored with their evidence before they are applied."""
 
 from __future__ import annotations
 
@@ -8,10 +8,11 @@ from orders.models.merchants import Merchant
 
 
 class ProviderEvent(models.Model):
-    """One event of one provider about one merchant's account; each takes effect once.
+    """A provider's event for one merchant's account. Each event is applied once.
 
-    `evidence` holds allow-listed members only; `body_sha256` proves which bytes were signed. Until
-    it has taken effect, `pending` holds what that needs, and a worker takes it up at `due_at`.
+    `evidence` holds only allow-listed fields, and `body_sha256` proves which bytes were signed.
+    Until the event is applied, `pending` holds the data needed to apply it, and a worker processes
+    it at `due_at`.
     """
 
     id = models.BigAutoField(primary_key=True)

@@ -1,4 +1,4 @@
-"""Refund requests: refunds above what one person may send, waiting for a second one."""
+"""Refund requests: refunds above a user's limit, which need a second user's approval."""
 
 from __future__ import annotations
 
@@ -14,22 +14,22 @@ from idempotency.models import IdempotencyRecord
 from orders.models.merchants import Merchant
 from orders.models.orders import Order
 
-# Nobody waits longer for money without asking again.
+# How long an unsent refund counts as outstanding. By then, a buyer would have asked again.
 LONGEST_WAIT = timedelta(days=14)
 
 
 def new_refund_request_id() -> str:
-    """Name a request; names sort by the time at which they were made."""
+    """Return an id that sorts by creation time."""
     return f"rr_{uuid6.uuid7().hex}"
 
 
 class RefundRequest(ConcurrentTransitionMixin, models.Model):
-    """What somebody asks to send back, and what somebody else has decided.
+    """One user's request for a refund, and another user's decision.
 
-    `amount` is in minor units of `currency`; `amount_refunded_seen` is what had gone back when it
-    was asked, and `amount_refund_pending_seen` what refunds under way held. `idempotency_key` is
-    the key under which the refund runs once it is approved, so that it runs once, whoever approves
-    it and however often.
+    `amount` is in minor units of `currency`. `amount_refunded_seen` and
+    `amount_refund_pending_seen` are a snapshot of the order's amounts at the time of the request.
+    The approved refund uses `idempotency_key`, so it runs once regardless of who approves it or how
+    often.
     """
 
     class Status(models.TextChoices):
@@ -96,9 +96,9 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
 
     @classmethod
     def not_sent(cls) -> QuerySet[RefundRequest]:
-        """Return the requests that were approved, and whose refund is proven not to have been sent.
+        """Return approved requests whose refund is proven not to have been sent.
 
-        Approving them again sends it, unless something else of their order was refunded since.
+        Approving one again sends the refund, unless the order has had another refund since.
         """
         released = IdempotencyRecord.objects.filter(
             merchant=OuterRef("merchant_id"),
@@ -109,16 +109,16 @@ class RefundRequest(ConcurrentTransitionMixin, models.Model):
 
     @classmethod
     def to_send_again(cls) -> QuerySet[RefundRequest]:
-        """Return those of late in whose place nobody has refunded as much: a buyer may wait."""
-        instead = F("amount_refunded_seen") + F("amount")
+        """Return recent unsent refunds that no others cover, so the buyer may still be waiting."""
+        expected_refunded = F("amount_refunded_seen") + F("amount")
         return cls.not_sent().filter(
-            order__amount_refunded__lt=instead, decided_at__gt=Now() - LONGEST_WAIT
+            order__amount_refunded__lt=expected_refunded, decided_at__gt=Now() - LONGEST_WAIT
         )
 
     @transition(field=status, source=Status.WAITING, target=Status.APPROVED)
     def approve(self) -> None:
-        """A second person stands by it; the refund goes out in the same transaction."""
+        """Record a second user's approval. The refund is accepted in the same transaction."""
 
     @transition(field=status, source=Status.WAITING, target=Status.REFUSED)
     def refuse(self) -> None:
-        """It is not sent."""
+        """Reject the request without sending a refund."""

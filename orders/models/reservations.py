@@ -8,7 +8,7 @@ from django.db.models import F, Q
 from orders.models.mandates import Mandate
 from orders.models.operations import Operation
 
-# No limit was checked for this money, so it can exceed one.
+# Reservations with spending that bypassed the limit check, and so can exceed a limit.
 UNCHECKED = Q(is_unapproved=True) | Q(late__gt=0) | Q(spent__gt=F("amount"))
 
 
@@ -39,7 +39,7 @@ class Reservation(models.Model):
     amount = models.BigIntegerField()
     held = models.BigIntegerField()
     spent = models.BigIntegerField(default=0)
-    # Money that moved after the operation had ended, until a later attempt takes it over.
+    # Money that moved after the operation had ended, until a later attempt recovers it.
     late = models.BigIntegerField(default=0)
     # False for an increase of an earlier purchase, which `max_purchases` has counted already.
     is_purchase = models.BooleanField(default=True)
@@ -69,7 +69,7 @@ class Reservation(models.Model):
 
     @property
     def total_spent(self) -> int:
-        """The amount spent, including late money."""
+        """The amount spent, including `late`."""
         return self.spent + self.late
 
     @property

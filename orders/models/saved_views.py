@@ -1,4 +1,4 @@
-"""Views of the list of purchases that people have named."""
+"""Users' saved views of the purchase list."""
 
 from __future__ import annotations
 
@@ -7,9 +7,9 @@ from django.db.models.functions import Now
 
 
 class SavedView(models.Model):
-    """Filters of the list of purchases under a name of somebody's own.
+    """A named set of filters for the purchase list.
 
-    `owner` is the person as records name them, `query` the address's query string.
+    `owner` is the user's actor name, and `query` is the URL's query string.
     """
 
     id = models.BigAutoField(primary_key=True)

@@ -10,9 +10,9 @@ from orders.search_words import LONGEST
 
 
 class NameWord(models.Model):
-    """A word of some buyer's name, by which a misspelt one is recognised.
+    """A word from a buyer's name, used to match misspellings.
 
-    `neighbours` are the word and what is left of it without each of its letters.
+    `neighbours` holds the word and each variant with one letter deleted.
     """
 
     word = models.CharField(primary_key=True, max_length=LONGEST)

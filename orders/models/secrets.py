@@ -1,4 +1,4 @@
-"""Secrets of other people: encrypted at rest, keys rotated by putting a new one in front."""
+"""Encryption of stored secrets. To rotate keys, add the new key at the front of the list."""
 
 from __future__ import annotations
 
@@ -13,21 +13,17 @@ from django.conf import settings
 
 
 class SecretUnreadable(Exception):
-    """No configured key opens the secret: a key was taken out before its secrets were rotated."""
+    """No configured key decrypts the secret: its key was removed before it was re-encrypted."""
 
 
 def encrypt(secret: str) -> str:
-    """Return the secret sealed with the newest key; an empty secret stays empty."""
+    """Encrypt a secret with the newest key. An empty secret stays empty."""
     return _keys()[0].encrypt(secret.encode()).decode() if secret else ""
 
 
 def decrypt(sealed: str) -> str:
-    """Open what `encrypt` sealed with any of the configured keys.
-
-    Raises:
-        SecretUnreadable: none of them opens it.
-    """
-    return _opened(sealed, _keys()) if sealed else ""
+    """Decrypt a secret with any configured key. Raises `SecretUnreadable` if none works."""
+    return _decrypt_cached(sealed, _keys()) if sealed else ""
 
 
 def rotate(sealed: str) -> str:
@@ -48,7 +44,7 @@ def encrypted_at(sealed: str) -> datetime | None:
 
 
 def needs_former_key(sealed: str) -> bool:
-    """Whether the newest key does not open the secret."""
+    """Whether the newest key cannot decrypt the secret."""
     try:
         return bool(sealed) and not _keys()[0].decrypt(sealed.encode())
     except InvalidToken:
@@ -56,9 +52,9 @@ def needs_former_key(sealed: str) -> bool:
 
 
 @lru_cache(maxsize=1024)
-def _opened(sealed: str, keys: tuple[Fernet, ...]) -> str:
+def _decrypt_cached(ciphertext: str, keys: tuple[Fernet, ...]) -> str:
     try:
-        return MultiFernet(keys).decrypt(sealed.encode()).decode()
+        return MultiFernet(keys).decrypt(ciphertext.encode()).decode()
     except InvalidToken as error:
         raise SecretUnreadable(
             "no configured key can decrypt this secret: restore the old key in"
@@ -77,9 +73,9 @@ def _keys() -> tuple[Fernet, ...]:
 
 @lru_cache(maxsize=8)
 def _fernets(
-    own: tuple[str, ...], secret_keys: tuple[str, ...], misread: tuple[str, ...]
+    configured: tuple[str, ...], secret_keys: tuple[str, ...], misread: tuple[str, ...]
 ) -> tuple[Fernet, ...]:
-    return tuple(Fernet(key) for key in (*own, *map(_derived, secret_keys), *misread))
+    return tuple(Fernet(key) for key in (*configured, *map(_derived, secret_keys), *misread))
 
 
 def _derived(secret_key: str) -> str:

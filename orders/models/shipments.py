@@ -1,4 +1,4 @@
-"""Shipments: orders that a person ships together, and corrections of shipping details."""
+"""Bulk shipments, and corrections to shipping details."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ from orders.models.orders import Order
 
 
 class ShipmentBatch(models.Model):
-    """Orders that somebody ships together, once they have seen what each line will do.
+    """Orders that a user ships together after previewing the result for each row.
 
-    `id` is the intent from which the idempotency key of every line is derived. `actor` is the
-    person as records name them; nobody else sees it. `source` is the pasted text, for editing.
+    Each row's idempotency key is derived from `id`. Only the user named by `actor` can see the
+    batch. `source` is the pasted text, kept for editing.
     """
 
     id = models.UUIDField(primary_key=True)
@@ -36,7 +36,7 @@ class ShipmentLine(models.Model):
     """
 
     class Status(models.TextChoices):
-        """ready → shipped or refused; what cannot be shipped is left out from the start."""
+        """ready → shipped or refused. A row that cannot be shipped starts as `left_out`."""
 
         READY = "ready"
         LEFT_OUT = "left_out"

@@ -23,7 +23,7 @@ class StockHold(models.Model):
     checkout = models.ForeignKey(
         CheckoutSession, on_delete=models.PROTECT, related_name="stock_holds", db_index=False
     )
-    # Constraints would lock the merchant's and the store's row for every purchase.
+    # Foreign key constraints would lock the merchant and store rows for every purchase.
     merchant = models.ForeignKey(
         Merchant, on_delete=models.PROTECT, related_name="+", db_index=False, db_constraint=False
     )
@@ -70,6 +70,6 @@ class StockHold(models.Model):
     def available(
         cls, merchant: Merchant, counts: Mapping[str, int], *, counted_at: datetime | None
     ) -> dict[str, int]:
-        """Return the store's `counts` less what is held. A result can be negative."""
+        """Return the store's `counts` less the held quantities. A result can be negative."""
         held = cls.held(merchant, list(counts), counted_at=counted_at)
         return {sku: count - held.get(sku, 0) for sku, count in counts.items()}

@@ -31,7 +31,7 @@ class Store(models.Model):
     url = models.CharField(max_length=2000)
     # Setting name → ciphertext.
     sealed = models.JSONField(default=dict)
-    # Consecutive failed calls. A failing store gets one call at a time, after a pause.
+    # Consecutive failed calls. A failing store gets one call at a time, with backoff.
     failures = models.PositiveIntegerField(default=0)
     failing_since = models.DateTimeField(null=True)
     paused_until = models.DateTimeField(null=True)
@@ -61,17 +61,17 @@ class Store(models.Model):
 
 
 class StoreOrder(models.Model):
-    """The promise to keep a store's copy of an order up to date. It is written with the order.
+    """The sync state of a store's copy of an order. It is written together with the order.
 
     The row is due when `due_at` has passed. `claims` is the fencing token of the lease.
     """
 
     class State(models.TextChoices):
-        PENDING = "pending"  # something is still to be written; `detail` has the last error
+        PENDING = "pending"  # changes are still to be written; `detail` has the last error
         SYNCED = "synced"
         DIFFERS = "differs"  # everything is written, and the store's copy disagrees
         MISSING = "missing"  # the copy was deleted in the store
-        REJECTED = "rejected"  # the store refused a write
+        REJECTED = "rejected"  # the store rejected a write
 
     order = models.OneToOneField(
         Order, primary_key=True, on_delete=models.PROTECT, related_name="store_order"
@@ -81,14 +81,14 @@ class StoreOrder(models.Model):
     )
     state = models.CharField(max_length=10, choices=State, default=State.PENDING)
     detail = models.TextField(blank=True, default="")
-    # The store's key for its copy. The number that people see is `Order.merchant_order_id`.
+    # The store's id for its copy. The number that users see is `Order.merchant_order_id`.
     stored_id = models.CharField(max_length=255, blank=True, default="")
     # A digest of the copy as last read, so that a poll can skip Sarvex's own writes.
     stored_digest = models.CharField(max_length=32, blank=True, default="")
     # The `Order.event_sequence` that the last finished sync saw.
     synced_sequence = models.PositiveIntegerField(default=0)
     synced_at = models.DateTimeField(null=True)
-    # Set once the store may have a copy that is not known here: search before creating one.
+    # Set once the store may have a copy unknown to Sarvex: search before creating one.
     may_exist_since = models.DateTimeField(null=True)
     # A write without a known outcome. It may still take effect until `unconfirmed_until`.
     unconfirmed_write = models.CharField(max_length=300, blank=True, default="")
@@ -153,5 +153,5 @@ class StoreOrder(models.Model):
 
     @classmethod
     def wake(cls, rows: models.QuerySet[StoreOrder]) -> int:
-        """Have these orders compared with their store now, and return how many there are."""
+        """Schedule an immediate sync of these orders, and return their count."""
         return rows.update(due_at=Now(), wakeups=F("wakeups") + 1)

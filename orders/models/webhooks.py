@@ -1,4 +1,4 @@
-"""Webhooks: merchants' endpoints, what is delivered to them, and every attempt at it."""
+"""Outgoing webhooks: endpoints, deliveries and delivery attempts."""
 
 from __future__ import annotations
 
@@ -17,10 +17,11 @@ from orders.models.merchant_events import MerchantEvent
 from orders.models.merchants import Merchant
 from orders.models.secrets import decrypt
 
-# The only event type of a platform's endpoint. No event has it, so a release that knows nothing
-# of platforms queues nothing for that endpoint.
+# The only event type of a platform's endpoint. No event has this type, so a release that predates
+# platforms queues nothing for that endpoint.
 PLATFORM_ORDERS = "platform.orders"
-# A merchant is warned when these stop, but not about the endpoints that platforms subscribed.
+# Merchants are warned when these endpoints are disabled, but not about those that platforms
+# registered themselves.
 SET_UP_BY_MERCHANT = Q(platform="") | ~Q(shared_secret_sealed="")
 
 
@@ -33,34 +34,32 @@ def new_delivery_id() -> str:
 
 
 def is_success(status: int | None) -> bool:
-    """Whether an answer with this status says that the endpoint has the event."""
+    """Whether this HTTP status acknowledges a delivery."""
     return status is not None and 200 <= status < 300
 
 
 def new_webhook_secret() -> str:
-    """Return a signing secret as Standard Webhooks spells it: 256 random bits."""
+    """Generate a signing secret of 256 random bits in the Standard Webhooks format."""
     return f"whsec_{b64encode(secrets.token_bytes(32)).decode()}"
 
 
 class WebhookEndpoint(models.Model):
-    """A merchant's URL that events are sent to.
+    """A merchant's URL that receives events.
 
-    `event_types` are those that it wants; empty means all. While `failing_since` is set it gets one
-    delivery at a time, and none until `rests_until`. A disabled endpoint is sent nothing; what it
-    misses waits for it. A deleted one stays for the log of its deliveries.
+    `event_types` lists its subscriptions; empty means all. While `failing_since` is set, it gets
+    one delivery at a time, and none until the backoff ends at `rests_until`. Deliveries to a
+    disabled endpoint stay queued. A deleted endpoint is kept for its delivery log.
 
-    With a `platform`, it is an agent's URL. It receives, in its `format`, the orders that `actor`
-    completed with that label. Its `secret_sealed` is empty, so an earlier release's sender cannot
-    sign, and never sends it the merchant's event.
+    If `platform` is set, the URL belongs to an agent. It receives, in its `format`, the orders that
+    `actor` completed through that platform. Its `secret_sealed` is empty, so an earlier release's
+    sender cannot sign for it and never sends it the merchant's event.
     """
 
     class DisabledReason(models.TextChoices):
-        """Why nothing is sent to an endpoint."""
-
-        GONE = "gone"  # it answered 410
-        FAILING = "failing"  # a delivery was tried for the last time, and all others failed too
-        MERCHANT = "merchant"  # somebody of the merchant's disabled it
-        STAFF = "staff"  # somebody of the back office did
+        GONE = "gone"  # it responded with 410
+        FAILING = "failing"  # a delivery ran out of retries, and all others failed too
+        MERCHANT = "merchant"  # the merchant disabled it
+        STAFF = "staff"  # back-office staff disabled it
 
     id = models.CharField(primary_key=True, max_length=40, default=new_endpoint_id)
     merchant = models.ForeignKey(
@@ -69,7 +68,8 @@ class WebhookEndpoint(models.Model):
     url = models.CharField(max_length=2000)
     event_types = ArrayField(models.CharField(max_length=64), default=list)
     secret_sealed = models.TextField()
-    # Sign beside the new one until then: one secret or several, newest first, with spaces between.
+    # Previous secrets, separated by spaces, newest first. They sign alongside the current secret
+    # until `previous_secret_until`.
     previous_secret_sealed = models.TextField(blank=True, default="")
     previous_secret_until = models.DateTimeField(null=True)
     created_at = models.DateTimeField(db_default=Now())
@@ -126,13 +126,13 @@ class WebhookEndpoint(models.Model):
 
     @classmethod
     def disabled_by_failures(cls) -> models.QuerySet[WebhookEndpoint]:
-        """Return the endpoints that nobody wanted to be disabled."""
+        """Return the endpoints that merchants set up and Sarvex disabled automatically."""
         reasons = [cls.DisabledReason.GONE, cls.DisabledReason.FAILING]
         return cls.objects.filter(SET_UP_BY_MERCHANT, disabled_reason__in=reasons, deleted_at=None)
 
     @property
     def is_open(self) -> bool:
-        """Whether anything is sent to it."""
+        """Whether the endpoint receives deliveries."""
         return self.disabled_at is None and self.deleted_at is None
 
     @property
@@ -140,7 +140,7 @@ class WebhookEndpoint(models.Model):
         return not self.platform or bool(self.shared_secret_sealed)
 
     def secrets_at(self, now: datetime) -> list[str]:
-        """Return the secrets that sign, newest first; raises `SecretUnreadable`."""
+        """Return the active signing secrets, newest first. Raises `SecretUnreadable`."""
         valid = [decrypt(self.secret_sealed)]
         if self.previous_secret_until is not None and now < self.previous_secret_until:
             valid += decrypt(self.previous_secret_sealed).split()
@@ -148,20 +148,18 @@ class WebhookEndpoint(models.Model):
 
 
 class WebhookDelivery(models.Model):
-    """One event on its way to one endpoint.
+    """The delivery of one event to one endpoint.
 
-    `attempts` counts the tries, each in the commit that takes the lease, and `lease_until` is the
-    sender's fencing token. While the delivery is pending, `due_at` is when it is tried next.
+    `attempts` is incremented in the transaction that takes the lease, and `lease_until` is the
+    sender's fencing token. While the delivery is pending, `due_at` is the time of the next attempt.
 
-    A delivery to a platform has an `order_id` and, from its first attempt, a `body` of its own.
+    A delivery to a platform has an `order_id` and, from its first attempt, its own `body`.
     """
 
     class Status(models.TextChoices):
-        """Whether the endpoint has the event."""
-
         PENDING = "pending"
         DELIVERED = "delivered"
-        PARKED = "parked"  # tried for the last time: sent again when somebody asks for it
+        PARKED = "parked"  # dead-lettered: out of retries, resent only on request
 
     id = models.CharField(primary_key=True, max_length=40, default=new_delivery_id)
     merchant = models.ForeignKey(
@@ -242,10 +240,10 @@ class WebhookDelivery(models.Model):
 
 
 class WebhookAttempt(models.Model):
-    """One try of a delivery: what the endpoint answered, or why there was no answer.
+    """One delivery attempt, with the endpoint's response or the error that prevented one.
 
-    `request_headers` are those that were sent, by name; the body is the event's. `response_body` is
-    the beginning of the answer, as text.
+    `request_headers` maps the sent headers' names to their values; the body is the delivery's
+    `request_body`. `response_body` is the start of the response, as text.
     """
 
     id = models.BigAutoField(primary_key=True)
@@ -275,5 +273,5 @@ class WebhookAttempt(models.Model):
 
     @property
     def is_delivered(self) -> bool:
-        """Whether the endpoint said that it has the event."""
+        """Whether the endpoint acknowledged the event."""
         return is_success(self.response_status)
