@@ -1,9 +1,9 @@
-"""Time: the database's, which every process shares, a provider's, and how long this process took.
+"""Database time, provider time and elapsed time in this process.
 
-What one process writes down and another compares with (when something was sent, until when it is
-being looked up) is in the database's time, so that two hosts whose clocks are an hour apart agree
-on it. Any clock may be set, though, or stand still: what proves that money did not move is counted
-by the clock of the provider that would have moved it.
+Timestamps that one process writes and another compares, such as submission times and look-up
+leases, use the database's clock. Hosts then agree on them even if their own clocks are an hour
+apart. Any clock can be reset or paused, however, so a wait that proves that no money moved is
+measured on the provider's own clock.
 """
 
 from __future__ import annotations
@@ -14,17 +14,17 @@ from datetime import datetime, timedelta
 
 from django.db import connection
 
-# A clock that nobody sets. Where there is one, it also counts the time that the machine slept.
+# A monotonic clock. `CLOCK_BOOTTIME`, where available, also counts time spent suspended.
 RUNNING = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
-# By how much the two clocks of this machine may differ over a time before one of them was set, or
-# stood still.
+# If the monotonic and wall clocks differ by more than this over an interval, assume that one of
+# them was reset or paused.
 DRIFT = timedelta(seconds=5)
-# For how long it is not asked again what time it is at a provider that did not say.
+# The backoff after a failed request for a provider's time.
 SILENCE = timedelta(seconds=10)
 
 
 def database_now() -> datetime:
-    """Return the database's time; one statement."""
+    """Return the database's current time, with one query."""
     with connection.cursor() as cursor:
         cursor.execute("SELECT statement_timestamp()")
         now: datetime = cursor.fetchone()[0]
@@ -33,26 +33,25 @@ def database_now() -> datetime:
 
 @dataclass(frozen=True, slots=True)
 class Stopwatch:
-    """A point in this process's time, by both of its clocks."""
+    """A reading of this process's monotonic and wall clocks."""
 
     monotonic: float
     wall: float
 
     @classmethod
     def now(cls) -> Stopwatch:
-        """Return the present moment."""
         return cls(time.clock_gettime(RUNNING), time.time())
 
     def ago(self) -> timedelta:
-        """Return how long ago it was: the longer of the two, since each may have stood still."""
-        return max(self._passed())
+        """Return the longer of the two clocks' elapsed times, since either may have paused."""
+        return max(self._elapsed())
 
     def surely_ago(self) -> timedelta | None:
-        """Return how long ago it was, or None when the two clocks do not agree on it."""
-        running, wall = self._passed()
-        return running if abs(running - wall) <= DRIFT else None
+        """Return the elapsed time, or None if the clocks differ by more than `DRIFT`."""
+        monotonic, wall = self._elapsed()
+        return monotonic if abs(monotonic - wall) <= DRIFT else None
 
-    def _passed(self) -> tuple[timedelta, timedelta]:
+    def _elapsed(self) -> tuple[timedelta, timedelta]:
         now = Stopwatch.now()
         return (
             timedelta(seconds=now.monotonic - self.monotonic),
@@ -61,42 +60,42 @@ class Stopwatch:
 
 
 class RemoteClock:
-    """The time at a provider, known without asking: from its last answer, and how old that is.
+    """Estimates a provider's time from the timestamp and age of its last response.
 
-    It is ahead by no more than that answer took to come.
+    The estimate runs ahead by at most that request's round-trip time.
     """
 
     def __init__(self) -> None:
         self._last_answer: tuple[datetime, Stopwatch] | None = None
-        self._unanswered_at: Stopwatch | None = None
+        self._failed_at: Stopwatch | None = None
         self._is_reachable = True
 
     def hear(self, provider_time: datetime, *, asked_at: Stopwatch) -> None:
-        """Note the time that an answer gives; `asked_at` is when its request began."""
-        self._last_answer, self._unanswered_at = (provider_time, asked_at), None
+        """Record the time in a provider's response. `asked_at` is when the request started."""
+        self._last_answer, self._failed_at = (provider_time, asked_at), None
 
     def miss(self, *, is_reachable: bool) -> None:
-        """Note that it was asked what time it is and did not say, or could not be reached."""
-        self._unanswered_at, self._is_reachable = Stopwatch.now(), is_reachable
+        """Record that the provider did not report its time or could not be reached."""
+        self._failed_at, self._is_reachable = Stopwatch.now(), is_reachable
 
     def now(self) -> datetime | None:
-        """Return the time there, or None when it is not known."""
+        """Return the provider's estimated time, or None if it is unknown."""
         if self._last_answer is None:
             return None
         provider_time, asked_at = self._last_answer
-        passed = asked_at.surely_ago()
-        return None if passed is None else provider_time + passed
+        elapsed = asked_at.surely_ago()
+        return None if elapsed is None else provider_time + elapsed
 
     @property
     def is_worth_asking(self) -> bool:
-        """Whether the time is not known, and a question may help."""
-        return self.now() is None and not self._was_asked
+        """Whether the time is unknown and no request for it has failed recently."""
+        return self.now() is None and not self._failed_recently
 
     @property
     def is_out_of_reach(self) -> bool:
-        """Whether it was asked just now, and no connection came about."""
-        return self._was_asked and not self._is_reachable
+        """Whether a recent request for the time failed to connect."""
+        return self._failed_recently and not self._is_reachable
 
     @property
-    def _was_asked(self) -> bool:
-        return self._unanswered_at is not None and self._unanswered_at.ago() <= SILENCE
+    def _failed_recently(self) -> bool:
+        return self._failed_at is not None and self._failed_at.ago() <= SILENCE

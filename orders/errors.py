@@ -1,7 +1,7 @@
-"""Refusals: why something was not done, in a form that programs and people can act on.
+"""Error codes, base exceptions and problem documents (RFC 9457).
 
-`REFUSALS` is the one place that knows which code means which HTTP status, whether trying again
-can help, and what to call it. The errors themselves stand beside the verbs that raise them.
+`REFUSALS` is the only mapping from an error code to its HTTP status, title and retry advice. More
+specific exceptions are defined next to the functions that raise them.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ PROBLEM_TYPE = "application/problem+json"
 
 
 class Kind(NamedTuple):
-    """What a code means over HTTP."""
+    """The HTTP status, title and retry advice for an error code."""
 
     status: int
     title: str
@@ -139,7 +139,7 @@ class ProblemDocument(Document):
 
 
 class Refusal(Exception):
-    """Something was not done. `members` are the code's own members of the problem document."""
+    """Base class for API errors. `members` are extra fields for the problem document."""
 
     code: ClassVar[str] = "invalid_request"
 
@@ -150,13 +150,13 @@ class Refusal(Exception):
 
     @property
     def kind(self) -> Kind:
-        """The code's HTTP status, title and advice."""
+        """The code's HTTP status, title and retry advice."""
         return REFUSALS[self.code]
 
     def headers(self) -> dict[str, str]:
-        """Return the headers that belong to the refusal's meaning."""
-        after = self.members.get("retry_after", self.kind.retry_after)
-        return {"Retry-After": str(after)} if self.kind.retryable and after else {}
+        """Return the response headers for this error."""
+        retry_after = self.members.get("retry_after", self.kind.retry_after)
+        return {"Retry-After": str(retry_after)} if self.kind.retryable and retry_after else {}
 
     def body(self, request_id: str) -> bytes:
         """Return the problem document (RFC 9457) as JSON."""
@@ -164,7 +164,7 @@ class Refusal(Exception):
 
 
 def problem(code: str, detail: str, *, request_id: str, **members: Any) -> bytes:
-    """Return a problem document (RFC 9457) of one of the codes above, as JSON."""
+    """Return the problem document (RFC 9457) for a code in `REFUSALS`, as JSON."""
     kind = REFUSALS[code]
     members.pop("retry_after", None)
     return orjson.dumps(
@@ -180,7 +180,7 @@ def problem(code: str, detail: str, *, request_id: str, **members: Any) -> bytes
 
 
 class Invalid(Refusal):
-    """The request says something that cannot be meant. `errors` maps fields to messages."""
+    """The request failed validation. `errors` maps fields to messages."""
 
     code = "invalid_request"
 
@@ -191,12 +191,12 @@ class Unauthenticated(Refusal):
     code = "unauthenticated"
 
     def headers(self) -> dict[str, str]:
-        """Name the scheme, as RFC 9110 asks of every 401."""
+        """Return the authentication challenge that RFC 9110 requires on every 401."""
         return {"WWW-Authenticate": 'Bearer realm="sarvex"'}
 
 
 class NotFound(Refusal):
-    """There is no such thing, or it belongs to somebody else: the answer is the same."""
+    """The object does not exist, or the caller cannot access it. The response is the same."""
 
     code = "not_found"
 
@@ -208,6 +208,6 @@ class RateLimited(Refusal):
 
 
 class ServiceUnavailable(Refusal):
-    """The database, or room for one more, is missing; the detail says what was begun."""
+    """The database is unavailable or capacity is exhausted. `detail` says if work started."""
 
     code = "service_unavailable"

@@ -1,4 +1,4 @@
-"""The lines of the audit log: one function for each kind."""
+"""Builders for audit log entries, one for each kind. The caller saves the entry."""
 
 from __future__ import annotations
 
@@ -20,10 +20,10 @@ Phase = MutationAttempt.Phase
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Origin:
-    """Where a change came from: who, when, and by which request.
+    """The actor, time and request behind a change.
 
-    `idempotency_key` is empty where the change was asked under none; then the trail names the key
-    that the order was made under.
+    `idempotency_key` is empty if the request had none. The audit entry then uses the key that
+    created the order.
     """
 
     actor: str
@@ -34,7 +34,7 @@ class Origin:
     generation: int = 0
 
 
-def _about(operation: Operation, **facts: Any) -> MutationAttempt:
+def _operation_entry(operation: Operation, **facts: Any) -> MutationAttempt:
     if ids := spending_ids(operation):
         facts["handler_response"] = facts.get("handler_response", {}) | ids
     return MutationAttempt(
@@ -56,15 +56,15 @@ def _about(operation: Operation, **facts: Any) -> MutationAttempt:
 
 
 def attempted(operation: Operation, preconditions: list[dict[str, Any]]) -> MutationAttempt:
-    """The intent is written down and about to be sent."""
-    return _about(
+    """Build the entry for an operation that is recorded and about to be submitted."""
+    return _operation_entry(
         operation, phase=Phase.ATTEMPTED, actor=operation.actor, preconditions=preconditions
     )
 
 
 def unresolved(operation: Operation, *, response: dict[str, Any]) -> MutationAttempt:
-    """Nobody knows whether the money moved."""
-    return _about(
+    """Build the entry for an operation whose outcome is not known yet."""
+    return _operation_entry(
         operation,
         phase=Phase.UNRESOLVED,
         actor=operation.actor,
@@ -80,8 +80,11 @@ def completed(
     from_status: str = "",
     to_status: str = "",
 ) -> MutationAttempt:
-    """The outcome stands; `handler_response` says who brought it when it was not the sender."""
-    return _about(
+    """Build the entry for an operation's final outcome.
+
+    If the submitting process did not obtain the outcome itself, `response` names the source.
+    """
+    return _operation_entry(
         operation,
         phase=Phase.COMPLETED,
         actor=operation.actor,
@@ -96,31 +99,31 @@ def completed(
 def contradicted(
     operation: Operation, *, response: dict[str, Any], now: datetime
 ) -> MutationAttempt:
-    """The provider moved money although the operation had ended without moving any."""
-    return _after_its_end(
+    """Build the entry for money that moved after the operation was recorded as moving none."""
+    return _follow_up_entry(
         operation, "contradicted", now=now, response=response, message=operation.error_message
     )
 
 
 def contradiction_followed(operation: Operation, *, now: datetime) -> MutationAttempt:
-    """The money of a contradicted charge has all gone back, or has returned once more."""
-    is_over = operation.contradiction_ended_at is not None
-    status = "contradiction_ended" if is_over else "contradicted_again"
+    """Build the entry for a late charge that was fully returned, or whose return was reversed."""
+    is_returned = operation.contradiction_ended_at is not None
+    status = "contradiction_ended" if is_returned else "contradicted_again"
     response = {"reference": operation.contradicted_by}
-    return _after_its_end(operation, status, now=now, response=response)
+    return _follow_up_entry(operation, status, now=now, response=response)
 
 
 def reversed_refund(operation: Operation, *, now: datetime) -> MutationAttempt:
-    """The bank turned back a refund that had been reported as done: its amount is there again."""
+    """Build the entry for a successful refund that the bank later returned to the merchant."""
     response = {"reference": operation.reference, "result": "reversed"}
     message = "The provider reported that this refund failed after it had succeeded."
-    return _after_its_end(operation, "reversed", now=now, response=response, message=message)
+    return _follow_up_entry(operation, "reversed", now=now, response=response, message=message)
 
 
-def _after_its_end(
+def _follow_up_entry(
     operation: Operation, status: str, *, now: datetime, response: dict[str, Any], message: str = ""
 ) -> MutationAttempt:
-    line = _about(
+    entry = _operation_entry(
         operation,
         phase=Phase.COMPLETED,
         actor=operation.actor,
@@ -128,14 +131,14 @@ def _after_its_end(
         handler_response=response,
         error_message=message,
     )
-    line.mutation_id, line.local_status = new_mutation_id(), status
-    return line
+    entry.mutation_id, entry.local_status = new_mutation_id(), status
+    return entry
 
 
 def transitioned(
     order: Order, *, from_status: str, preconditions: list[dict[str, Any]], origin: Origin
 ) -> MutationAttempt:
-    """An order went from one status to its present one."""
+    """Build the entry for an order's transition to its current status."""
     return of_order(
         order,
         "transition",
@@ -149,7 +152,7 @@ def transitioned(
 def moved_externally(
     movement: ExternalMovement, order: Order, *, from_status: str, origin: Origin
 ) -> MutationAttempt:
-    """A refund or dispute that we did not make came to be known, or became something else."""
+    """Build the entry for a new or changed external refund or dispute."""
     return of_order(
         order,
         f"external_{movement.kind}",
@@ -166,7 +169,7 @@ def moved_externally(
 
 
 def captured_externally(order: Order, *, known_before: int, origin: Origin) -> MutationAttempt:
-    """Money was captured that we did not capture, or another amount than was known."""
+    """Build the entry for an external capture or a change in the reported captured amount."""
     return of_order(
         order,
         "external_capture",
@@ -183,7 +186,7 @@ def captured_externally(order: Order, *, known_before: int, origin: Origin) -> M
 
 
 def of_order(order: Order, mutation_type: str, *, origin: Origin, **facts: Any) -> MutationAttempt:
-    """Something happened to an order, and no operation of ours tells of it."""
+    """Build the entry for an order change that no operation records."""
     return line_at_once(
         mutation_type,
         now=origin.now,
@@ -202,13 +205,13 @@ def of_order(order: Order, mutation_type: str, *, origin: Origin, **facts: Any) 
 def of_checkout(
     claim: Claim, *, mutation_type: str, to_status: str, now: datetime
 ) -> MutationAttempt:
-    """A checkout was opened or canceled; no money was involved."""
+    """Build the entry for a checkout change that moves no money, such as a cancellation."""
     facts = {"checkout_session_id": claim.subject, "to_status": to_status}
     return line_at_once(mutation_type, now=now, **_claim_fields(claim), **facts)
 
 
 def of_api_key(key: ApiKey, mutation_type: str, *, actor: str, now: datetime) -> MutationAttempt:
-    """A key was created or revoked; the line names it, and holds nothing of its secret."""
+    """Build the entry for a created or revoked API key. It never contains the secret."""
     facts = {"api_key": key.prefix, "role": key.role, "name": key.name}
     return noted(mutation_type, actor=actor, now=now, facts=facts, merchant_id=key.merchant_id)
 
@@ -227,15 +230,15 @@ def refused(
     from_status: str = "",
     to_status: str = "",
 ) -> MutationAttempt:
-    """Somebody asked for a change that the state of things does not allow."""
+    """Build the entry for a request that was rejected because of a state conflict."""
     if operation is not None:
         checkout_session_id, order_id = operation.checkout_id or "", operation.planned_order_id
-    of_claim = claim.subject if claim.subject.startswith("cs_") else ""
+    claim_checkout_id = claim.subject if claim.subject.startswith("cs_") else ""
     return line_at_once(
         mutation_type,
         now=now,
         **_claim_fields(claim),
-        checkout_session_id=checkout_session_id or of_claim,
+        checkout_session_id=checkout_session_id or claim_checkout_id,
         order_id=order_id,
         operation_id=operation.id if operation else "",
         local_status="refused",
@@ -250,7 +253,7 @@ def refused(
 def denied_by_mandate(
     claim: Claim, error: MandateError, *, mutation_type: str, now: datetime
 ) -> MutationAttempt:
-    """A mandate, or the lack of one, did not allow a spend."""
+    """Build the entry for a spend that a mandate denied, or that lacked a required mandate."""
     entry = refused(
         claim,
         mutation_type=mutation_type,
@@ -275,7 +278,7 @@ def decided(
     facts: dict[str, Any] | None = None,
     reason: str = "",
 ) -> MutationAttempt:
-    """Somebody of the back office decided something; `facts` hold what, and no secrets."""
+    """Build the entry for an administrative request. `facts` must not contain secrets."""
     subject = order or operation
     return line_at_once(
         mutation_type,
@@ -299,7 +302,10 @@ def noted(
     facts: dict[str, Any],
     merchant_id: str = "",
 ) -> MutationAttempt:
-    """Somebody changed who may enter, or how they read; `facts` hold what, and no secrets."""
+    """Build the entry for a change that has no claim, such as a change to access or settings.
+
+    `facts` must not contain secrets.
+    """
     return line_at_once(
         mutation_type, now=now, merchant_id=merchant_id, actor=actor, handler_response=facts
     )

@@ -11,7 +11,7 @@ MAX_DESCRIPTION_LENGTH = 250
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Payment:
-    """A handler's name and a token that it understands; `return_url` allows a hand-off."""
+    """A handler name and payment token. `return_url` allows a hand-off to the buyer."""
 
     handler: str
     token: str
@@ -20,7 +20,7 @@ class Payment:
 
 
 def describe(checkout: CheckoutSession, order_id: str) -> str:
-    """Return the line that names a payment in the provider's dashboard."""
+    """Return the payment's description for the provider's dashboard."""
     items = ", ".join(
         f"{item['quantity']} × {item.get('name') or item.get('sku') or 'item'}"
         for item in checkout.line_items

@@ -20,7 +20,7 @@ Statement = tuple[str, tuple[Any, ...]]
 
 
 def first_row(statement: Statement, replacements: dict[str, str]) -> Iterator[Any] | None:
-    """Ask with the given values in place of the names that the statement was compiled with."""
+    """Run a compiled statement with its placeholders replaced. Return the first row, or None."""
     sql, parameters = statement
     with connection.cursor() as cursor:
         cursor.execute(sql, [replacements.get(parameter, parameter) for parameter in parameters])
@@ -31,16 +31,16 @@ def first_row(statement: Statement, replacements: dict[str, str]) -> Iterator[An
 def next_object(
     model: type[Row], values: Iterator[Any], *, defer: tuple[str, ...] = (), version: str = ""
 ) -> Row:
-    """Return an object made of as many values as its model has columns, less the deferred ones.
+    """Build a model instance, consuming one value for each column that is not deferred.
 
     Skips `Model.__init__`, which costs several times as much as decoding the row.
     """
-    names, readers = _columns(model, defer)
+    names, converters = _columns(model, defer)
     row = object.__new__(model)
     fields = vars(row)
     fields.update(zip(names, values, strict=False), _state=ModelState())
-    for name, reader in readers:
-        fields[name] = reader(fields[name], None, connection)
+    for name, converter in converters:
+        fields[name] = converter(fields[name], None, connection)
     row._state.adding, row._state.db = False, DEFAULT_DB_ALIAS
     if isinstance(row, ConcurrentTransitionMixin):
         row._update_initial_state()
@@ -57,9 +57,9 @@ def column_list(model: type[models.Model], alias: str, *, defer: tuple[str, ...]
 def _columns(
     model: type[models.Model], defer: tuple[str, ...]
 ) -> tuple[list[str], list[tuple[str, Any]]]:
-    """Return a model's attributes, and what reads the values that are not taken as they come."""
+    """Return a model's attribute names, and the converters of fields that need one."""
     fields = [field for field in model._meta.concrete_fields if field.attname not in defer]
-    readers = [
+    converters = [
         (field.attname, field.from_db_value) for field in fields if hasattr(field, "from_db_value")
     ]
-    return [field.attname for field in fields], readers
+    return [field.attname for field in fields], converters

@@ -1,4 +1,4 @@
-"""Use a person's approval in the transaction that accepts the approved request."""
+"""Consume a user's approval in the transaction that accepts the approved request."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class ConfirmationInvalid(Refusal):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Confirmation:
-    """A request that widens spending, and the id in its header (empty if it has none).
+    """A request that increases spending authority, with the intent id from its header, if any.
 
     `body` is the JSON body as it was sent. `subject` is the id of the object to act on.
     """
@@ -41,7 +41,7 @@ class Confirmation:
     body: Any
     subject: str = ""
     intent_id: str = ""
-    approved_after: datetime | None = None  # when the subject was stopped
+    approved_after: datetime | None = None  # when the subject was suspended or frozen
 
     def fingerprint_for(self, actor: str) -> str:
         """Return the digest that an intent must have to cover this request."""
@@ -50,7 +50,7 @@ class Confirmation:
 
 
 def needs_confirmation(merchant: Merchant, actor: str) -> bool:
-    """Whether this actor needs a person's approval to widen spending."""
+    """Whether this actor needs a user's approval to increase spending authority."""
     is_api_key = actor.startswith("merchant:") and not actor.endswith(PEOPLE)
     return merchant.requires_confirmation and is_api_key
 

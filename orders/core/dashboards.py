@@ -1,4 +1,4 @@
-"""What each payment provider calls its dashboard."""
+"""The names of the payment providers' dashboards."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Payments made in error: of another amount or currency, or besides the one that has the order."""
+"""Payments made in error: a wrong amount or currency, or a second payment for one order."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class ErrorCharge:
 
     @property
     def is_returned(self) -> bool:
-        """Whether the merchant holds none of it any more."""
+        """Whether the payment has been voided or fully refunded."""
         return self.status in (VOIDED, RETURNED) or self.refunded >= self.amount
 
     @property
@@ -58,7 +58,7 @@ class ErrorCharge:
 
     @property
     def event(self) -> str:
-        """Return the summary for the history, which omits what has not happened yet."""
+        """Return the summary for the purchase history, without any outstanding refund or void."""
         if self.is_returned or self.refunded:
             return self.summary.removesuffix(" so far")
         return f"{self._verb} {self.money} in error"
@@ -95,9 +95,12 @@ def is_owed_to_buyer(operation: Operation) -> bool:
 def error_charges_among(operations: Iterable[Operation]) -> list[ErrorCharge]:
     """Return the payments made in error, without those that a retry turned into an order."""
     operations = list(operations)
-    ordered = {each.reference for each in operations if each.order_id and each.reference}
+    order_references = {
+        attempt.reference for attempt in operations if attempt.order_id and attempt.reference
+    }
     return [
         charge
         for operation in operations
-        if (charge := error_charge_of(operation)) and operation.contradicted_by not in ordered
+        if (charge := error_charge_of(operation))
+        and operation.contradicted_by not in order_references
     ]

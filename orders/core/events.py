@@ -1,4 +1,4 @@
-"""The events that orders promise to send, as rows of the outbox.
+"""Builders for outbox events.
 
 Payloads are built when the event is written, so they never show an intermediate state.
 """
@@ -23,7 +23,8 @@ from orders.core.audit_lines import Origin
 from orders.core.purchase_status.flags import Sign
 from orders.models import Beneficiary, Card, ExternalMovement, Mandate, Operation, Order, Payout
 
-# A provider tells its time in whole seconds: looked at earlier, what is over may not seem so.
+# Providers report time in whole seconds. Without this margin, a look-up could run before the
+# provider's clock shows that the deadline has passed.
 WHOLE_SECONDS = timedelta(seconds=2)
 
 ORDER_INTENT = "serving.checkout.order_intent"
@@ -36,7 +37,7 @@ MANDATE_UPDATED = "sync.mandate.updated"
 CARD_UPDATED = "sync.card.updated"
 BENEFICIARY_UPDATED = "sync.beneficiary.updated"
 PAYOUT_UPDATED = "sync.payout.updated"
-# What merchants are told, by webhooks and in their stream of events.
+# The topics published to merchants, in webhooks and in their event stream.
 FOR_MERCHANTS = (
     ORDER_CREATED,
     ORDER_UPDATED,
@@ -73,16 +74,19 @@ def _event(
 
 
 def order_intent(operation: Operation) -> OutboxEvent:
-    """The guardian of an intent: of what a worker is to send it is the sender, and due at once.
+    """Return the event that makes the recovery subscriber finish an operation.
 
-    Of what is sent now it looks when that should long be over.
+    For a queued operation, the event is due immediately and the subscriber submits it. For one that
+    is being submitted now, the event is due once the operation would count as stalled.
     """
-    is_to_send = operation.status == Operation.Status.ACCEPTED
-    stale: timedelta = settings.SARVEX_STALE_AFTER
-    return _guardian(operation, due_in=timedelta(0) if is_to_send else stale + WHOLE_SECONDS)
+    is_queued = operation.status == Operation.Status.ACCEPTED
+    stale_after: timedelta = settings.SARVEX_STALE_AFTER
+    return _recovery_event(
+        operation, due_in=timedelta(0) if is_queued else stale_after + WHOLE_SECONDS
+    )
 
 
-def _guardian(operation: Operation, *, due_in: timedelta, sequence: int = 0) -> OutboxEvent:
+def _recovery_event(operation: Operation, *, due_in: timedelta, sequence: int = 0) -> OutboxEvent:
     return _event(
         ORDER_INTENT,
         merchant=operation.merchant_id,
@@ -98,11 +102,12 @@ def _guardian(operation: Operation, *, due_in: timedelta, sequence: int = 0) -> 
 
 
 def payment_check(operation: Operation, *, due_in: timedelta = timedelta(0)) -> OutboxEvent:
-    """Have the guardian read the payment: others may have moved money that nobody here knows of.
+    """Return an event that makes the recovery subscriber sync the payment from the provider.
 
-    As where a charge was found late, a refund was refused, or an event was left alone.
+    Use it when money may have moved outside Sarvex unnoticed: for example, after a charge was found
+    late, a refund was declined or a provider event was skipped.
     """
-    return _guardian(operation, due_in=due_in, sequence=_next_sequence(operation))
+    return _recovery_event(operation, due_in=due_in, sequence=_next_sequence(operation))
 
 
 def _next_sequence(operation: Operation) -> int:
@@ -125,7 +130,7 @@ def _order_payload(order: Order) -> dict[str, Any]:
 
 
 def order_event(topic: str, order: Order, *, traceparent: str) -> OutboxEvent:
-    """An order came into being or changed; `order.event_sequence` was counted up for it."""
+    """Return the event for a new or changed order. Increment `order.event_sequence` first."""
     return _event(
         topic,
         merchant=order.merchant_id,
@@ -153,7 +158,7 @@ def update_event(order: Order, *, traceparent: str) -> OutboxEvent:
 
 
 def refund_event(operation: Operation, order: Order) -> OutboxEvent:
-    """A refund of ours ended or was turned back; counted among the events of its order."""
+    """Return the event for a settled or reversed refund, numbered in its order's sequence."""
     return _event(
         REFUND_UPDATED,
         merchant=order.merchant_id,
@@ -167,7 +172,7 @@ def refund_event(operation: Operation, order: Order) -> OutboxEvent:
 
 
 def external_event(movement: ExternalMovement, order: Order, *, traceparent: str) -> OutboxEvent:
-    """Money went back, or came back, that we did not move; counted among its order's events."""
+    """Return the event for an external refund or dispute, numbered in its order's sequence."""
     return _event(
         REFUND_UPDATED,
         merchant=order.merchant_id,
@@ -185,7 +190,10 @@ def resource_event(
     *,
     traceparent: str = "",
 ) -> OutboxEvent:
-    """A new or locked resource changed. Write it with the event, which raises its sequence."""
+    """Return the event for a new or locked resource.
+
+    This increments the resource's `event_sequence`, so write the resource with the event.
+    """
     resource.event_sequence += 1
     return _event(
         topic,
@@ -198,12 +206,15 @@ def resource_event(
 
 
 def operation_indeterminate(operation: Operation) -> OutboxEvent:
-    """Nobody knows whether an operation moved money; it is being looked up."""
+    """Return the event for an operation whose outcome is unknown and is being looked up."""
     return _operation_event(OPERATION_INDETERMINATE, operation)
 
 
 def operation_updated(operation: Operation) -> OutboxEvent:
-    """An operation started waiting, or ended in a way that no order or refund event reports."""
+    """Return the event for an operation that became pending or ended.
+
+    Use it for outcomes that no order or refund event reports.
+    """
     return _operation_event(OPERATION_UPDATED, operation)
 
 

@@ -1,6 +1,6 @@
-"""The stored keys that a caller's name for a request stands for.
+"""Map a caller's idempotency key or alias to the stored keys.
 
-The alias `checkout:<id>` names the attempts to complete a checkout without a key. Version 0.1.0
+The alias `checkout:<id>` refers to the attempts to complete a checkout without a key. Version 0.1.0
 stored such attempts under the alias itself. Later versions give each attempt its own key,
 `sarvex:checkout:<id>:<n>`.
 """

@@ -1,4 +1,4 @@
-"""Outbox events that ask for an email. The payment flow writes them, and the mailer the email."""
+"""Outbox events that request an email. The payment flow writes them for the mailer."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ RETRY_GRACE = timedelta(minutes=10)
 
 
 def payment_captured(order: Order, *, traceparent: str) -> Rows:
-    """Ask for the buyer's receipt if the merchant sends receipts automatically. Makes no query."""
+    """Queue the buyer's receipt if the merchant sends receipts automatically. Makes no query."""
     if not (order.merchant.sends_receipts and order.buyer.get("email")):
         return []
     return _due(Mail.Kind.RECEIPT, order, {}, traceparent=traceparent)
 
 
 def refund_failed(refund: Operation, order: Order) -> Rows:
-    """Ask for the managers' notice of a refund that failed, or was returned after it succeeded."""
+    """Queue a notice to managers about a refund that failed or was reversed."""
     return _due(
         Mail.Kind.REFUND_FAILED,
         order,
@@ -37,7 +37,7 @@ def refund_failed(refund: Operation, order: Order) -> Rows:
 def movement_changed(
     movement: ExternalMovement, order: Order, *, from_status: str, traceparent: str
 ) -> Rows:
-    """Ask for the managers' notice of a new inquiry or dispute, or of a failed dashboard refund."""
+    """Queue a notice to managers about a new inquiry or dispute, or a failed dashboard refund."""
     status = ExternalMovement.Status
     if movement.status == from_status or movement.operation_id is not None:
         return []
@@ -67,7 +67,7 @@ def _due(
         event_id=event_id,
         topic=MAIL_DUE,
         merchant=order.merchant_id,
-        # A subject of its own: a conflict between events must never roll back a payment.
+        # Use a unique subject: a conflict between events must never roll back a payment.
         subject=event_id,
         sequence=1,
         payload={"kind": kind.value, "order_id": order.id, **details},

@@ -1,4 +1,4 @@
-"""Where an order's money is."""
+"""The breakdown of an order's authorised, captured, refunded and disputed amounts."""
 
 from __future__ import annotations
 
@@ -13,13 +13,14 @@ from orders.models import ExternalMovement, Operation, Order
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MoneyPosition:
-    """Amounts in minor units of `currency`.
+    """An order's amounts, in minor units of `currency`.
 
-    `refunded` has reached the buyer, as far as the provider knows; `refunded_externally` is a part
-    of it: what went back without our having sent it. `authorised` is reserved at the provider and
-    not taken. What refunds hold is counted apart: those on their way, and those of which nobody
-    knows whether they went; neither can be refunded a second time. What is reserved may have been
-    taken or released by now where `is_settling`: a capture or void has no known end.
+    `refunded` has reached the buyer, as far as the provider knows. It includes
+    `refunded_externally`, the refunds made outside Sarvex. Refunds in progress and refunds with an
+    unknown outcome are counted separately; neither amount can be refunded again.
+
+    `authorised` is on hold at the provider and not captured. If `is_settling`, a capture or void is
+    unresolved, so that amount may already have been captured or released.
     """
 
     currency: str
@@ -32,14 +33,13 @@ class MoneyPosition:
     held_by_unknown_refunds: int
     disputed: int
     refundable: int
-    released: int = 0  # the rest of a partial capture
-    unfunded: int = 0  # of `held_by_open_refunds`: waits for the merchant's balance
+    released: int = 0  # the remainder after a partial capture
+    unfunded: int = 0  # the part of `held_by_open_refunds` that awaits the merchant's balance
 
 
 def money_position(order: Order) -> MoneyPosition:
-    """Return where the order's money is."""
-    on_their_way, unknown = _held_by_refunds(order)
-    pending = _pending_elsewhere(order) if order.amount_refunded_externally else 0
+    in_progress, unknown = _held_by_refunds(order)
+    pending = _pending_external_refunds(order) if order.amount_refunded_externally else 0
     return MoneyPosition(
         currency=order.currency,
         authorised=order.amount_total if order.payment_status == Order.Payment.AUTHORIZED else 0,
@@ -47,22 +47,22 @@ def money_position(order: Order) -> MoneyPosition:
         captured=order.amount_captured,
         refunded=order.amount_refunded - pending,
         refunded_externally=order.amount_refunded_externally - pending,
-        held_by_open_refunds=on_their_way + pending,
+        held_by_open_refunds=in_progress + pending,
         held_by_unknown_refunds=unknown,
         disputed=order.amount_disputed,
         refundable=order.amount_refundable,
         released=max(order.amount_total - order.amount_captured, 0) if order.amount_captured else 0,
-        unfunded=amounts_unfunded([order.id])[order.id] if on_their_way or pending else 0,
+        unfunded=amounts_unfunded([order.id])[order.id] if in_progress or pending else 0,
     )
 
 
 def is_settling(order: Order) -> bool:
-    """Whether a capture or void of reserved money has not ended."""
+    """Whether an authorised order has an unresolved capture or void."""
     return order.payment_status == Order.Payment.AUTHORIZED and settling(order) is not None
 
 
 def _held_by_refunds(order: Order) -> tuple[int, int]:
-    """Return what refunds hold that are on their way, and those of unknown outcome."""
+    """Return the amounts held by refunds in progress and by refunds with an unknown outcome."""
     status = Operation.Status
     open_refunds = Operation.objects.filter(
         order_id=order.id,
@@ -75,8 +75,8 @@ def _held_by_refunds(order: Order) -> tuple[int, int]:
     return held["all"] - held["unknown"], held["unknown"]
 
 
-def _pending_elsewhere(order: Order) -> int:
-    """Return what was refunded at the provider's desk, and not confirmed by the bank yet."""
+def _pending_external_refunds(order: Order) -> int:
+    """Return the sum of dashboard refunds that the bank has not confirmed yet."""
     pending = ExternalMovement.on_their_way(order).filter(currency=order.currency, amount__gt=0)
     total: int = pending.aggregate(total=Sum("amount", default=0))["total"]
     return total

@@ -1,4 +1,4 @@
-"""Explain why an operation failed or is pending, and what paid for it."""
+"""Messages for failed and pending operations, and display names for payment methods."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from orders.models import Operation
 MAY_COMPLETE_LATE = "The payment provider reported an internal error and may still complete it."
 RELEASED_UNCONFIRMED = "Staff released it, but the payment provider may still complete it."
 MISCONFIGURED = "The shop's payment setup is not working."
-# Failures in which the buyer's bank declined nothing.
+# Failures that are not declines by the buyer's bank.
 CAUSES = {
     PAYMENT_METHOD_UNKNOWN: "The payment provider does not know this payment method.",
     PAYMENT_METHOD_UNUSABLE: "The payment method cannot be used for this purchase.",
@@ -25,7 +25,7 @@ CAUSES = {
     NOT_CONFIRMED: "The payment provider never attempted the payment.",
     "authentication_expired": "The buyer did not authenticate the payment in time.",
 }
-# Brands that are not written with one capital letter.
+# Brands whose display name is not just the capitalised code.
 BRANDS = {"amex": "American Express", "diners": "Diners Club", "jcb": "JCB", "unionpay": "UnionPay"}
 
 
@@ -42,15 +42,15 @@ def public_error(operation: Operation) -> str:
 
 
 def private_error(operation: Operation) -> str:
-    """Return what `public_error` leaves out. For merchants and staff only."""
+    """Return the details that `public_error` omits. For merchants and staff only."""
     if operation.decline_code in CONFIDENTIAL_CODES:
         return f"Decline code: {operation.decline_code}. Do not share it with the buyer."
-    is_ours = operation.error_code == "authentication_expired"
-    return operation.error_message if failure_cause(operation) and not is_ours else ""
+    is_local_error = operation.error_code == "authentication_expired"
+    return operation.error_message if failure_cause(operation) and not is_local_error else ""
 
 
 def is_released_unconfirmed(operation: Operation) -> bool:
-    """Whether staff failed it by hand while the provider could still complete it."""
+    """Whether staff marked the operation as failed while the provider could still complete it."""
     return operation.may_complete_late and operation.error_code == BY_HAND
 
 

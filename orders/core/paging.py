@@ -1,7 +1,7 @@
-"""Pages that stay put while rows are added: by key, never by offset.
+"""Keyset pagination, which keeps pages stable while rows are inserted.
 
-An `order` names one or two columns, the last one unique; both ascending, or both with a minus.
-A `place` is where a page ended: those columns of its last row, as texts that an address can carry.
+An `order` lists one or two columns, both ascending or both descending. The last must be unique. A
+`place` is a position in that order: those columns of a page's last row, as strings for a URL.
 """
 
 from __future__ import annotations
@@ -25,10 +25,9 @@ Row = TypeVar("Row", bound=Model)
 def page_of(
     rows: QuerySet[Row], *, order: tuple[str, ...], size: int, after: Sequence[str] = ()
 ) -> tuple[list[Row], list[str]]:
-    """Return one page, and the place where it ended; no place where no row comes after it.
+    """Return one page and the position of its last row. The position is empty on the last page.
 
-    Raises:
-        Invalid: `after` is not a place in a list of this order.
+    Raises `Invalid` if `after` is not a valid position for this order.
     """
     if after:
         rows = rows_after(rows, after, order)
@@ -43,21 +42,24 @@ def place_of(row: Model, order: tuple[str, ...]) -> list[str]:
 
 
 def rows_after(rows: QuerySet[Row], place: Sequence[str], order: tuple[str, ...]) -> QuerySet[Row]:
-    """Return the rows that come after a place in this order. Raises `Invalid`."""
+    """Return the rows after a position in this order. Raises `Invalid`."""
     names = [name.lstrip("-") for name in order]
     with own_cursors_only():
-        values = [_typed(rows.model, name, text) for name, text in zip(names, place, strict=True)]
-    side = "lt" if order[0].startswith("-") else "gt"
-    past = Q(**{f"{names[0]}__{side}": values[0]})
+        values = [
+            _parse_cursor_value(rows.model, name, text)
+            for name, text in zip(names, place, strict=True)
+        ]
+    lookup = "lt" if order[0].startswith("-") else "gt"
+    past = Q(**{f"{names[0]}__{lookup}": values[0]})
     if len(names) == 1:
         return rows.filter(past)
-    # The first condition is the range that an index is read from, the second one its edge.
-    return rows.filter(**{f"{names[0]}__{side}e": values[0]}).filter(
-        past | Q(**{f"{names[1]}__{side}": values[1]})
+    # The first condition bounds the index scan. The second breaks ties at the boundary.
+    return rows.filter(**{f"{names[0]}__{lookup}e": values[0]}).filter(
+        past | Q(**{f"{names[1]}__{lookup}": values[1]})
     )
 
 
-def _typed(model: type[Model], name: str, text: str) -> Any:
+def _parse_cursor_value(model: type[Model], name: str, text: str) -> Any:
     if "\0" in text:
         raise ValueError("no text that PostgreSQL has")
     field: Any = model._meta.get_field(name)
@@ -66,7 +68,7 @@ def _typed(model: type[Model], name: str, text: str) -> Any:
 
 
 def in_utc(moment: datetime) -> datetime:
-    """Return a place's time. Raises `ValueError` for a time that we did not spell."""
+    """Return a cursor's timestamp. Raises `ValueError` unless it is in UTC, as issued ones are."""
     if moment.utcoffset() != timedelta(0):
         raise ValueError("times are spelt in UTC")
     return moment
@@ -74,7 +76,7 @@ def in_utc(moment: datetime) -> datetime:
 
 @contextmanager
 def own_cursors_only() -> Iterator[None]:
-    """Refuse a cursor in whose reading Python finds a wrong value. Raises `Invalid`."""
+    """Convert errors from parsing a cursor to `Invalid`."""
     try:
         yield
     except (ValueError, TypeError, ValidationError) as error:
@@ -90,12 +92,10 @@ def page(
     order: tuple[str, ...],
     parameters: dict[str, str],
 ) -> dict[str, Any]:
-    """Return `{"data": […], "next_cursor": …}` for one page of `rows`, as the API shows it.
+    """Return the API's `{"data": […], "next_cursor": …}` for one page of `rows`.
 
-    `parameters` may hold `limit` (1 to 100, default 20) and `cursor`.
-
-    Raises:
-        Invalid: the limit or the cursor is not one of ours.
+    `parameters` may hold `limit` (1 to 100, default 20) and `cursor`. Raises `Invalid` if either is
+    invalid.
     """
     size, cursor = limit_of(parameters), parameters.get("cursor")
     list_name = str(rows.model._meta.model_name)
@@ -108,7 +108,7 @@ def page(
 
 
 def limit_of(parameters: dict[str, str]) -> int:
-    """Return how many rows a page is to have. Raises `Invalid`."""
+    """Return the requested page size. Raises `Invalid`."""
     text = parameters.get("limit")
     if text is None:
         return DEFAULT_LIMIT
@@ -120,24 +120,28 @@ def limit_of(parameters: dict[str, str]) -> int:
 
 
 def spell_cursor(list_name: str, place: list[str]) -> str:
-    """Spell where a page ended, and which list it was of."""
+    """Encode a list's name and a position in it as a cursor."""
     return encoded(orjson.dumps([list_name, *place]))
 
 
 def read_cursor(list_name: str, cursor: str) -> list[str]:
-    """Return the place that `spell_cursor` spelt. Raises `Invalid`: it is not one of this list."""
+    """Decode a cursor's position. Raises `Invalid` if it is malformed or for another list."""
     with own_cursors_only():
-        owner, *place = orjson.loads(decoded(cursor))
-        if owner != list_name or not place or not all(isinstance(part, str) for part in place):
+        cursor_list, *position = orjson.loads(decoded(cursor))
+        if (
+            cursor_list != list_name
+            or not position
+            or not all(isinstance(part, str) for part in position)
+        ):
             raise ValueError("a cursor of another list")
-        return place
+        return position
 
 
 def encoded(content: bytes) -> str:
-    """Return bytes as a text that an address can carry as it is."""
+    """Encode bytes as URL-safe Base64 without padding."""
     return urlsafe_b64encode(content).decode().rstrip("=")
 
 
 def decoded(text: str) -> bytes:
-    """Return the bytes of such a text. Raises `ValueError`."""
+    """Decode URL-safe Base64 without padding. Raises `ValueError`."""
     return urlsafe_b64decode(text + "=" * (-len(text) % 4))

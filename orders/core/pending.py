@@ -1,4 +1,4 @@
-"""Tell pending operations from those of unknown outcome: both have the status `indeterminate`."""
+"""Filters that separate pending operations from unknown outcomes. Both are `indeterminate`."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ WAITS_FOR_BANK = IS_WAITING & _REFUND & ~Q(pending_reason=INSUFFICIENT_FUNDS)
 
 
 def unfunded_refunds() -> list[QuerySet[Any]]:
-    """Return the refunds that the merchant's balance does not cover: ours, and the dashboard's."""
+    """Return the Sarvex and dashboard refunds that the merchant's balance does not cover."""
     return [
         Operation.objects.filter(IS_WAITING, _REFUND, pending_reason=INSUFFICIENT_FUNDS),
         ExternalMovement.objects.filter(

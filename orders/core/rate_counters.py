@@ -49,7 +49,7 @@ class Limit(NamedTuple):
 
 
 class _Subject:
-    """What this process knows about one counter. Times are Unix times, as in `limits`."""
+    """This process's cached state of one counter. Times are Unix times, as in `limits`."""
 
     __slots__ = ("allowance", "blocked_until", "limit", "lock", "trusted_until")
 
@@ -83,67 +83,67 @@ class RateCounter:
     def take(self, subject: str, limit: Limit) -> float:
         """Count an event if the limit allows it. Return 0, or else the seconds until it does."""
         with self._lock:
-            known = self._known(subject, limit)
-            if known.take():
+            state = self._state_for(subject, limit)
+            if state.take():
                 return 0.0
-        with refreshing(known.lock):
-            return self._take_batch(subject, known)
+        with refreshing(state.lock):
+            return self._take_batch(subject, state)
 
-    def _take_batch(self, subject: str, known: _Subject) -> float:
-        limit = known.limit
+    def _take_batch(self, subject: str, state: _Subject) -> float:
+        limit = state.limit
         with self._lock:
-            if known.take():
+            if state.take():
                 return 0.0
-        if wait := known.wait():
+        if wait := state.wait():
             return wait
         batch = max(1, min(limit.amount // MIN_BATCHES, MAX_BATCH_SIZE))
         if not self._hit(subject, limit, batch):
-            self._read(subject, known)
-            return known.wait()
+            self._read(subject, state)
+            return state.wait()
         with self._lock:
-            known.allowance += batch - 1
+            state.allowance += batch - 1
         return 0.0
 
     def add(self, subject: str, limit: Limit) -> None:
         """Count an event that has already happened."""
         self._hit(subject, limit, 1)
         with self._lock:
-            self._known(subject, limit).trusted_until = 0.0
+            self._state_for(subject, limit).trusted_until = 0.0
 
     def wait(self, subject: str, limit: Limit) -> float:
         """Return the seconds until the limit allows another event, without counting one."""
         with self._lock:
-            known = self._known(subject, limit)
-        if known.is_stale():
-            with refreshing(known.lock):
-                if known.is_stale():
-                    self._read(subject, known)
-        return known.wait()
+            state = self._state_for(subject, limit)
+        if state.is_stale():
+            with refreshing(state.lock):
+                if state.is_stale():
+                    self._read(subject, state)
+        return state.wait()
 
     def forget(self) -> None:
-        """Drop what this process remembers, as a restart would. Redis keeps its counts."""
+        """Clear this process's cached state, as a restart would. Redis keeps its counts."""
         with self._lock:
             self._subjects.clear()
 
-    def _known(self, subject: str, limit: Limit) -> _Subject:
-        known = self._subjects.get(subject)
-        if known is None or known.limit != limit:
-            known = self._subjects[subject] = _Subject(limit)
+    def _state_for(self, subject: str, limit: Limit) -> _Subject:
+        state = self._subjects.get(subject)
+        if state is None or state.limit != limit:
+            state = self._subjects[subject] = _Subject(limit)
             if len(self._subjects) > MAX_SUBJECTS:
                 self._subjects.popitem(last=False)
-        return known
+        return state
 
     def _hit(self, subject: str, limit: Limit, cost: int) -> bool:
         return _run(lambda limiter: limiter.hit(self._item(limit), subject, cost=cost))
 
-    def _read(self, subject: str, known: _Subject) -> None:
-        item = self._item(known.limit)
+    def _read(self, subject: str, state: _Subject) -> None:
+        item = self._item(state.limit)
         window = _run(lambda limiter: limiter.get_window_stats(item, subject))
         now = time.time()
         if window.remaining > FAR_FROM_LIMIT:
-            known.trusted_until = now + FRESH_FOR
+            state.trusted_until = now + FRESH_FOR
         elif not window.remaining:
-            known.blocked_until = min(window.reset_time + TTL_ROUNDING, now + known.limit.seconds)
+            state.blocked_until = min(window.reset_time + TTL_ROUNDING, now + state.limit.seconds)
             log.warning("rate_limit_reached", limit=self.name, subject=subject)
 
     def _item(self, limit: Limit) -> RateLimitItem:
@@ -162,7 +162,7 @@ def _run(call: Callable[[FixedWindowRateLimiter], Result]) -> Result:
 
 @lru_cache(maxsize=1)
 def _shared(pool: redis.ConnectionPool) -> FixedWindowRateLimiter:
-    # The pool has the address and the timeout, so the URL is not used.
+    # The pool supplies the host and the timeout, so the URL is not used.
     storage = RedisStorage("redis://", connection_pool=pool, key_prefix="sarvex:limits")
     return FixedWindowRateLimiter(storage)
 

@@ -80,7 +80,7 @@ AMOUNT_OWED = Case(
 
 
 def amounts_owed(order_ids: list[str]) -> dict[str, int]:
-    """Return what each order owes, in minor units."""
+    """Return the amount that each order owes its buyer, in minor units."""
     if not order_ids:
         return {}
     rows = Order.objects.filter(pk__in=order_ids).values_list("pk", AMOUNT_OWED)

@@ -1,4 +1,4 @@
-"""The requests that arrived for a key or about a checkout."""
+"""Read the logged requests for an idempotency key or a checkout."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ STORED_RESPONSE = "store_response"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Requests:
-    """The requests that arrived: the first ones, and the newest of those that came after them.
+    """The first request for each key, and the most recent of the later requests.
 
-    `records` hold what the first ones gave their keys to mean. `later_by_outcome` counts all that
-    came after, also the `left_out` that are not `shown`.
+    `records` are the idempotency records that the first requests created. `later_by_outcome` counts
+    all later requests, including the `left_out` ones that are not in `shown`.
     """
 
     records: list[IdempotencyRecord]
@@ -28,20 +28,22 @@ class Requests:
 
     @property
     def keys(self) -> list[str]:
-        """The keys that were used, in the order in which they came."""
+        """The idempotency keys, in order of first use."""
         return list(dict.fromkeys(request.key for request in self.shown if request.key))
 
     def differences(self, request: Arrival) -> list[str]:
-        """Return what is known to differ from the first request of the key, in a mismatch.
+        """Return the parts of a mismatched request that differ from the key's first request.
 
-        Requests are kept as fingerprints, so a difference of their bodies is known only by there
-        being no other: method, route and body count as one.
+        Requests are stored as fingerprints, so "body" is inferred when the actor and the subject
+        both match. It covers the method, the route and the body.
         """
-        of_key = [record for record in self.records if record.key == request.key]
-        before = [record for record in of_key if record.first_seen_at <= request.arrived_at]
-        if request.outcome != "mismatch" or not of_key:
+        key_records = [record for record in self.records if record.key == request.key]
+        earlier_records = [
+            record for record in key_records if record.first_seen_at <= request.arrived_at
+        ]
+        if request.outcome != "mismatch" or not key_records:
             return []
-        first = (before or of_key)[-1]
+        first = (earlier_records or key_records)[-1]
         differences = ["actor"] if request.actor != first.actor else []
         differences += ["subject"] if request.subject != first.subject else []
         return differences or ["body"]
@@ -51,10 +53,10 @@ def requests_about(merchant_id: str, **filters: str) -> Requests:
     """Return the requests with a `key`, or about a `subject`, oldest first."""
     rows = IdempotencyRecord.objects.filter(merchant=merchant_id, **filters)
     records = list(rows.defer("answer_body", "answer_headers").order_by("id")[:MOST])
-    arrivals = Arrival.objects.filter(merchant=merchant_id, **filters)
-    counts = dict(arrivals.order_by().values_list("outcome").annotate(Count("id")))
+    logged_requests = Arrival.objects.filter(merchant=merchant_id, **filters)
+    counts = dict(logged_requests.order_by().values_list("outcome").annotate(Count("id")))
     first = [first_request(record) for record in records]
-    later = list(arrivals.order_by("-id")[:MOST])
+    later = list(logged_requests.order_by("-id")[:MOST])
     return Requests(
         records=records,
         shown=sorted([*first, *later], key=lambda request: request.arrived_at),
@@ -64,7 +66,7 @@ def requests_about(merchant_id: str, **filters: str) -> Requests:
 
 
 def first_request(record: IdempotencyRecord) -> Arrival:
-    """Return the request that gave a key its meaning. Only its record is stored: never save it."""
+    """Build a log entry for a key's first request. Never save it: only the record is stored."""
     return Arrival(
         merchant=record.merchant,
         key=record.key,

@@ -1,4 +1,4 @@
-"""The answers about an operation: under way, ended, declined, or never sent."""
+"""HTTP responses for operations that are in progress, succeeded, declined or not sent."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ from orders.models import CheckoutSession, Operation, Order
 
 JSON_TYPE = "application/json"
 RETRY_AFTER_A_PERSON = "3600"
-RETRY_AFTER = "5"  # seconds: the first look at an unknown outcome comes about then
+RETRY_AFTER = "5"  # seconds; about when an unknown outcome is first looked up
 
-# Builds the response to a checkout's change, to be stored in place of the API's own.
+# Builds a custom response to a checkout change, which is stored instead of the default response.
 CheckoutResponder = Callable[[CheckoutSession], Answer]
 
 
 def done(document: dict[str, Any], *, status: int = 200) -> Answer:
-    """Return the response for something that is done; it becomes final when it is stored."""
+    """Return a success response. It becomes final once it is stored."""
     return Answer(status=status, body=orjson.dumps(document), headers={"Content-Type": JSON_TYPE})
 
 
@@ -44,7 +44,7 @@ def created(document: dict[str, Any], *, location: str) -> Answer:
 
 
 def answer_of(operation: Operation) -> Answer:
-    """Return the answer to an equal request, for an operation in its present state."""
+    """Return the response to a retry, given the operation's current state."""
     record = operation.record
     if record.state == IdempotencyRecord.State.ANSWERED and record.operation_id == operation.id:
         return Answer(
@@ -61,14 +61,14 @@ def answer_of(operation: Operation) -> Answer:
 
 
 def under_way(operation: Operation, *, order: Order | None = None) -> Answer:
-    """Return the 202 that says where to ask for the outcome; it is never stored.
+    """Return a 202 with the URL to poll for the outcome. This response is never stored.
 
-    The answer about a capture, void or refund contains its order. Without an `order` it is the one
-    read with the operation, if any: the database is not asked, as it may be what has failed.
-    What only a person can end is a 409.
+    The response for a capture, void or refund includes the order. `order` defaults to the one
+    already loaded with the operation, if any. No query is made, because the database may be down.
+    An operation that needs manual resolution gets a 409 instead.
     """
     if operation.error_code == KEY_TAKEN_ELSEWHERE:
-        return _for_a_person(operation)
+        return _manual_resolution_response(operation)
     order = order or operation._state.fields_cache.get("order")
     return Answer(
         status=202,
@@ -81,16 +81,16 @@ def under_way(operation: Operation, *, order: Order | None = None) -> Answer:
     )
 
 
-def _for_a_person(operation: Operation) -> Answer:
-    """Return the 409 of what nobody can find out by asking again."""
+def _manual_resolution_response(operation: Operation) -> Answer:
+    """Return the 409 for an operation that retrying cannot resolve."""
     is_charge = operation.type == Operation.Type.CHARGE
     code = "checkout_in_progress" if is_charge else "operation_in_progress"
-    nothing = f"Nothing was {VERBS[operation.type].money} by this request."
+    summary = f"Nothing was {VERBS[operation.type].money} by this request."
     return Answer(
         status=REFUSALS[code].status,
         body=problem(
             code,
-            f"{nothing} {operation.error_message} The merchant must identify the other request and"
+            f"{summary} {operation.error_message} The merchant must identify the other request and"
             " resolve this operation. Until then, a new idempotency key will not help.",
             request_id=operation.request_id,
             operation=operation_document(operation),
@@ -99,34 +99,34 @@ def _for_a_person(operation: Operation) -> Answer:
     )
 
 
-# The provider's refusals that are about the state of the order, and not about the money.
+# Provider errors that mean a conflict with the order's state, not a declined payment.
 STATE_CODES = {ALREADY_CAPTURED}
 
 
 def declined(operation: Operation, outcome: Outcome) -> Answer:
-    """Return the provider's final no."""
+    """Return the error response for a final decline or rejection by the provider."""
     code = "payment_requires_action" if outcome.requires_action else "payment_declined"
     for_merchant = not operation.actor.startswith("agent:")
     decline_code = visible_code(outcome.decline_code or outcome.code, for_merchant=for_merchant)
-    members: dict[str, Any] = {"decline_code": decline_code}
+    fields: dict[str, Any] = {"decline_code": decline_code}
     if outcome.code in STATE_CODES:
-        code, members = "invalid_transition", {"violations": [outcome.message]}
+        code, fields = "invalid_transition", {"violations": [outcome.message]}
     if outcome.code in (PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE):
-        code, members = outcome.code, {"errors": {"payment.token": [outcome.message]}}
+        code, fields = outcome.code, {"errors": {"payment.token": [outcome.message]}}
     if outcome.code == AMOUNT_NOT_ALLOWED:
         field = "amount_total" if operation.type == Operation.Type.CHARGE else "amount"
-        code, members = "invalid_request", {"errors": {field: [outcome.message]}}
+        code, fields = "invalid_request", {"errors": {field: [outcome.message]}}
     if not operation.amount:
         code = "provider_rejected"
     if operation.type != Operation.Type.CHARGE and operation.order_id:
-        members["order_id"] = operation.order_id
+        fields["order_id"] = operation.order_id
     return Answer(
         status=REFUSALS[code].status,
         body=problem(
             code,
             operation.error_message,
             request_id=operation.request_id,
-            **members,
+            **fields,
             operation=operation_document(operation, for_merchant=for_merchant),
         ),
         headers={"Content-Type": PROBLEM_TYPE},
@@ -134,13 +134,13 @@ def declined(operation: Operation, outcome: Outcome) -> Answer:
 
 
 def why_nothing_was_sent(operation: Operation) -> str:
-    """Return in words why nothing happened, and what its caller can do."""
-    nothing = f"Nothing was {VERBS[operation.type].money}"
-    return f"{operation.error_message} {nothing}. Retry the request with the same Idempotency-Key."
+    """Explain why the operation had no effect and how to retry it."""
+    summary = f"Nothing was {VERBS[operation.type].money}"
+    return f"{operation.error_message} {summary}. Retry the request with the same Idempotency-Key."
 
 
 def nothing_was_sent(operation: Operation) -> Answer:
-    """Return the retryable error that says that nothing happened."""
+    """Return the retryable error for an operation that had no effect."""
     code = "payment_handler_unavailable"
     if operation.misconfigured:
         code = "payment_handler_misconfigured"

@@ -13,7 +13,7 @@ from django.db.models import Case, Q, Value, When
 from idempotency.models import Arrival, IdempotencyRecord
 from orders.base.inline import Inline
 
-MAX_USES = 200  # of records, and of later requests
+MAX_USES = 200  # applies separately to records and to later requests
 MAX_LENGTH = 255
 FRESH = "fresh"
 
@@ -32,7 +32,7 @@ class KeyUse(NamedTuple):
 
 
 class Sent(Protocol):
-    """A record, an arrival or a timeline entry."""
+    """An idempotency record, a logged request or a timeline entry."""
 
     @property
     def sent_key(self) -> str: ...
@@ -41,7 +41,7 @@ class Sent(Protocol):
 
 
 def sent_as(sent_key: str) -> Q:
-    """Return the condition on records or arrivals, in the form that their partial indexes need."""
+    """Return a filter for records or logged requests that matches their partial indexes."""
     return ~Q(sent_key=Inline("")) & Q(sent_key=sent_key)
 
 

@@ -1,4 +1,4 @@
-"""The words in which people read what records hold as codes."""
+"""Display text for stored codes and states."""
 
 from __future__ import annotations
 
@@ -42,12 +42,12 @@ OPERATION_NAMES = {
 }
 BEING_REFUNDED = "A full refund is in progress. Do not ship unless it fails."
 
-# The parts of an address in the order of an envelope; JSON objects come back in no order.
+# Postal address fields in display order. Stored JSON objects do not keep their key order.
 ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
 
 
 def provider_name(handler: str) -> str:
-    """Return a payment provider's name as it is written."""
+    """Return a payment provider's display name."""
     return label_of(handler)
 
 
@@ -59,14 +59,14 @@ def operation_name(operation: Operation) -> str:
 
 
 def address_lines(address: dict[str, Any] | None) -> list[str]:
-    """Return an address's lines: those that we know in their order, then whatever else there is."""
+    """Return a postal address's lines: known fields in display order, then any others."""
     lines = dict(address or {})
     known_lines = [lines.pop(name, "") for name in ADDRESS]
     return [str(line) for line in [*known_lines, *lines.values()] if line]
 
 
 def difference(order: Order) -> str:
-    """Return how the provider has an order's payment, which is otherwise than we have it."""
+    """Describe the discrepancy between an order and the provider's record of its payment."""
     return (
         f"The provider's record differs from the order: {order.provider_differs}. Check"
         " the payment there before you continue."
@@ -74,7 +74,7 @@ def difference(order: Order) -> str:
 
 
 def refund_that_waits(order: Order) -> str:
-    """Return that goods are not to be sent whose money may be about to go back, or nothing."""
+    """Return a warning if an unshipped order has a refund awaiting approval; otherwise ""."""
     request = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
     if request is None or order.status not in Order.UNSHIPPED:
         return ""
@@ -83,25 +83,25 @@ def refund_that_waits(order: Order) -> str:
 
 
 def outcome(code: str) -> str:
-    """Return the outcome of a request that arrived."""
+    """Describe the outcome of a logged request."""
     if code.startswith("refused:"):
         return f"Rejected ({code.removeprefix('refused:')}): nothing was started."
     return OUTCOMES.get(code, code)
 
 
 def outcomes(code: str) -> str:
-    """Return the outcome that several requests had alike."""
+    """Describe an outcome that several requests share."""
     sentence = outcome(code)
     return f"Each of them: {sentence[0].lower()}{sentence[1:]}"
 
 
 def route(name: str) -> str:
-    """Return what a request asked for."""
+    """Return the label for a request's route."""
     return ROUTES.get(name, name.replace("_", " ").capitalize())
 
 
 def delivery(event: OutboxEvent) -> str:
-    """Return how far an event's delivery has come."""
+    """Describe an outbox event's delivery status."""
     if event.delivered_at is not None:
         is_public = event.topic in FOR_MERCHANTS
         return "Added to the merchant's events." if is_public else "Delivered."
@@ -113,6 +113,6 @@ def delivery(event: OutboxEvent) -> str:
 
 
 def webhooks(deliveries: Sequence[WebhookDelivery]) -> str:
-    """Return how many of a merchant's endpoints have taken an event."""
-    taken = sum(one.status == WebhookDelivery.Status.DELIVERED for one in deliveries)
-    return f"Delivered to {taken} of {len(deliveries)} webhook endpoints."
+    """Describe how many of a merchant's endpoints have received an event."""
+    delivered = sum(webhook.status == WebhookDelivery.Status.DELIVERED for webhook in deliveries)
+    return f"Delivered to {delivered} of {len(deliveries)} webhook endpoints."

@@ -1,6 +1,7 @@
-"""The objects of the API: each member is declared once, as `orders.base.json_documents` explains.
+"""API objects for checkouts, orders, operations and audit entries.
 
-To add a member, add its line: it is then in the answers, in webhooks and in the OpenAPI document.
+Each field is declared once (see `orders.base.json_documents`). A field added here appears in
+responses, webhooks and the OpenAPI document. Class docstrings are the OpenAPI descriptions.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from orders.models import (
 
 Amount = Annotated[int, "In minor units of the currency."]
 Currency = Annotated[str, "A lower-case ISO 4217 code."]
-# No choice of a few: a state that is added must not break a client that was made before.
+# A string, not an enum, so that adding a state does not break existing clients.
 StatusDetail = Annotated[
     str,
     "The most significant current state across payment, fulfilment, refunds and disputes. One of"
@@ -40,7 +41,7 @@ SentKey = Annotated[
 ]
 Platform = Annotated[str, "The agent's protocol and platform. Present for agent protocols."]
 Metadata = dict[str, str]
-# As `orders.api.validation.inputs` takes them.
+# These have the shapes that `orders.api.validation.inputs` accepts.
 LineItem = Annotated[dict[str, Any], Component("LineItem")]
 Buyer = Annotated[dict[str, Any], Component("Buyer")]
 Address = Annotated[dict[str, Any], Component("Address")]
@@ -105,7 +106,7 @@ class OrderDocument(Document):
 
 
 def order_document(order: Order, **given: Any) -> dict[str, Any]:
-    """Return an order as the API shows it."""
+    """Serialise an order for the API."""
     if order.capture_failed:
         given["capture_failed"] = True
     if order.mandate_id:
@@ -197,7 +198,7 @@ def spending_ids(operation: Operation) -> dict[str, str]:
 def operation_document(
     operation: Operation, *, for_merchant: bool = False, **given: Any
 ) -> dict[str, Any]:
-    """Return an operation as the API shows it; a refund says its reason and its reversal."""
+    """Serialise an operation for the API. A refund also has `reason` and `reversed_at`."""
     waiting_for = operation.waiting_for if operation.is_waiting else None
     has_link = waiting_for == Operation.WaitingFor.BUYER and operation.hand_off_url
     given = {
@@ -218,7 +219,7 @@ def operation_document(
 
 
 def operation_and_order_document(operation: Operation, order: Order | None) -> dict[str, Any]:
-    """Return a capture, void or refund with its order as it stands; a charge has none to show."""
+    """Serialise an operation. A capture, void or refund includes its current order."""
     if order is None or operation.type == Operation.Type.CHARGE:
         return operation_document(operation)
     return operation_document(operation, order=order_document(order))
@@ -243,13 +244,13 @@ class ExternalMovementDocument(Document):
 
 
 class ExternalMovementWithOrderDocument(ExternalMovementDocument):
-    """A refund or dispute that we did not make, with its order as it stands."""
+    """A refund or dispute that was created outside Sarvex, including its order."""
 
     order: OrderDocument = GIVEN
 
 
 class OrphanChargeDocument(Document):
-    """A charge whose operation this database has lost, as its merchant may see it."""
+    """A charge that exists at the provider, but whose operation was lost from the database."""
 
     object: Literal["orphan_charge"]
     merchant_id: str
@@ -350,7 +351,7 @@ def checkout_document(
     operation: Operation | None = None,
     for_merchant: bool = False,
 ) -> dict[str, Any]:
-    """Return a checkout session as the API shows it, with its order or operation if any."""
+    """Serialise a checkout session for the API, with its order or operation if any."""
     document = CheckoutSessionDocument.of(
         checkout,
         status=checkout.status_at(now),
@@ -429,6 +430,6 @@ class MutationDocument(Document):
 
 
 def mutation_document(line: MutationAttempt) -> dict[str, Any]:
-    """Return an attempt of the trail as the API shows it."""
+    """Serialise an audit log entry for the API."""
     preconditions = line.preconditions or getattr(line, "checked_when_asked", None) or []
     return MutationDocument.of(line, preconditions=preconditions)

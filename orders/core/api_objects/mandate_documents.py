@@ -66,7 +66,7 @@ class MandateDocument(Document):
 
 
 def mandate_document(mandate: Mandate, usage: Usage) -> dict[str, Any]:
-    """Return a mandate as the API shows it."""
+    """Serialise a mandate for the API."""
     return MandateDocument.of(
         mandate,
         status=status_of(mandate, usage),
@@ -113,6 +113,6 @@ class ReservationDocument(Document):
 
 
 def reservation_document(reservation: Reservation, *, for_merchant: bool) -> dict[str, Any]:
-    """Return a reservation as the API shows it."""
+    """Serialise a reservation for the API."""
     operation = operation_document(reservation.operation, for_merchant=for_merchant)
     return ReservationDocument.of(reservation, operation=operation)

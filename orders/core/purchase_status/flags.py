@@ -1,4 +1,4 @@
-"""What can be true of a purchase, and the facts that its sentences need."""
+"""Purchase status flags, and the facts that status messages are built from."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from orders.core.error_charges import ErrorCharge
 
 
 class Sign(StrEnum):
-    """What can be true of a purchase, the gravest first."""
+    """A purchase's status flags, most severe first. Several can apply at once."""
 
     CHARGED_TWICE = "charged_twice"
     CHARGED_WITHOUT_ORDER = "charged_without_order"
@@ -45,7 +45,7 @@ class Sign(StrEnum):
     UNPAID = "unpaid"
 
 
-# The states without an order in which it is known that no money was taken.
+# States without an order in which the buyer was definitely not charged.
 NOTHING_TAKEN = {
     Sign.LAPSED,
     Sign.REFUSED,
@@ -54,7 +54,7 @@ NOTHING_TAKEN = {
     Sign.EXPIRED,
     Sign.UNPAID,
 }
-# The states in which other money may have moved than an order's amounts say.
+# States in which the order's amounts may not match the money that actually moved.
 IN_DOUBT = {
     Sign.CHARGED_TWICE,
     Sign.CHARGED_WITHOUT_ORDER,
@@ -78,10 +78,11 @@ class Release(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PurchaseFacts:
-    """What the sentences about a purchase need. Amounts are in minor units of `currency`.
+    """The inputs to a purchase's status messages. Amounts are in minor units of `currency`.
 
-    `signs` is all that is true of it. `amount_unknown` is what may have moved, or moved without an
-    order, and `unknown_verb` by what: charge, capture, refund or void.
+    `signs` holds every status flag that applies. `amount_unknown` is the amount that may have
+    moved, or that moved without an order. `unknown_verb` is its operation type: charge, capture,
+    refund or void.
     """
 
     signs: frozenset[Sign]
@@ -95,16 +96,16 @@ class PurchaseFacts:
     amount_to_approve: int = 0
     amount_unknown: int = 0
     unknown_verb: str = ""
-    other_amount: str = ""  # what the provider has instead of `amount_unknown`, as a sentence
+    other_amount: str = ""  # a sentence, if the provider's amount differs from `amount_unknown`
     is_unshipped: bool = False
     is_in_stock: bool = True
     disputed_at: datetime | None = None
     answer_due_at: datetime | None = None
     capture_due_at: datetime | None = None
-    differs: str = ""  # how the provider has the payment
-    refusal: str = ""  # why the last try to pay was refused, as a sentence
-    is_decline: bool = True  # false where that attempt failed for another reason
-    private_error: str = ""  # details of that failure which the buyer must not get
+    differs: str = ""  # the discrepancy with the provider's record
+    refusal: str = ""  # why the last payment attempt failed, as a sentence
+    is_decline: bool = True  # false if that attempt failed for another reason
+    private_error: str = ""  # failure details that must not be shown to the buyer
     provider: str = "the payment provider"
     fraud_warning: str = ""
     amount_unfunded: int = 0  # of refunds that wait for the merchant's balance

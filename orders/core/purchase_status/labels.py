@@ -1,6 +1,6 @@
-"""What is said of a purchase in each of its states.
+"""The label, headline and advice for each purchase state.
 
-`headline` can be read out to the buyer; `advice` is for the merchant's people.
+`headline` can be read out to the buyer; `advice` is for the merchant's users.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ DO_NOT_SHIP = "Do not ship the order."
 
 
 class Words(NamedTuple):
-    """How a state is told: a word for lists, a headline, and what to do next."""
+    """A state's display text: a label for lists (`word`), a headline and the next action."""
 
     word: str
     headline: str
@@ -42,9 +42,9 @@ def _day(moment: datetime, zone: ZoneInfo) -> str:
     return f"{local.day} {local:%B}"
 
 
-def _unless_shipped(facts: PurchaseFacts, word: str) -> str:
-    """Return the word with what it means for the goods, where they are still there."""
-    return f"{word}: do not ship" if facts.is_unshipped else word
+def _with_shipping_warning(facts: PurchaseFacts, label: str) -> str:
+    """Append "do not ship" to the label if the order has not shipped."""
+    return f"{label}: do not ship" if facts.is_unshipped else label
 
 
 def charged_twice(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
@@ -103,17 +103,17 @@ def disputed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     since = f" since {_day(facts.disputed_at, zone)}" if facts.disputed_at else ""
     due = f" by {_day(facts.answer_due_at, zone)}" if facts.answer_due_at else ""
     held = f"the buyer's bank holds {_money(facts.amount_disputed, facts)}"
-    goods = f"{DO_NOT_SHIP} " if facts.is_unshipped else ""
+    shipping_advice = f"{DO_NOT_SHIP} " if facts.is_unshipped else ""
     if facts.is_under_review:
         return Words(
-            _unless_shipped(facts, UNDER_REVIEW),
+            _with_shipping_warning(facts, UNDER_REVIEW),
             f"Under review: {held} until the dispute is decided.",
-            f"{goods}{NO_RESPONSE_NEEDED}",
+            f"{shipping_advice}{NO_RESPONSE_NEEDED}",
         )
     return Words(
-        _unless_shipped(facts, "Disputed"),
+        _with_shipping_warning(facts, "Disputed"),
         f"Disputed{since}: {held} until the dispute is decided.",
-        f"{goods}Respond to the dispute in the {facts.dashboard}{due}.",
+        f"{shipping_advice}Respond to the dispute in the {facts.dashboard}{due}.",
     )
 
 
@@ -124,7 +124,7 @@ def dispute_lost(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         f" Refunded: {_money(facts.amount_refunded, facts)}." if facts.amount_refunded else ""
     )
     return Words(
-        _unless_shipped(facts, "Dispute lost"),
+        _with_shipping_warning(facts, "Dispute lost"),
         f"Dispute lost: the buyer's bank returned {money} to the buyer.{refunded}",
         advice,
     )
@@ -161,13 +161,13 @@ def differs(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     money = _money(facts.amount_refund_failed, facts)
-    goods = f" {DO_NOT_SHIP}" if facts.amount_disputed and facts.is_unshipped else ""
+    shipping_advice = f" {DO_NOT_SHIP}" if facts.amount_disputed and facts.is_unshipped else ""
     if facts.has_unconfirmed_refund:
         return Words(
             "Refund not confirmed",
             f"Refund not confirmed: {money} may not have reached the buyer.",
             f"Staff released a refund that {facts.provider} may still complete. If you repeat it,"
-            f" the buyer may be refunded twice.{goods}",
+            f" the buyer may be refunded twice.{shipping_advice}",
         )
     advice = (
         f"{facts.refund_failure} Refund it again, or pay the buyer directly and choose"
@@ -179,7 +179,7 @@ def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     return Words(
         "Refund failed",
         f"Refund failed: {money} has not reached the buyer.",
-        f"{advice}{goods}",
+        f"{advice}{shipping_advice}",
     )
 
 
@@ -201,8 +201,8 @@ def to_approve(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def waiting_for_buyer(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    at = facts.action_expires_at
-    due = f" by {_day(at, zone)}, {at.astimezone(zone):%H:%M %Z}" if at else ""
+    deadline = facts.action_expires_at
+    due = f" by {_day(deadline, zone)}, {deadline.astimezone(zone):%H:%M %Z}" if deadline else ""
     return Words(
         "Waiting for the buyer",
         f"Waiting for the buyer to authenticate the payment of {_money(facts.amount_total, facts)}"
@@ -229,12 +229,12 @@ def under_way(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def refund_pending(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    word, timing = "Refund pending", BANKS_TAKE
+    label, timing = "Refund pending", BANKS_TAKE
     if facts.amount_unfunded:
-        word, timing = "Refund delayed", "It has not been sent to the bank yet."
+        label, timing = "Refund delayed", "It has not been sent to the bank yet."
     return Words(
-        _unless_shipped(facts, word),
-        f"{word}: {_money(facts.amount_unfunded or facts.amount_refund_pending, facts)}. {timing}",
+        _with_shipping_warning(facts, label),
+        f"{label}: {_money(facts.amount_unfunded or facts.amount_refund_pending, facts)}. {timing}",
         DO_NOT_SHIP if facts.is_unshipped else "",
     )
 
@@ -260,10 +260,10 @@ def cancelled(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 def fraud_warning(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     payment = _paid(facts) if facts.amount_captured else authorised(facts, zone).headline
-    at = facts.capture_due_at
-    due = f" The authorisation expires on {_day(at, zone)}." if at else ""
+    deadline = facts.capture_due_at
+    due = f" The authorisation expires on {_day(deadline, zone)}." if deadline else ""
     return Words(
-        _unless_shipped(facts, "Fraud warning"),
+        _with_shipping_warning(facts, "Fraud warning"),
         f"{payment} The order is on hold.",
         f"Do not ship until you have checked the payment.{due}",
     )
@@ -320,7 +320,7 @@ def shipped(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def _paid(facts: PurchaseFacts) -> str:
-    """Return how much was paid, and of how much where that differs."""
+    """Describe the amount paid, and the order's total if it differs."""
     if not facts.amount_total:
         return FREE_ORDER
     if facts.amount_captured == facts.amount_total:
@@ -357,15 +357,16 @@ def lapsed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 
 def refused(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
-    word = DECLINED if facts.is_decline else "Not paid"
+    label = DECLINED if facts.is_decline else "Not paid"
     reason = reason_of_refusal(facts.refusal)
-    return Words(word, f"{word}: {reason} {NO_MONEY_TAKEN}", facts.private_error)
+    return Words(label, f"{label}: {reason} {NO_MONEY_TAKEN}", facts.private_error)
 
 
 def reason_of_refusal(message: str) -> str:
-    """Return the rest of a sentence that begins with "Declined:".
+    """Rewrite a provider's decline message to follow "Declined:".
 
-    Providers write to the buyer: "Your card has insufficient funds." People read it out to others.
+    Providers address the buyer ("Your card has insufficient funds."), but the reader here is not
+    the cardholder, so "your" becomes "the".
     """
     if not message:
         return "the payment provider gave no reason."

@@ -1,13 +1,16 @@
-"""The state of a purchase: one word, one sentence that can be read out, and what to do next.
+"""Derive a purchase's displayed state from its status flags.
 
-A purchase has signs: what is true of it (`orders.purchases.purchase_facts` reads them). Several can
-be true at once. The first member of `Sign` that is true is the state that matters most, everywhere:
-on pages, in lists and their filters, in files, and as `status_detail` in the API.
+`orders.purchases.purchase_facts` reads the flags, and several can apply at once. The first one in
+`Sign` order determines the state everywhere: on pages, in lists, filters and exports, and as
+`status_detail` in the API.
 
-To add a state: a member of `Sign` at its place, its words in `orders.core.purchase_status.labels`,
-its row
-in `STATES`, its condition in `orders.purchases.purchase_facts`, and its row in the table of
-`tests/orders/core/test_purchase_states.py`.
+A new state needs:
+
+- a `Sign` value, positioned by severity
+- its text in `orders.core.purchase_status.labels`
+- an entry in `STATES`
+- its condition in `orders.purchases.purchase_facts`
+- a row in the table in `tests/orders/core/test_purchase_states.py`
 """
 
 from __future__ import annotations
@@ -27,11 +30,11 @@ UTC = ZoneInfo("UTC")
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PurchaseState:
-    """The state that matters most. `code` is for programs, `word` for lists.
+    """A purchase's most significant state. `code` is for programs; `word` is its label in lists.
 
-    `tone` is good, warn, bad, busy or idle, and `mark` the sign that says the same to the eye:
-    check, half, ring, cross, back or dot. `headline` can be read out to the buyer, `advice` says
-    to the merchant's people what comes next; it is empty where nothing does.
+    `tone` is good, warn, bad, busy or idle. `mark` is the icon: check, half, ring, cross, back or
+    dot. `headline` can be read out to the buyer. `advice` is the merchant's next action, or empty
+    if there is none.
     """
 
     code: str
@@ -40,12 +43,12 @@ class PurchaseState:
     mark: str
     headline: str
     advice: str
-    is_nothing_taken: bool = False  # it is known that the buyer was never charged
+    is_nothing_taken: bool = False  # the buyer was definitely never charged
     is_likely_duplicate: bool = False
 
 
 class Telling(NamedTuple):
-    """A state's look, and the function that puts it into words."""
+    """A state's presentation: its tone, its icon and the function that builds its text."""
 
     tone: str
     mark: str
@@ -86,12 +89,12 @@ STATES: dict[Sign, Telling] = {
 }
 
 
-# The states of a checkout that a payment made in error explains better.
+# States whose text is replaced if the checkout has a payment made in error.
 IN_ERROR = {*NOTHING_TAKEN, Sign.BEING_CHECKED, Sign.CHARGED_WITHOUT_ORDER}
 CHECK_FIRST = "Check with the customer before you ship or capture."
 CHECK_BEFORE_SHIPPING = "Check with the customer before you ship."
 CHECK_AFTERWARDS = "Check with the customer."
-# What replaces the usual next step of a likely duplicate.
+# Replaces the usual advice for a likely duplicate.
 DUPLICATE_ADVICE = {
     Sign.AUTHORISED: CHECK_FIRST,
     Sign.OUT_OF_STOCK: CHECK_BEFORE_SHIPPING,
@@ -104,31 +107,31 @@ RESOLVE_DUPLICATE = "Then refund or void one order, or choose “Not a duplicate
 
 
 def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
-    """Return the state of a purchase; dates in its sentences are those of `zone`."""
-    sign = next(sign for sign in Sign if sign in facts.signs)
-    telling = STATES[sign]
+    """Return the state of a purchase, with the dates in its text shown in `zone`."""
+    flag = next(flag for flag in Sign if flag in facts.signs)
+    display = STATES[flag]
     charge = facts.error_charge
-    if charge is not None and sign in IN_ERROR:
-        tone = "warn" if sign == Sign.BEING_CHECKED else "idle"
-        telling = Telling(tone if charge.is_returned else "bad", "back", words.charged_in_error)
-    text = telling.say(facts, zone)
-    if facts.duplicate and sign in DUPLICATE_ADVICE:
-        telling = telling._replace(tone="warn")
-        advice = f"{DUPLICATE_ADVICE[sign]} {RESOLVE_DUPLICATE}"
-        if sign == Sign.AUTHORISED:
-            advice = f"{advice} {text.advice}"  # it has the capture deadline
+    if charge is not None and flag in IN_ERROR:
+        tone = "warn" if flag == Sign.BEING_CHECKED else "idle"
+        display = Telling(tone if charge.is_returned else "bad", "back", words.charged_in_error)
+    text = display.say(facts, zone)
+    if facts.duplicate and flag in DUPLICATE_ADVICE:
+        display = display._replace(tone="warn")
+        advice = f"{DUPLICATE_ADVICE[flag]} {RESOLVE_DUPLICATE}"
+        if flag == Sign.AUTHORISED:
+            advice = f"{advice} {text.advice}"  # keep the capture deadline
         text = text._replace(headline=f"{facts.duplicate} {text.headline}", advice=advice)
     elif facts.duplicate:
         text = text._replace(advice=f"{text.advice} {facts.duplicate}".strip())
     if may_be_paid_twice(facts):
-        telling = telling._replace(tone="bad")
+        display = display._replace(tone="bad")
     return PurchaseState(
-        code=sign.value,
+        code=flag.value,
         word=text.word,
-        tone=telling.tone,
-        mark=telling.mark,
+        tone=display.tone,
+        mark=display.mark,
         headline=text.headline,
         advice=" ".join([*warnings_of(facts), text.advice]).strip(),
-        is_nothing_taken=sign in NOTHING_TAKEN and charge is None,
+        is_nothing_taken=flag in NOTHING_TAKEN and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
     )

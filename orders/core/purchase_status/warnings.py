@@ -32,7 +32,7 @@ def duplicate_warning(twins: Sequence[Order]) -> str:
 
 
 def fraud_warning(kind: str, provider: str) -> str:
-    """Return what an order's `fraud_warning` means and what to do."""
+    """Explain an order's `fraud_warning` and the action to take."""
     if kind == "review":
         return f"Fraud warning: {provider} has opened a review of this payment. Decide it there."
     return (
@@ -47,7 +47,7 @@ def top_up(provider: str, money: str) -> str:
 
 
 def may_be_paid_twice(facts: PurchaseFacts) -> bool:
-    """Whether a refund may have repeated what the buyer was paid another way."""
+    """Whether a provider refund may have duplicated an offline refund."""
     offline = facts.amount_refunded_offline
     returned = facts.amount_refunded + facts.amount_refund_pending + offline
     return offline > 0 and (facts.has_refund_after_offline or returned > facts.amount_captured)

@@ -75,7 +75,7 @@ def refuse_after_declines(checkout: CheckoutSession, *, agent_wait: float, now: 
 
 
 def _checkout_wait(checkout: CheckoutSession, now: datetime) -> float:
-    """Once the limit is reached, each decline pauses the checkout for one window."""
+    """Once the limit is reached, each decline blocks the checkout for one window."""
     limit, window = settings.SARVEX_CHECKOUT_DECLINE_LIMIT, settings.SARVEX_DECLINE_WINDOW
     if checkout.declined_at is None or not 0 < limit <= checkout.declines:
         return 0.0

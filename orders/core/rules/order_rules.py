@@ -1,4 +1,4 @@
-"""What the state of an order allows, and the refusals that say what it does not."""
+"""Preconditions for actions on an order, and their errors."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ UNDER_WAY = [
 
 
 class OrderRefusal(Refusal):
-    """A verb was refused for what the order is; kept in the trail with what was checked."""
+    """The order's state forbids an action. The audit log records it with the preconditions."""
 
     def __init__(
         self, detail: str, *, order: Order, preconditions: list[dict[str, Any]], **members: Any
@@ -32,19 +32,19 @@ class OrderRefusal(Refusal):
 
 
 class InvalidTransition(OrderRefusal):
-    """The order cannot go there from where it is; `violations` say why in words."""
+    """The order's status does not allow this action; `violations` lists the reasons."""
 
     code = "invalid_transition"
 
 
 class RefundExceedsCaptured(OrderRefusal):
-    """More is to be sent back than is left of what was captured."""
+    """The refund exceeds the remaining captured amount."""
 
     code = "refund_exceeds_captured"
 
 
 class OperationInProgress(OrderRefusal):
-    """Something else is moving the order's money, or its outcome is unknown; `operation` tells."""
+    """Another operation on the order is in progress or has an unknown outcome; see `operation`."""
 
     code = "operation_in_progress"
 
@@ -54,19 +54,19 @@ class BeingRefunded(OperationInProgress):
 
 
 class AmountRefundedChanged(OrderRefusal):
-    """Another amount has been sent back than the caller has seen."""
+    """The refunded amount differs from the amount that the caller expects."""
 
     code = "amount_changed"
 
 
 class AmountDisputedChanged(OrderRefusal):
-    """The buyer's bank disputes another amount than the caller has seen."""
+    """The disputed amount differs from the amount that the caller expects."""
 
     code = "amount_changed"
 
 
 def refuse_other_disputed(order: Order, expected: int | None) -> None:
-    """Raise `AmountDisputedChanged` when the caller has seen another amount disputed."""
+    """Raise `AmountDisputedChanged` if the caller expects a different disputed amount."""
     if expected is None or expected == order.amount_disputed:
         return
     money, other = (
@@ -81,9 +81,9 @@ def refuse_other_disputed(order: Order, expected: int | None) -> None:
 
 
 def refuse_while_refunded(order: Order, *, despite_refund: bool) -> None:
-    """Raise `BeingRefunded` while all of the money is going back, unless the goods go anyway.
+    """Raise `BeingRefunded` during a full refund, unless `despite_refund` is set.
 
-    The refund may be somebody else's, at the provider, or may not have been made at all.
+    This includes refunds made in the provider's dashboard and refunds with an unknown outcome.
     """
     if despite_refund or not order.is_being_refunded:
         return
@@ -97,7 +97,7 @@ def refuse_while_refunded(order: Order, *, despite_refund: bool) -> None:
 
 
 def refuse_if_charged_back(order: Order) -> None:
-    """Raise `InvalidTransition` if a dispute, open or lost, leaves nothing of the payment."""
+    """Raise `InvalidTransition` if an open or lost dispute covers the whole remaining payment."""
     if not order.amount_disputed or order.amount_undisputed:
         return
     disputed = format_amount(order.amount_disputed, order.currency)
@@ -124,7 +124,7 @@ def refuse_if_capture_failed(order: Order) -> None:
 
 
 def refuse_unless_allowed(order: Order, verb: str) -> None:
-    """Raise `InvalidTransition` unless nothing stands in the way of the verb on the order."""
+    """Raise `InvalidTransition` if the order fails a precondition of the action `verb`."""
     violations = obstacles(order, verb)
     if violations:
         raise InvalidTransition(
@@ -136,12 +136,12 @@ def refuse_unless_allowed(order: Order, verb: str) -> None:
 
 
 def settling(order: Order) -> Operation | None:
-    """Return the capture or void of the order that has not ended, if there is one."""
-    return _under_way(order, Operation.Type.CAPTURE, Operation.Type.VOID)
+    """Return the order's unresolved capture or void, if any."""
+    return _unresolved_operation(order, Operation.Type.CAPTURE, Operation.Type.VOID)
 
 
 def refuse_while_settling(order: Order) -> None:
-    """Raise `OperationInProgress` while a capture or void of the order has not ended."""
+    """Raise `OperationInProgress` if the order has an unresolved capture or void."""
     operation = settling(order)
     if operation is not None:
         raise OperationInProgress(
@@ -159,8 +159,8 @@ def all_reserved(
     """Return the amount of a capture or void: `amount`, or the whole authorisation.
 
     Raises:
-        InvalidTransition: nothing is reserved, or the order is past it.
-        OperationInProgress: another capture or void of the order has not ended.
+        InvalidTransition: there is no active authorisation, or the status is not `created`.
+        OperationInProgress: the order has an unresolved capture or void.
         Invalid: `amount` exceeds the authorisation, or is not valid in the order's currency.
     """
     refuse_unless_allowed(order, verb)
@@ -175,22 +175,22 @@ def all_reserved(
     if amount < order.amount_total and not handler.supports_partial_capture:
         message = f"The {order.payment_handler} handler can only capture the whole amount."
         raise Invalid(message, errors={"amount": [message]})
-    _refuse_what_cannot_be_sent(amount, order)
+    _require_supported_amount(amount, order)
     return amount, []
 
 
 def refuse_other_refunded(
     order: Order, expected: int | None, *, expected_pending: int | None = None
 ) -> None:
-    """Raise `AmountRefundedChanged` when the caller has seen another amount refunded.
+    """Raise `AmountRefundedChanged` if the caller expects a different refunded amount.
 
-    `expected_pending` is what it has seen held by refunds that had not ended; of two people who
-    refund at once, each having seen nothing of the other, the second is refused by it. For a
-    caller who does not say so, nobody knows what is refunded while such a refund is there:
-    `OperationInProgress`.
+    `expected_pending` is the amount that the caller expects unresolved refunds to hold. If two
+    users refund concurrently, unaware of each other, it rejects the second. A caller that passes
+    only `expected` gets `OperationInProgress` while a refund is unresolved, because the refunded
+    amount is not known yet.
     """
     if expected is not None and expected_pending is None and order.amount_refund_pending:
-        _refuse_while_unknown(order)
+        _raise_refund_in_progress(order)
     if expected is not None and expected != order.amount_refunded:
         stated, actual, description = expected, order.amount_refunded, "has been refunded"
     elif expected_pending is not None and expected_pending != order.amount_refund_pending:
@@ -210,7 +210,7 @@ def refuse_other_refunded(
 
 
 def refuse_other_refunded_offline(order: Order, expected: int) -> None:
-    """Raise `AmountRefundedChanged` when the caller has seen another amount paid another way."""
+    """Raise `AmountRefundedChanged` if the caller expects a different offline refund total."""
     actual = order.amount_refunded_offline
     if expected == actual:
         return
@@ -228,8 +228,8 @@ def refuse_other_refunded_offline(order: Order, expected: int) -> None:
     )
 
 
-def _refuse_while_unknown(order: Order) -> None:
-    operation = _under_way(order, Operation.Type.REFUND)
+def _raise_refund_in_progress(order: Order) -> None:
+    operation = _unresolved_operation(order, Operation.Type.REFUND)
     money = format_amount(order.amount_refund_pending, order.currency)
     violation = f"{money} is held by an unresolved refund"
     raise OperationInProgress(
@@ -242,9 +242,9 @@ def _refuse_while_unknown(order: Order) -> None:
 
 
 def refuse_if_perhaps_made(order: Order, amount: int) -> None:
-    """Raise `InvalidTransition` for a refund that may be one that was lost.
+    """Raise `InvalidTransition` if this refund may repeat one that the database has lost.
 
-    Refunds from before they named their request are told apart by their amount alone.
+    Older refunds carry no request digest, so they can be matched only by amount.
     """
     movement = ExternalMovement.lost_refunds(order).filter(request_digits="", amount=amount).first()
     if movement is None:
@@ -262,24 +262,24 @@ def refuse_if_perhaps_made(order: Order, amount: int) -> None:
 
 
 def amount_to_refund(order: Order, amount: int | None) -> int:
-    """Return what is to be sent back: the amount, or all that is left.
+    """Return the amount to refund: `amount`, or the whole refundable amount if it is None.
 
     Raises:
         InvalidTransition: nothing was captured.
-        RefundExceedsCaptured: more than is left, counting refunds whose outcome is not known.
-        OperationInProgress: all that is left is held by refunds that are under way, or it is not
-            known yet whether anything was captured.
-        Invalid: no provider moves this amount in the order's currency.
+        RefundExceedsCaptured: the amount is too large, counting refunds with an unknown outcome.
+        OperationInProgress: unresolved refunds hold the whole remaining amount, or a capture or
+            void is unresolved.
+        Invalid: the provider does not support this amount in the order's currency.
     """
     if not order.amount_captured:
         refuse_while_settling(order)
         refuse_unless_allowed(order, "refund")
-    left = order.amount_refundable
-    requested = left if amount is None else amount
-    if 0 < requested <= left:
-        _refuse_what_cannot_be_sent(requested, order)
+    refundable = order.amount_refundable
+    requested = refundable if amount is None else amount
+    if 0 < requested <= refundable:
+        _require_supported_amount(requested, order)
         return requested
-    operation = _under_way(order, Operation.Type.REFUND) if amount is None else None
+    operation = _unresolved_operation(order, Operation.Type.REFUND) if amount is None else None
     if operation is not None:
         raise OperationInProgress(
             "The remaining amount is held by an unresolved refund. This request was not processed.",
@@ -288,17 +288,17 @@ def amount_to_refund(order: Order, amount: int | None) -> int:
             violations=obstacles(order, "refund"),
             operation=operation_document(operation),
         )
-    violations = obstacles(order, "refund") or [_too_much(order, requested)]
+    violations = obstacles(order, "refund") or [_excess_refund_message(order, requested)]
     raise RefundExceedsCaptured(
         f"The order cannot be refunded. {violations[0]}",
         order=order,
         preconditions=[*checks(order, "refund"), {"name": "amount_is_left", "passed": False}],
         violations=violations,
-        amount_refundable=left,
+        amount_refundable=refundable,
     )
 
 
-def _too_much(order: Order, requested_amount: int) -> str:
+def _excess_refund_message(order: Order, requested_amount: int) -> str:
     amounts = (
         requested_amount,
         order.amount_refundable,
@@ -319,22 +319,22 @@ def _too_much(order: Order, requested_amount: int) -> str:
     )
 
 
-def _refuse_what_cannot_be_sent(amount: int, order: Order) -> None:
-    """Raise `Invalid` for an amount that the provider has no way to move in this currency."""
+def _require_supported_amount(amount: int, order: Order) -> None:
+    """Raise `Invalid` if the provider does not support this amount in the order's currency."""
     reason = amounts_of(order.payment_handler).refusal(amount, order.currency)
     if reason is not None:
         raise Invalid(reason, errors={"amount": [reason]})
 
 
 def destination(verb: str) -> str:
-    """Return the status that a verb leads to; refunding leads there once all the money is back."""
+    """Return an action's target status. Only a full refund reaches `refunded`."""
     return str(LEADS_TO.get(verb, Order.Status.REFUNDED))
 
 
-def _under_way(order: Order, *kinds: Operation.Type) -> Operation | None:
-    """Return the newest operation of these kinds that has not ended."""
+def _unresolved_operation(order: Order, *types: Operation.Type) -> Operation | None:
+    """Return the order's newest unresolved operation of these types."""
     return (
-        order.operations.filter(type__in=kinds, status__in=UNDER_WAY)
+        order.operations.filter(type__in=types, status__in=UNDER_WAY)
         .order_by("-created_at", "-id")
         .first()
     )

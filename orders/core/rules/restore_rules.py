@@ -1,4 +1,4 @@
-"""What a merchant may not do while its payments are compared after a restore."""
+"""Block a merchant's payments until they are reconciled after a database restore."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ class ClosedAfterRestore(ServiceUnavailable):
 
 
 def refuse_after_restore(merchant: Merchant) -> None:
-    """Raise `ClosedAfterRestore` until the provider's list of the lost time has been compared."""
+    """Raise `ClosedAfterRestore` until the lost period has been reconciled with the provider."""
     if merchant.restored_since is not None:
         raise ClosedAfterRestore(
             "The database was restored, and payments are still being reconciled with the"

@@ -1,6 +1,6 @@
-"""Order transitions: which are allowed, their preconditions, and the reason when one is not.
+"""Allowed order transitions, their preconditions and their error messages.
 
-The API and both UIs ask here. django-fsm enforces the same transitions in
+The API and both UIs use these rules. django-fsm enforces the same transitions in
 `orders/models/orders.py`, and so does a trigger (`orders/migrations/_lifecycles.py`). A new
 transition needs all three; `tests/orders/models/test_lifecycles.py` checks that they agree.
 """
@@ -31,7 +31,7 @@ WORDS = {
     "all_captured_money_back": "the captured amount has not been fully refunded",
 }
 
-# Where a verb leads; refunding leads there only once all the money is back.
+# Each action's target status. Refund is absent: only a full refund changes the status.
 LEADS_TO: dict[str, str] = {
     "confirm": Order.Status.CONFIRMED,
     "capture": Order.Status.CONFIRMED,
@@ -56,17 +56,17 @@ def _has_money_left(order: Order) -> bool:
     return order.amount_refundable > 0
 
 
-def _unless_created(order: Order) -> str:
+def _wrong_status_message(order: Order) -> str:
     return f"The order's status must be created to capture or void it, but it is {order.status}."
 
 
-def _unless_authorized(order: Order) -> str:
+def _not_authorized_message(order: Order) -> str:
     if order.amount_captured:
         return "The payment has already been captured and can only be refunded."
     return f"There is no active authorisation: the payment is {order.payment_status}."
 
 
-def _unless_captured(order: Order) -> str:
+def _not_captured_message(order: Order) -> str:
     if order.payment_status == Order.Payment.AUTHORIZED:
         return "The payment has not been captured. Void the order instead."
     return f"There is no captured amount to refund: the payment is {order.payment_status}."
@@ -76,7 +76,7 @@ def _is_undisputed(order: Order) -> bool:
     return not order.amount_disputed or order.dispute_allows_refund
 
 
-def _unless_undisputed(order: Order) -> str:
+def _disputed_message(order: Order) -> str:
     return (
         "The buyer's bank disputes the payment and holds"
         f" {format_amount(order.amount_disputed, order.currency)} of it. The provider does not"
@@ -84,7 +84,7 @@ def _unless_undisputed(order: Order) -> str:
     )
 
 
-def _unless_money_left(order: Order) -> str:
+def _nothing_refundable_message(order: Order) -> str:
     parts = [
         (order.amount_refunded, "refunded"),
         (order.amount_refund_pending, "held by unresolved refunds"),
@@ -100,32 +100,34 @@ def _unless_money_left(order: Order) -> str:
 
 Rule = tuple[str, Callable[[Order], bool], Callable[[Order], str]]
 
-# What moving an order's money asks for: name, whether it holds, and what to say when it does not.
+# The preconditions of each operation type: (name, predicate, error message builder).
 MONEY_RULES: dict[str, list[Rule]] = {
     "capture": [
-        ("status", _is_created, _unless_created),
-        ("authorized", _is_authorized, _unless_authorized),
+        ("status", _is_created, _wrong_status_message),
+        ("authorized", _is_authorized, _not_authorized_message),
     ],
     "void": [
-        ("status", _is_created, _unless_created),
-        ("authorized", _is_authorized, _unless_authorized),
+        ("status", _is_created, _wrong_status_message),
+        ("authorized", _is_authorized, _not_authorized_message),
     ],
     "refund": [
-        ("captured", _has_captured_money, _unless_captured),
-        ("undisputed", _is_undisputed, _unless_undisputed),
-        ("refundable", _has_money_left, _unless_money_left),
+        ("captured", _has_captured_money, _not_captured_message),
+        ("undisputed", _is_undisputed, _disputed_message),
+        ("refundable", _has_money_left, _nothing_refundable_message),
     ],
 }
 
 
 def preconditions(order: Order, to: str) -> list[dict[str, Any]]:
-    """Return each named precondition of going there and whether it holds now."""
-    starts = [{"name": "status", "passed": order.status in REACHED_FROM[to]}]
-    return starts + [{"name": name, "passed": holds(order)} for name, holds in PRECONDITIONS[to]]
+    """Return each precondition of the transition to status `to`, and whether it passes."""
+    status_check = [{"name": "status", "passed": order.status in REACHED_FROM[to]}]
+    return status_check + [
+        {"name": name, "passed": passes(order)} for name, passes in PRECONDITIONS[to]
+    ]
 
 
 def can_transition(order: Order, to: str) -> list[str]:
-    """Return what stands in the way of an order's going there; an empty list when nothing does."""
+    """Return the reasons why the order cannot change to status `to`; empty if it can."""
     violations = []
     if order.status not in REACHED_FROM[to]:
         sources = " or ".join(REACHED_FROM[to])
@@ -134,25 +136,25 @@ def can_transition(order: Order, to: str) -> list[str]:
         )
     violations += [
         f"The order's status cannot change to {to}: {WORDS[name]}."
-        for name, holds in PRECONDITIONS[to]
-        if not holds(order)
+        for name, passes in PRECONDITIONS[to]
+        if not passes(order)
     ]
     return violations
 
 
 def checks(order: Order, verb: str) -> list[dict[str, Any]]:
-    """Return each named precondition of a verb, and whether it holds now.
+    """Return each precondition of an action, and whether it passes.
 
     `verb` is one of confirm, capture, ship, refund and void.
     """
     rules = MONEY_RULES.get(verb)
     if rules is None:
         return preconditions(order, LEADS_TO[verb])
-    return [{"name": name, "passed": holds(order)} for name, holds, _ in rules]
+    return [{"name": name, "passed": passes(order)} for name, passes, _ in rules]
 
 
 def obstacles(order: Order, verb: str) -> list[str]:
-    """Return what stands in the way of a verb on an order, in words; empty when nothing does.
+    """Return the reasons why an action is not allowed on the order; empty if it is allowed.
 
     `verb` is one of confirm, capture, ship, refund and void.
     """
@@ -161,14 +163,14 @@ def obstacles(order: Order, verb: str) -> list[str]:
         return can_transition(order, LEADS_TO[verb])
     if order.is_free:
         return [f"The order is free, so there is no payment to {verb}."]
-    # The first that fails says it all: what follows from it would only confuse.
-    return [words(order) for _, holds, words in rules if not holds(order)][:1]
+    # Report only the first failure. The others follow from it and would be confusing.
+    return [message(order) for _, passes, message in rules if not passes(order)][:1]
 
 
 def ends_refunded(order: Order) -> bool:
-    """Whether all the money is back for good, and the order can still end by it.
+    """Whether the order is fully refunded and can change to the `refunded` status.
 
-    What others have sent and the bank has not confirmed may come back once more.
+    False while an external refund awaits the bank's confirmation, because it can still fail.
     """
     if not all_money_is_back(order) or can_transition(order, Order.Status.REFUNDED):
         return False
@@ -178,7 +180,7 @@ def ends_refunded(order: Order) -> bool:
 def step(
     order: Order, transition: Callable[[], None], to: str, *, origin: Origin
 ) -> MutationAttempt:
-    """Take a locked order one step on, and return the line that says so."""
+    """Apply a transition to a locked order and return its audit entry."""
     before, checked = order.status, preconditions(order, to)
     transition()
     return audit_lines.transitioned(order, from_status=before, preconditions=checked, origin=origin)
