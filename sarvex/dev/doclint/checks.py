@@ -15,7 +15,6 @@ from urllib.parse import unquote, urlsplit
 
 from django.apps import apps
 from django.core.management import get_commands, load_command_class
-from django.utils.text import capfirst
 from markdown_it.token import Token
 
 from orders.admin.documents import MARKDOWN, anchor_of
@@ -44,6 +43,7 @@ LABEL = re.compile(r"[A-Z][^ .:]*(?: [^ .:]+){0,3}")
 def problems(root: Path) -> list[str]:
     """Return a `path:line: message` for each broken reference in the checkout."""
     index = Index(root)
+    labels = _ui_labels(index)
     images = set((root / "docs" / "images").glob("*"))
     unlinked = set((root / "docs").rglob("*.md"))
     found = []
@@ -52,7 +52,7 @@ def problems(root: Path) -> list[str]:
         if path.suffix == ".md":
             tokens = list(_tokens(path))
             errors += _check_page(path, tokens, index)
-            errors += _check_labels(path, index)
+            errors += _check_labels(path, labels)
             images -= {(path.parent / str(token.attrGet("src"))).resolve() for _, token in tokens}
             links = (urlsplit(str(token.attrGet("href"))).path for _, token in tokens)
             unlinked -= {(path.parent / link).resolve() for link in links}
@@ -99,10 +99,13 @@ def _check_page(
                 yield line, f"no such {kind}: {name}"
 
 
-def _check_labels(page: Path, index: Index) -> Iterator[tuple[int, str]]:
+def _ui_labels(index: Index) -> set[str]:
     # The back office names its lists after their models.
     lists = (str(model._meta.verbose_name_plural) for model in apps.get_models())
-    known = {capfirst(label) for label in (*index.labels, *lists)}
+    return {label[:1].upper() + label[1:] for label in (*index.labels, *lists)}
+
+
+def _check_labels(page: Path, known: set[str]) -> Iterator[tuple[int, str]]:
     text = CODE_BLOCK.sub(lambda block: "\n" * block[0].count("\n"), page.read_text("utf-8"))
     for match in BOLD.finditer(text):
         bullet, menu_path = match[1], " ".join(match[2].split())
