@@ -1,5 +1,8 @@
 from __future__ import annotations
 
+from contextlib import ExitStack
+from functools import cache
+
 import pytest
 import redis
 from django.conf import settings
@@ -18,25 +21,21 @@ def release(request):
 
 
 @pytest.fixture(scope="session")
-def release_tree(release, tmp_path_factory):
-    """The path of the release's source tree."""
-    return release.extract(tmp_path_factory.mktemp(release.commit))
+def cleanup():
+    """Holds each release's process and data, so that they are built once in any test order."""
+    with ExitStack() as stack:
+        yield stack
 
 
 @pytest.fixture(scope="session")
-def old(release, release_tree, stripe_url, tmp_path_factory):
-    """What the release stored, and how it behaved."""
-    sarvex = Installation(release_tree, home=tmp_path_factory.mktemp("old"), stripe_url=stripe_url)
-    with new_database() as database, receiver() as shop:
-        with sarvex:
-            recording = Recording(
-                sarvex,
-                database,
-                stored_format=release.stored_format,
-                stripe=SandboxControl(stripe_url),
-                receiver=shop,
-            )
-        yield recording
+def installation_of(cleanup, stripe_url, tmp_path_factory):
+    @cache
+    def start(release):
+        tree = release.extract(tmp_path_factory.mktemp(release.commit))
+        home = tmp_path_factory.mktemp("old")
+        return cleanup.enter_context(Installation(tree, home=home, stripe_url=stripe_url))
+
+    return start
 
 
 @pytest.fixture(scope="session")
@@ -46,20 +45,48 @@ def current_version(stripe_url, tmp_path_factory):
 
 
 @pytest.fixture(scope="session")
-def migrated(old, current_version):
-    """The release's database after today's `migrate` and search indexing. Do not write to it."""
-    with new_database(copy_of=old.database) as database:
+def data_of(cleanup, installation_of, current_version, stripe_url):
+    @cache
+    def record_and_migrate(release):
+        recording = Recording(
+            installation_of(release),
+            cleanup.enter_context(new_database()),
+            release=release,
+            stripe=SandboxControl(stripe_url),
+            receiver=cleanup.enter_context(receiver()),
+        )
+        database = cleanup.enter_context(new_database(copy_of=recording.database))
         current_version.migrate(database)
         with current_version.using(database):
             current_version.call("task", "orders.index_orders")
-        yield database
+        return recording, database
+
+    return record_and_migrate
+
+
+@pytest.fixture(scope="session")
+def release_tree(release, installation_of):
+    """The path of the release's source tree."""
+    return installation_of(release).tree
+
+
+@pytest.fixture(scope="session")
+def old(release, data_of):
+    """What the release stored, and how it behaved."""
+    return data_of(release)[0]
+
+
+@pytest.fixture(scope="session")
+def migrated(release, data_of):
+    """The release's database after today's `migrate` and search indexing. Do not write to it."""
+    return data_of(release)[1]
 
 
 @pytest.fixture
 def upgraded(migrated):
     """This test's own copy of the migrated database, with an empty Redis."""
-    with redis.from_url(settings.REDIS_URL) as cache:
-        cache.flushdb()
+    with redis.from_url(settings.REDIS_URL) as client:
+        client.flushdb()
     with new_database(copy_of=migrated) as database:
         yield database
 

@@ -20,6 +20,7 @@ from django.contrib.auth import get_user_model
 from django.contrib.auth.hashers import PBKDF2PasswordHasher
 from django.core.management import CommandError, call_command
 from django.db import connection
+from django.db.models.signals import class_prepared
 from django.test import Client
 
 
@@ -53,9 +54,9 @@ def request(method, path, *, user="", headers=None, body="", form=None, follow=T
     return response.status_code, dict(response.headers), b"".join(response)
 
 
-def command(*arguments):
+def command(*arguments, stdin=""):
     """Return whether a management command succeeded, and its output."""
-    output = io.StringIO()
+    output, sys.stdin = io.StringIO(), io.StringIO(stdin)
     try:
         call_command(*arguments, stdout=output)
     except (CommandError, SystemExit) as error:
@@ -90,9 +91,18 @@ CALLS = {
 }
 
 
+def _disconnect_historical_fields(sender, **_):
+    """Speed up the migrations of releases before 0.3.0, as today's `migrate` command does."""
+    if sender.__module__ == "__fake__":
+        for field in sender._meta.local_fields:
+            if hasattr(field, "_collect_transitions"):
+                class_prepared.disconnect(field._collect_transitions)
+
+
 def serve(pipe):
     gc.set_threshold(100_000)  # imports and migrations allocate many long-lived objects
     django.setup()
+    class_prepared.connect(_disconnect_historical_fields)
     PBKDF2PasswordHasher.iterations = 1
     while True:
         name, arguments, options = pipe.recv()

@@ -11,6 +11,7 @@ from pathlib import Path
 
 from requests.structures import CaseInsensitiveDict
 
+from tests.processes import api_bases
 from tests.shop import Reply
 
 DRIVER = Path(__file__).with_name("driver.py")
@@ -28,7 +29,7 @@ class Installation:
             "DJANGO_SETTINGS_MODULE": settings,
             "PYTHONPATH": os.pathsep.join(filter(None, import_path)),
             "SARVEX_HOME": str(home),
-            "STRIPE_API_BASE": stripe_url,
+            **api_bases(stripe_url),
         }
 
     def __enter__(self):
@@ -72,7 +73,7 @@ class Installation:
         status, headers, content = self.call("request", method, path, **options)
         return Reply(status, CaseInsensitiveDict(headers), content)
 
-    def command(self, *arguments):
-        succeeded, output = self.call("command", *arguments)
+    def command(self, *arguments, stdin=""):
+        succeeded, output = self.call("command", *arguments, stdin=stdin)
         assert succeeded, output
         return output

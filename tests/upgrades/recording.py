@@ -10,6 +10,7 @@ import redis
 from django.conf import settings
 
 from tests.people import filled_in
+from tests.upgrades.agent_scenario import AgentScenario
 from tests.upgrades.scenario import PASSWORD, Scenario
 from tests.upgrades.stored_data import alter_first_audit_entry, new_database
 
@@ -24,18 +25,19 @@ def user_for(path):
 class Recording:
     """Fills `database` through the release `sarvex`. Tests work on copies of it."""
 
-    def __init__(self, sarvex, database, *, stored_format, stripe, receiver):
+    def __init__(self, sarvex, database, *, release, stripe, receiver):
         self.database, self.receiver = database, receiver
         sarvex.migrate(database)
         with sarvex.using(database):
             self.interface = sarvex.call("describe")
             self.openapi = sarvex.request("GET", "/openapi.json").json()
-            self.scenario = Scenario(sarvex, stripe)
+            kind = AgentScenario if release.has_agent_features else Scenario
+            self.scenario = kind(sarvex, stripe)
             self.webhook_secret = self._create_webhook_endpoint()
             self.scenario.run()
             self._create_users(sarvex)
             self.forms = self._open_forms(sarvex)
-            if stored_format == 1:
+            if release.stored_format == 1:
                 # Its chain is replaced on upgrade, and old entries must not count as sealed late.
                 alter_first_audit_entry(database, "recorded_at = recorded_at - interval '1 day'")
             sarvex.call("task", "audit.seal_trail")

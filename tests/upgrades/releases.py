@@ -17,10 +17,17 @@ class Release:
     commit: str
     stored_format: int
 
+    @property
+    def has_agent_features(self) -> bool:
+        """Whether it has mandates, stores, agent protocols and providers other than Stripe."""
+        return self.stored_format >= 3
+
     def extract(self, folder: Path) -> Path:
         """Write the release's tree from this clone's history into `folder`, and return it."""
         archive = subprocess.run(
-            ["git", "archive", self.commit, ":!docs/images"], cwd=ROOT, capture_output=True
+            ["git", "archive", self.commit, ":!docs/images", ":!tests"],
+            cwd=ROOT,
+            capture_output=True,
         )
         if archive.returncode:
             pytest.fail(
@@ -35,4 +42,13 @@ class Release:
 RELEASES = (
     Release("0.1.0", "2a2f3ab", stored_format=1),
     Release("0.2.0", "71603a1", stored_format=2),
+    Release("0.3.0", "490129ab", stored_format=3),
 )
+
+
+def only_releases(condition):
+    """Mark a test to run for the releases that meet the condition."""
+    releases = list(filter(condition, RELEASES))
+    return pytest.mark.parametrize(
+        "release", releases, indirect=True, scope="session", ids=lambda release: release.version
+    )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import secrets
 import time
+from copy import copy
 from dataclasses import dataclass
 
 from orders.sandbox.webhooks import signature
@@ -49,6 +50,14 @@ class Scenario:
         )  # fmt: skip
         self.keys = json.loads(created)["api_keys"]
 
+    def continued_on(self, sarvex):
+        """Return a copy that sends further requests to another version."""
+        scenario = copy(self)
+        scenario.sarvex = sarvex
+        for name in ("exchanges", "checkouts", "orders"):
+            setattr(scenario, name, dict(getattr(self, name)))
+        return scenario
+
     def headers(self, key="", role="merchant"):
         idempotency = {"Idempotency-Key": key} if key else {}
         return {"Authorization": f"Bearer {self.keys[role]}", **idempotency}
@@ -74,11 +83,11 @@ class Scenario:
         self.checkouts[name] = created["id"]
         return f"/checkout/{created['id']}"
 
-    def buy(self, name, token="pm_card_visa", *, status=200, headers=None, **fields):  # noqa: S107
+    def buy(self, name, token="", *, handler="stripe", status=200, headers=None, **fields):
         result = self.post(
             name,
             f"{self.checkout(name, **fields)}/complete",
-            {"payment": {"handler": "stripe", "token": token}},
+            {"payment": {"handler": handler, "token": token or "pm_card_visa"}},
             status=status,
             headers=headers or self.headers(name, "agent"),
         )
@@ -139,7 +148,12 @@ class Scenario:
     def _provider_events(self):
         payment = self.buy("refunded-at-stripe")["payment"]["reference"]
         self.stripe.dashboard_refund(payment, 700, account=self.account)
+        self.deliver_provider_events()
+
+    def deliver_provider_events(self, prefix=""):
         for event in self.stripe.events(self.account):
+            if not event["type"].startswith(prefix):
+                continue
             body = json.dumps(event).encode()
             headers = {"Stripe-Signature": signature(body, WEBHOOK_SECRET, int(time.time()))}
             path = f"/handlers/stripe/{self.merchant}/events"
@@ -154,6 +168,16 @@ class Scenario:
         self.act("refund", "lost", {"amount": 300}, status=202)
         asynchronous = {**self.headers("accepted", "agent"), "Prefer": "respond-async"}
         self.buy("accepted", status=202, headers=asynchronous, expires_in=7 * 86_400)
+
+    def assert_replays(self, sarvex):
+        sent = self.money_requests()
+        for name, exchange in self.exchanges.items():
+            first = exchange.response
+            if first.status in (200, 201, 402):
+                retry = exchange.retry(sarvex)
+                assert (retry.status, retry.content) == (first.status, first.content), name
+                assert retry.replayed or exchange.path == "/mcp", name  # MCP marks no replay
+        assert self.money_requests() == sent
 
     def money_requests(self):
         """Return how many POSTs the provider has received for this merchant."""

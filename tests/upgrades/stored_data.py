@@ -46,6 +46,10 @@ def lost_values(before, after):
             lost.add(table)
             continue
         for row in rows:
+            if not row.get("search"):  # not indexed yet
+                row.pop("search", None)
+            if any(row.items() <= candidate.items() for candidate in tables[table]):
+                continue
             changes = (
                 [column for column, value in row.items() if candidate.get(column, ...) != value]
                 for candidate in tables[table]

@@ -65,7 +65,7 @@ def response_changes(before, after):
 
 
 def test_the_same_requests_get_compatible_responses(old, today, stripe):
-    changes = list(response_changes(old.scenario, Scenario(today, stripe).run()))
+    changes = list(response_changes(old.scenario, type(old.scenario)(today, stripe).run()))
 
     assert not changes, "\n".join(changes)
 
@@ -101,7 +101,8 @@ def csv_rows(response):
     return [row for row in rows if len(row) > 1 and "export_list" not in row]
 
 
-def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(old, today):
+def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release, old, today):
+    is_corrected = release.stored_format < 3  # 0.3.0 made the corrections below
     exports = old.export(today, old.exports)
 
     assert old.exports
@@ -113,9 +114,9 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(old, tod
             # A corrected result: the release left the tax of a partial refund blank.
             kind, tax = before[0].index("type"), before[0].index("sales_tax")
             for old_row in before:
-                if old_row[kind] == "refund" and not old_row[tax]:
+                if is_corrected and old_row[kind] == "refund" and not old_row[tax]:
                     old_row[tax] = "0.00"  # the scenario's orders have no tax
-        if before[0][0] in ("operation_id", "order_id"):
+        if is_corrected and before[0][0] in ("operation_id", "order_id"):
             # Corrected results: the release omitted refunds made in the provider's dashboard, and
             # listed purchases that have no order. Neither has an ID in the first column.
             after = [row for row in after if row[0]]

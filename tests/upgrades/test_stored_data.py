@@ -12,7 +12,7 @@ from standardwebhooks import Webhook
 from tests.upgrades.differences import changed_fields
 from tests.upgrades.installation import Installation
 from tests.upgrades.recording import MEMBER, STAFF
-from tests.upgrades.releases import RELEASES, ROOT
+from tests.upgrades.releases import RELEASES, ROOT, only_releases
 from tests.upgrades.scenario import PASSWORD
 from tests.upgrades.stored_data import (
     advance_clock,
@@ -21,17 +21,6 @@ from tests.upgrades.stored_data import (
     new_database,
     read_tables,
 )
-
-
-def assert_replays(scenario, sarvex):
-    sent = scenario.money_requests()
-    for name, exchange in scenario.exchanges.items():
-        first = exchange.response
-        if first.status in (200, 201, 402):
-            retry = exchange.retry(sarvex)
-            assert (retry.status, retry.content) == (first.status, first.content), name
-            assert retry.replayed, name
-    assert scenario.money_requests() == sent
 
 
 def test_every_row_keeps_every_value(old, migrated):
@@ -60,7 +49,7 @@ def test_the_api_returns_the_same_objects(old, today):
 
 class TestStoredResponses:
     def test_replay_from_the_database(self, old, today):
-        assert_replays(old.scenario, today)
+        old.scenario.assert_replays(today)
 
     def test_replay_with_the_releases_cache_still_in_redis(self, old, today):
         assert old.cache
@@ -68,7 +57,7 @@ class TestStoredResponses:
             for key, value in old.cache.items():
                 cache.restore(key, 600_000, value)
 
-        assert_replays(old.scenario, today)
+        old.scenario.assert_replays(today)
 
     @pytest.mark.parametrize("name", ["reused", "second-key"])
     def test_still_block_a_second_charge(self, old, today, name):
@@ -188,23 +177,18 @@ def test_undelivered_events_reach_the_merchant(old, today):
     assert sorted(event["order_id"] for event in created) == sorted(old.scenario.orders.values())
 
 
-@pytest.mark.parametrize(
-    "release", RELEASES[:-1], indirect=True, scope="session", ids=lambda r: r.version
-)
-def test_upgrading_through_every_later_release(
-    release, old, current_version, stripe_url, tmp_path_factory
-):
+@only_releases(lambda release: release == RELEASES[0])
+def test_upgrading_through_every_later_release(release, old, installation_of, current_version):
     with new_database(copy_of=old.database) as database:
         for later in RELEASES[RELEASES.index(release) + 1 :]:
-            tree = later.extract(tmp_path_factory.mktemp(later.commit))
-            with Installation(tree, home=tree, stripe_url=stripe_url) as sarvex:
-                sarvex.migrate(database)
-                with sarvex.using(database):
-                    sarvex.call("task", "audit.seal_trail")
+            sarvex = installation_of(later)
+            sarvex.migrate(database)
+            with sarvex.using(database):
+                sarvex.call("task", "audit.seal_trail")
         with new_database(copy_of=database) as upgraded:
             current_version.migrate(upgraded)
 
             assert lost_values(database, upgraded) == set()
             with current_version.using(upgraded) as today:
-                assert_replays(old.scenario, today)
+                old.scenario.assert_replays(today)
                 today.command("verify_audit")
