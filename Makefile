@@ -19,9 +19,9 @@ unexport PYTHONDONTWRITEBYTECODE
 help: ## List the targets
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(MAKEFILE_LIST) | expand -t 22
 
-run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, DEMO=0)
+run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, DEMO=0, VERBOSE=1)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" run
-	@DEMO=$(DEMO) $(BIN)/python -m sarvex.dev.run
+	@DEMO=$(DEMO) $(BIN)/python -m sarvex.dev.run $(if $(filter-out 0,$(VERBOSE)),--verbose)
 
 test: ## Run the fast tests, which need only Python (ARGS="-k name", JOBS=3)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test

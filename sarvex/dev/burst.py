@@ -235,32 +235,34 @@ def table(rows: list[Row]) -> list[str]:
     return lines
 
 
-def main() -> None:
-    """Print the table; exit 1 when it does not say one charge, one order and fifty answers."""
-    home = Path(os.environ["SARVEX_HOME"])
-    credentials = json.loads(demo.path_in(home).read_text("utf-8"))
-    service, keys = f"http://127.0.0.1:{os.environ['PORT']}", credentials["api_keys"]
-    merchant, agent = Api(service, keys["merchant"]), Api(service, keys["agent"])
-    sandbox = Api(
-        f"http://127.0.0.1:{os.environ['SANDBOX_PORT']}", credentials["stripe_secret_key"]
+def clients_of(known: demo.Demo) -> tuple[Api, Api, Api]:
+    """Return the running stack's clients: the demo merchant, its agent and the sandbox."""
+    service, sandbox = (f"http://127.0.0.1:{os.environ[name]}" for name in ("PORT", "SANDBOX_PORT"))
+    return (
+        Api(service, known.api_keys["merchant"]),
+        Api(service, known.api_keys["agent"]),
+        Api(sandbox, known.stripe_secret_key),
     )
-    handlers, rows = credentials["handlers"], []
-    intro = f"{REQUESTS} requests at once for one purchase"
+
+
+def main() -> None:
+    """Print and check a row for each provider."""
+    known = demo.read(Path(os.environ["SARVEX_HOME"]))
+    assert known is not None, "the demo merchant has been seeded"
+    say(f"{REQUESTS} requests at once for one purchase, to Sarvex, for each provider")
     try:
-        if "stripe" in handlers:
-            say(f"{intro}, straight to the provider, without a key")
-            # Another account, so that these charges stay out of the demo merchant's balance.
-            rows.append(naive(replace(sandbox, key=f"{sandbox.key}naive")))
-            say(f"{intro}, to Sarvex, with one Idempotency-Key")
-            rows.append(sarvex(merchant, agent, sandbox))
-        say(f"{intro}, to Sarvex, for each provider")
-        rows += [through(handler, merchant, agent, sandbox) for handler in handlers]
+        rows = [through(handler, *clients_of(known)) for handler in known.handlers]
     except Failed as failure:
         if failure.code == MANDATE_REQUIRED:
             say(str(failure))
             return
         sys.exit(f"sarvex: {failure}")
-    show("\n".join(["", *table(rows)]))
+    show("\n".join(["", *table(rows), ""]))
+    check(rows)
+
+
+def check(rows: list[Row]) -> None:
+    """Exit 1 unless each row through Sarvex has one charge, one order and fifty equal answers."""
     if not all(_is_expected(row) for row in rows):
         sys.exit("sarvex: expected 50 charges for naive, and 50 50 1 1 49 in every other row")
 

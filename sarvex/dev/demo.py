@@ -54,6 +54,8 @@ class Demo:
     cardholder: str = ""  # at Stripe's simulator
     connected_account: str = ""
     has_catalogue: bool = False
+    has_remote_store: bool = False
+    cart_order: str = ""  # the id of the latest cart demo's order
     samples: list[int] = field(default_factory=list)  # order numbers of those that are seeded
     has_samples: bool = False
     woo: WooDemo = field(default_factory=WooDemo)
@@ -104,18 +106,22 @@ def _known(home: Path) -> Demo:
 
 def tell(demo: Demo, address: str) -> None:
     """Print the addresses, sign-ins and keys; secrets of this machine's own demonstration."""
-    show(f"""
-  API            {address}   described at {address}/docs
-  back office    {address}/admin/""")
-    for person, group in STAFF.items():
-        show(f"    staff        {person:14} {demo.passwords[person]}   ({group})")
-    show(f"  order pages    {address}/orders/")
-    for person, role in MEMBERS.items():
-        show(f"    member       {person:14} {demo.passwords[person]}   ({role} of {MERCHANT})")
+    show(f"  API          {address}   described at {address}/docs")
+    for title, path, kind, people in (
+        ("order pages", "/orders/", "member", MEMBERS),
+        ("back office", "/admin/", "staff", STAFF),
+    ):
+        site = f"{title:12} {address}{path:8}"
+        for person in people:
+            show(f"  {site} {kind:6} {person:12} {demo.passwords[person]}")
+            site = " " * len(site)
     for role in ROLES:
-        show(f"    API key      {role:14} {demo.api_keys[role]}")
-    show(f"    catalogue    TEE-M and more, discount code {DISCOUNT_CODE}")
-    show("")
+        show(f"  API key      {role:8} {demo.api_keys[role]}")
+
+
+def first_step(demo: Demo, address: str) -> str:
+    """Return the line that says what to try first: the page of the cart's order."""
+    return f"Try first: sign in as demo-manager at {address}/orders/{demo.cart_order}"
 
 
 def show_mcp(demo: Demo, address: str) -> None:

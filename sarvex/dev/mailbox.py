@@ -1,11 +1,12 @@
 """The mail server of `make run`: it sends nothing on, and prints every mail that Sarvex sends.
 
-`python -m sarvex.dev.mailbox PORT`.
+`python -m sarvex.dev.mailbox PORT`. Notices about the sample purchases go to its log instead.
 """
 
 from __future__ import annotations
 
 import asyncio
+import re
 import sys
 from email import message_from_bytes
 from email.message import EmailMessage
@@ -14,13 +15,19 @@ from email.policy import default as modern
 from aiosmtpd.smtp import SMTP, Envelope, Session
 
 from sarvex.dev.console import show
+from sarvex.dev.samples.stories import STORIES
 
 
 class Mailbox:
     """Takes every mail."""
 
     async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
-        show(text_of(envelope))
+        text = text_of(envelope)
+        notice = re.match(r"mail to demo-manager@.* for order (\d+) ", text)
+        if notice and int(notice[1]) in STORIES:
+            print(text, file=sys.stderr)
+        else:
+            show(text)
         return "250 Printed"
 
 

@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, redirect_stdout
 from pathlib import Path
 
 from django.core.exceptions import ImproperlyConfigured
@@ -24,6 +24,7 @@ from sarvex.config.variables import variables
 from sarvex.dev import demo, endpoints, liveness, ports, servers
 from sarvex.dev.console import say, show
 from sarvex.dev.places import places_of
+from sarvex.dev.private import write_private
 from sarvex.dev.procfile import commands_of, development_commands
 from sarvex.dev.refusals import Refused
 from sarvex.dev.supervisor import MARK, Supervisor, end_marked
@@ -49,6 +50,12 @@ def run_stack(argv: list[str], *, prog: str) -> None:
         " DATABASE_URL and REDIS_URL (use your own servers).",
     )
     parser.add_argument("--procfile", type=Path, help="start these processes instead")
+    parser.add_argument(
+        "--verbose",
+        action="store_true",
+        help="also print each step, the provider and spending demos, an MCP client configuration,"
+        " the WooCommerce shop's keys and incoming webhooks",
+    )
     arguments = parser.parse_args(argv)
     ending, impatient = threading.Event(), threading.Event()
     hangup = () if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN else (signal.SIGHUP,)  # nohup
@@ -58,7 +65,9 @@ def run_stack(argv: list[str], *, prog: str) -> None:
         variables.load_file()
         home = servers.default_home()
         with _only_stack_of(home):
-            Stack(home, _port(), arguments.procfile, ending, impatient).run()
+            Stack(
+                home, _port(), arguments.procfile, ending, impatient, verbose=arguments.verbose
+            ).run()
     except (Refused, ImproperlyConfigured) as refusal:
         sys.exit(f"sarvex: {refusal}")
 
@@ -73,7 +82,10 @@ class Stack:
         procfile: Path | None,
         ending: threading.Event,
         impatient: threading.Event,
+        *,
+        verbose: bool = False,
     ) -> None:
+        self.verbose, self.details_file = verbose, home / "details.txt"
         self.home, self.port, self.procfile = home, port, procfile
         self.ending, self.impatient = ending, impatient
         self.reservation: socket.socket | None = None
@@ -90,6 +102,7 @@ class Stack:
 
     def run(self) -> None:
         """Bring the stack up, serve, and end everything that was started."""
+        write_private(self.details_file, "")
         try:
             steps = (self._check, self._choose_providers, self._clear, self._start_servers)
             for step in (*steps, self._migrate, self._start, self._demonstrate, self._serve):
@@ -126,8 +139,21 @@ class Stack:
             own_values["DEFAULT_FROM_EMAIL"] = "Sarvex <sarvex@localhost>"
         return inherited | own_values
 
+    @contextmanager
+    def _details(self) -> Iterator[None]:
+        """Send the block's output to the details file, unless the run is verbose."""
+        if self.verbose:
+            yield
+        else:
+            with self.details_file.open("a", encoding="utf-8") as file, redirect_stdout(file):
+                yield
+
+    def _say_detail(self, line: str) -> None:
+        with self._details():
+            say(line)
+
     def _check(self) -> None:
-        say("checking the settings")
+        self._say_detail("checking the settings")
         manage = [sys.executable, "-m", "sarvex", "check"]
         self.supervisor.ask(manage, purpose="the settings check")
 
@@ -152,11 +178,14 @@ class Stack:
 
     def _start_servers(self) -> None:
         if not self.wants_database and not self.wants_redis:
+            say("starting Sarvex")
             return
-        names = {"PostgreSQL": self.wants_database, "Valkey": self.wants_redis}
-        say(f"starting {' and '.join(name for name, is_wanted in names.items() if is_wanted)}")
-        if line := servers.where_the_data_lies(places_of(self.home)):
-            say(line)
+        wanted = {"PostgreSQL": self.wants_database, "Valkey": self.wants_redis}
+        names = " and ".join(name for name, is_wanted in wanted.items() if is_wanted)
+        places = places_of(self.home)
+        say(f"starting {names}{f' in {places.root}' if places.is_far else ''}, then Sarvex")
+        if line := servers.where_the_data_lies(places):
+            self._say_detail(line)
         addresses = servers.start(
             self.home, kept=False, database=self.wants_database, redis=self.wants_redis
         )
@@ -166,7 +195,7 @@ class Stack:
             self.environment["REDIS_URL"] = addresses.redis_url
 
     def _migrate(self) -> None:
-        say("applying migrations")
+        self._say_detail("applying migrations")
         manage = [sys.executable, "-m", "sarvex", "migrate", "--no-input"]
         self.supervisor.ask(manage, purpose="migrating")
 
@@ -178,12 +207,12 @@ class Stack:
         if not self.simulated:
             commands.pop("sandbox", None)
         elif self.wants_demo and "sandbox" in commands:
-            demonstration = demo.prepared(self.home, self._database())
+            demonstration = self._demo()
             events = f"{self.address}/handlers/stripe/{demo.MERCHANT}/events"
             commands["sandbox"] += ["--webhook-url", events]
             commands["sandbox"] += ["--webhook-secret", demonstration.stripe_webhook_secret]
             commands["sandbox"] += ["--demo-key", demonstration.stripe_secret_key]
-        say(f"starting {', '.join(commands)}")
+        self._say_detail(f"starting {', '.join(commands)}")
         mailbox = {name: commands.pop(name) for name in ("mailbox",) if name in commands}
         self.supervisor.start(commands)
         if self.wants_mailbox:
@@ -203,12 +232,13 @@ class Stack:
         """Seed the demonstration, send the fifty requests and show what came of them."""
         if not self.wants_demo:
             return
-        demonstration = demo.prepared(self.home, self._database())
-        say("the demo merchant is there" if demonstration.complete else "seeding the demo merchant")
+        option = "VERBOSE=1" if run_command() == "make run" else "--verbose"
+        hint = "" if self.verbose else f"; `{run_command()} {option}` shows all, and the MCP setup"
+        say(f"running the demos{hint}")
+        self._demo()  # the seeding reads its secrets from the home
         demonstration = demo.seed(self.home, self.supervisor, self.simulated)
-        lacks_samples = "stripe" in demonstration.handlers and not demonstration.has_samples
-        if lacks_samples and not self.ending.is_set():
-            self._run_demo("sarvex.dev.samples")  # before the shop, which prints every event
+        if "stripe" in demonstration.handlers and not demonstration.has_samples:
+            self._seed_samples()  # before the shop, which prints every event
         if self.ending.is_set():
             return
         self._start_shop()
@@ -217,42 +247,63 @@ class Stack:
                 say(f"{setting} is set: skipping the demo for {handler}")
             elif handler not in demonstration.handlers:
                 say(f"the demo merchant has other credentials: skipping the demo for {handler}")
+        with self._details():
+            self._show_other_demos(demonstration)
+        if "stripe" in demonstration.handlers:
+            self._run_demo("sarvex.dev.purchase_demo")
+        demo.tell(demonstration, self.address)
+
+    def _seed_samples(self) -> None:
+        with self._details():
+            self._run_demo("sarvex.dev.samples")
+        if not self._demo().has_samples and not self.ending.is_set():
+            say(f"some sample purchases are missing: {self._see_details()}")
+
+    def _show_other_demos(self, demonstration: demo.Demo) -> None:
+        """These also give the pages their payouts, cards and orders of other providers."""
         if demonstration.handlers:
             self._run_demo("sarvex.dev.burst")
-        if "stripe" in demonstration.handlers and not self.ending.is_set():
+        if "stripe" in demonstration.handlers:
             self._run_demo("sarvex.dev.spending_burst")
-        demo.tell(demonstration, self.address)
+        show(f"\n  catalogue      TEE-M and more, discount code {demo.DISCOUNT_CODE}")
+        show(f"  simulators     {', '.join(self.simulated) or 'none'}")
+        show(f"  test cards     {self.address}/admin/docs/sandbox.md\n")
         demo.show_mcp(demonstration, self.address)
         if "stripe" in self.simulated and demonstration.woo.credentials:
             demo.show_woo(demonstration.woo)
 
     def _run_demo(self, module: str) -> None:
-        code = self.supervisor.run([sys.executable, "-m", module])
+        if self.ending.is_set():
+            return
+        code = self.supervisor.run([sys.executable, "-m", module], output=sys.stdout.fileno())
         if code != 0 and not self.ending.is_set():
-            raise Refused("the demonstration failed: see the lines above")
+            raise Refused(f"the demonstration failed: {self._see_details()}")
+
+    def _see_details(self) -> str:
+        return "see the lines above" + ("" if self.verbose else f" and {self.details_file}")
 
     def _start_shop(self) -> None:
-        """Have somebody receive the demo merchant's webhooks, and print them."""
+        """Receive the demo merchant's webhooks, and print or log them."""
         port = ports.port_for(self.home, "shop")
         shop = [sys.executable, "-m", "sarvex.dev.shop", str(port)]
-        self.supervisor.start({"shop": shop}, prints=True)
+        self.supervisor.start({"shop": shop}, prints=self.verbose)
         self._await("the demo merchant's shop", port, "/")
 
-    def _database(self) -> str:
-        """What names the database whatever its port is today."""
-        return "embedded" if self.wants_database else self.environment["DATABASE_URL"]
+    def _demo(self) -> demo.Demo:
+        """Return this database's demo. The embedded one has no fixed URL to name it by."""
+        database = "embedded" if self.wants_database else self.environment["DATABASE_URL"]
+        return demo.prepared(self.home, database)
 
     def _serve(self) -> None:
         """Say ready, then keep everything running until told to end."""
         if self.simulated:
             show(f"  sandbox Stripe controlled at {self.sandbox_url}/_sandbox/")
-            show(f"    simulators   {', '.join(self.simulated)}")
-            if self.wants_demo and "stripe" in self.simulated:
-                account_key = demo.prepared(self.home, self._database()).stripe_secret_key
-                show(f"    Stripe API   {self.environment['STRIPE_API_BASE']}")
-                show(f"    account key  {account_key}")
-                show(f"    test cards   {self.address}/admin/docs/sandbox.md")
+        if self.wants_demo and "stripe" in self.simulated:
+            account_key = self._demo().stripe_secret_key
+            show(f"  Stripe API   {self.sandbox_url}   account key {account_key}")
         show(f"ready {self.address}")
+        if self.wants_demo:
+            show(demo.first_step(self._demo(), self.address))
         while not self.ending.wait(0.5):
             self.supervisor.tend()
             self._tend_servers()

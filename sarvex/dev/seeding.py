@@ -63,8 +63,11 @@ def _connect(demonstration: Demo, handlers: list[str]) -> None:
 
 def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
     """Each part is created once, also in a home from before stores existed."""
-    from sarvex.dev.demo_stores import connect_shop, seed_catalogue  # imports models
+    # Both import models.
+    from orders.models import Merchant
+    from sarvex.dev.demo_stores import connect_shop, seed_catalogue
 
+    demonstration.has_remote_store = Merchant.objects.get(id=MERCHANT).store is not None
     if not demonstration.has_catalogue:
         seed_catalogue()
         demonstration.has_catalogue = True

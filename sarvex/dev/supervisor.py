@@ -85,12 +85,12 @@ class Supervisor:
         self.processes.clear()
         end_marked(self.environment[MARK])
 
-    def run(self, command: list[str]) -> int:
-        """Run a command to its end, its output on the terminal, and return its exit code.
+    def run(self, command: list[str], *, output: int | None = None) -> int:
+        """Run a command to its end, and return its exit code.
 
-        A signal to us ends it first.
+        It prints to the terminal, or to the descriptor `output`. A signal to us ends it first.
         """
-        return self._run(command, output=None, errors=None)
+        return self._run(command, output=output, errors=None)
 
     def ask(self, command: list[str], *, purpose: str) -> str:
         """Run a command and return what it printed.

@@ -54,7 +54,7 @@ if [ ! -f .venv/created ] || ! .venv/bin/python -c '' 2>/dev/null; then
     : >.venv/created
 fi
 
-say "installing the locked requirements ($lock); the first time takes a minute"
+say "installing the locked requirements; the first time takes a minute"
 rm -f .venv/installed-*
 # Most modules of the test tools are never imported, and compiling them takes most of the install.
 [ "$kind" = test ] && bytecode=--no-compile || bytecode=--compile
@@ -65,4 +65,3 @@ wanted >"$stamp.draft"
 mv "$stamp.draft" "$stamp"
 # The lock for the tests holds all that running needs.
 [ "$kind" != test ] || { cat requirements/run.txt | cksum; .venv/bin/python -c 'import sys; print(sys.version, sys.prefix)'; } >.venv/installed-run
-say "installed"

@@ -44,6 +44,7 @@ class RunningStack:
         procfile: Path | None = None,
         under: Sequence[str] = (),  # the words of a program that starts it
         installed: Path | None = None,  # a `sarvex` command, run beside `home` with only PORT set
+        verbose: bool = False,
         **environment: str,
     ) -> None:
         self.home = home
@@ -55,6 +56,8 @@ class RunningStack:
         outer["SARVEX_HOME"] = str(home)
         if installed:
             words, outer = [installed, "run"], {"PATH": os.defpath}
+        if verbose:
+            words.append("--verbose")
         self.url = f"http://127.0.0.1:{self.port}"
         self.process = subprocess.Popen(
             [*words, "--procfile", procfile] if procfile else words,
@@ -79,6 +82,12 @@ class RunningStack:
         """All that was printed so far."""
         return "\n".join(self.lines)
 
+    @property
+    def details(self) -> str:
+        """The output that only `--verbose` prints."""
+        files = (self.home / "details.txt", self.home / "logs/shop.log")
+        return "".join(file.read_text() for file in files)
+
     def await_line(self, part: str) -> str:
         """Wait until a line with `part` was printed, and return it."""
         deadline = time.monotonic() + PATIENCE
@@ -93,7 +102,7 @@ class RunningStack:
 
     def await_ready(self) -> RunningStack:
         """Wait for the line that says ready."""
-        assert self.await_line("ready ") == f"ready http://127.0.0.1:{self.port}"
+        assert self.await_line("ready http") == f"ready http://127.0.0.1:{self.port}"
         return self
 
     def end(self, number: signal.Signals = signal.SIGTERM) -> int:

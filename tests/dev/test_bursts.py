@@ -8,10 +8,13 @@ from django.db import transaction
 from orders.models import Mandate
 from sarvex.dev import burst, demo, spending_burst
 from sarvex.dev.burst import Api, Row, at_once
+from sarvex.dev.cart_burst import ALREADY_COMPLETED, PAID, buy_cart
 from sarvex.dev.spending_burst import Spender
 from tests.cards import issuing_of
 from tests.payouts import new_beneficiary
 from tests.processes import web_process
+from tests.protocols.ucp import Ucp
+from tests.stores import add_product
 
 ONLY_CARDS_WIN = {"spent": 3, "mandate_limit_exceeded": 13}
 
@@ -54,6 +57,31 @@ def test_a_duplicate_that_gets_a_409_is_retried(shop, stripe):
     row = burst.sarvex(merchant, agent, Api(stripe.base_url, shop.account))
 
     assert row == Row("sarvex", requests=50, answers=50, orders=1, charges=1, replays=49)
+
+
+def buy_tees(shop, sandbox, *, price):
+    add_product(shop, "TEE-M", price=price)
+    merchant, agent = (Api(shop.url, shop.keys[role]) for role in ("merchant", "agent"))
+    provider = Api(sandbox.base_url, shop.account)
+    return buy_cart(merchant, agent, provider, profile_url=Ucp.of(shop).profile_url)
+
+
+def test_every_protocol_retries_until_the_cart_is_paid(shop, stripe):
+    stripe.fault("delay", ms=1000, kind="charge", account=shop.account)
+
+    cart = buy_tees(shop, stripe, price=1500)
+
+    assert set(cart.outcomes) == {PAID, ALREADY_COMPLETED}
+    assert (cart.row.answers, cart.row.orders, cart.row.charges, cart.spent) == (50, 1, 1, 3000)
+    assert cart.retries > 0
+
+
+def test_a_cart_above_the_mandate_is_reported_as_unpaid(shop, stripe):
+    cart = buy_tees(shop, stripe, price=6000)
+
+    assert cart.row == Row("cart", requests=50, answers=0, orders=0, charges=0, replays=0)
+    assert "spent 0.00 of" in cart.notes()[0]
+    assert "got mandate_limit_exceeded" in cart.notes()[1]
 
 
 def test_the_card_deadline_is_extended_only_for_the_burst(shop, stripe):

@@ -23,18 +23,20 @@ from sarvex.dev import demo
 from sarvex.dev.burst import PAYMENT, Api
 from sarvex.dev.samples.purchase import Clients, Purchase
 from sarvex.dev.samples.stories import STORIES
-from sarvex.dev.spending_burst import Spender
+from tests.dev.conftest import copy_home
 from tests.dev.stacks import RunningStack
 from tests.dev.test_manage import manage
 from tests.dev.test_run import eventually
 from tests.patience import PATIENCE
+from tests.people import filled_in
 from tests.processes import free_port
 from tests.protocols.mcp import buy_with_official_client
 
 
 def table(stack: RunningStack) -> dict[str, list[int]]:
-    """The rows of the table that was printed."""
-    rows = [re.findall(r"\w+", line) for line in stack.lines if line.startswith("  ")]
+    """The rows of the table that are the same in every run, with those of the details."""
+    lines = stack.lines + stack.details.splitlines()
+    rows = [re.findall(r"\w+", line) for line in lines if line.startswith("  ")]
     return {row[0]: [int(n) for n in row[1:]] for row in rows if row and row[0] in _ROWS}
 
 
@@ -67,18 +69,18 @@ def api_keys(stack: RunningStack) -> dict[str, str]:
 
 def spending_totals(stack):
     """Requests, movements and limit errors of the fifty spends."""
-    [totals] = re.findall(r"^  total +(\d+) +(\d+) +(\d+)$", stack.printed, re.MULTILINE)
+    [totals] = re.findall(r"^  total +(\d+) +(\d+) +(\d+)$", stack.details, re.MULTILINE)
     return [int(number) for number in totals]
 
 
 def spending_ids(stack):
     """The cardholder's id, then the beneficiaries' ids."""
-    return re.findall(r"^    (?:cardholder|beneficiary) +(\w+)", stack.printed, re.MULTILINE)
+    return re.findall(r"^    (?:cardholder|beneficiary) +(\w+)", stack.details, re.MULTILINE)
 
 
 def woo_values(stack):
     """The second merchant's keys by role, and its shop's credentials."""
-    return dict(re.findall(r"^    (?:Sarvex key|shop) +(\w+) +(\S+)", stack.printed, re.MULTILINE))
+    return dict(re.findall(r"^    (?:Sarvex key|shop) +(\w+) +(\S+)", stack.details, re.MULTILINE))
 
 
 def buy(agent, sku, **fields):
@@ -89,6 +91,13 @@ def buy(agent, sku, **fields):
     headers["Idempotency-Key"] = f"buy-{checkout}"
     path = f"/checkout/{checkout}/complete"
     return agent.read("POST", path, body=json.dumps(PAYMENT), headers=headers)
+
+
+def submit_form(url, **fields):
+    """Open a page, submit its form and return the page that follows."""
+    with requests.Session() as browser:
+        form = browser.get(url, timeout=PATIENCE)
+        return browser.post(form.url, filled_in(form.text) | fields, timeout=PATIENCE)
 
 
 class TestAPassword:
@@ -102,17 +111,19 @@ class TestAPassword:
 
 
 class TestDemonstration:
-    def test_shows_one_charge_for_fifty_requests(self, home: Path) -> None:
+    def test_shows_one_charge_for_fifty_requests(self, home: Path, migrated: Path) -> None:
+        copy_home(migrated, home)  # tests/wheel starts in an empty home
         stack = RunningStack(home).await_ready()
         try:
             assert "requests   answers    orders   charges   replays" in stack.printed
             assert table(stack) == FULL_TABLE
+            self.shows_the_cart_and_links_to_its_order(stack)
             keys = api_keys(stack)
             assert set(keys) == {"merchant", "agent", "operator"}
             [control] = re.findall(r"sandbox Stripe controlled at (\S+)", stack.printed)
             assert requests.get(f"{control}events", timeout=PATIENCE).ok
             assert spending_totals(stack) == [50, 3, 47]
-            [purchases] = re.findall(r"^  purchases +17 +(\d)", stack.printed, re.MULTILINE)
+            [purchases] = re.findall(r"^  purchases +17 +(\d)", stack.details, re.MULTILINE)
             self.shows_every_state(stack)
             orders = [
                 order
@@ -120,23 +131,25 @@ class TestDemonstration:
                 if not order["idempotency_key"].startswith("sample-")
             ]
             assert sorted(order["payment"]["handler"] for order in orders) == sorted(
-                ["stripe"] * (1 + int(purchases)) + HANDLERS
+                ["stripe"] * (2 + int(purchases)) + HANDLERS
             )
-            for order in orders:
-                line = stack.await_line(f"order {order['order_id']} confirmed")
-                assert line.startswith("shop: verified sync.order.created, sequence ")
+            created = r"shop: verified sync.order.created, sequence \d+, order (\w+) confirmed"
+            ids = {order["order_id"] for order in orders}
+            eventually(lambda: ids <= set(re.findall(created, stack.details)), "the shop has them")
             endpoints = requests.get(f"{control}webhooks", timeout=PATIENCE).json()["endpoints"]
             assert {(endpoint["handler"], endpoint["url"]) for endpoint in endpoints} == {
                 (handler, f"{stack.url}/handlers/{handler}/{merchant}/events")
                 for handler, merchant in [*((h, "demo") for h in HANDLERS), ("stripe", "demo-woo")]
             }
             assert all(endpoint["account"] for endpoint in endpoints)
-            assert oct((home / "demo.json").stat().st_mode)[-3:] == "600"
+            for name in ("demo.json", "details.txt"):
+                assert oct((home / name).stat().st_mode)[-3:] == "600"
+            self.fits_one_screen(stack)
+            self.prints_later_emails(stack)
 
             self.sells_from_the_catalogue(stack)
             self.sells_to_the_official_mcp_client(stack)
             self.sells_from_the_woocommerce_shop(stack)
-            self.cards_win_when_nothing_else_can_be_paid(stack, control)
             self.survives_a_killed_web_worker(stack)
         finally:
             assert stack.end() == 0, stack.printed
@@ -150,16 +163,17 @@ class TestDemonstration:
         }
         first = RunningStack(home, **given).await_ready()
         assert first.end() == 0, first.printed
+        first_table, first_ids = table(first), spending_ids(first)
         second = RunningStack(home).await_ready()
         assert second.end() == 0, second.printed
 
         assert f"skipping the demo for {skipped}" in first.printed
-        assert table(first) == {name: row for name, row in FULL_TABLE.items() if name != skipped}
+        assert first_table == {name: row for name, row in FULL_TABLE.items() if name != skipped}
         assert table(second) == FULL_TABLE
         assert api_keys(first) == api_keys(second)
         assert spending_totals(second) == [50, 3, 47]
-        assert len(spending_ids(first)) == 3
-        assert spending_ids(first) == spending_ids(second)
+        assert len(first_ids) == 3
+        assert first_ids == spending_ids(second)
 
     @pytest.mark.full_proof
     def test_starts_after_the_spending_controls_were_turned_on(self, home):
@@ -171,18 +185,19 @@ class TestDemonstration:
         assert first.end() == 0, first.printed
         assert [change.returncode for change in changes] == [0, 0]
 
-        second = RunningStack(home).await_ready()
+        second = RunningStack(home, verbose=True).await_ready()
 
         assert second.end() == 0, second.printed
         assert "skipping the purchase demo" in second.printed
         assert "skipping the mandate demo" in second.printed
+        assert "skipping the cart demo: confirmation_required" in second.printed
 
     @pytest.mark.full_proof
     def test_adds_the_stores_to_an_older_home_once_and_follows_the_sandboxs_port(self, home):
         first = RunningStack(home, STRIPE_API_BASE=f"http://127.0.0.1:{free_port()}").await_ready()
         emptied = manage(home, "shell", "-c", "Product.objects.all().delete()")
         assert (first.end(), emptied.returncode) == (0, 0), first.printed
-        assert "demo-woo" not in first.printed
+        assert "demo-woo" not in first.details
         older = json.loads((home / "demo.json").read_text())
         del older["has_catalogue"], older["woo"]
         (home / "demo.json").write_text(json.dumps(older))
@@ -194,13 +209,13 @@ class TestDemonstration:
             assert merchant.ask("DELETE", "/merchants/demo/products/MUG").status < 300
         finally:
             assert second.end() == 0, second.printed
-        old_url = woo_values(second)["url"]
+        old_url, old_key = woo_values(second)["url"], woo_values(second)["agent"]
 
         with socket.create_server(("127.0.0.1", urlsplit(old_url).port)):
             third = RunningStack(home).await_ready()
         try:
             assert woo_values(third)["url"] != old_url
-            assert woo_values(third)["agent"] == woo_values(second)["agent"]
+            assert woo_values(third)["agent"] == old_key
             self.sells_from_the_woocommerce_shop(third)
             merchant = Api(third.url, api_keys(third)["merchant"])
             assert merchant.ask("GET", "/merchants/demo/products/MUG").status == 404
@@ -209,7 +224,7 @@ class TestDemonstration:
 
     @pytest.mark.full_proof
     def test_completes_an_interrupted_seed_and_then_leaves_it_alone(self, home):
-        first = RunningStack(home)
+        first = RunningStack(home, verbose=True)
         first.await_line("24 of 36")
         assert first.end() == 0, first.printed
         # As if every step had been carried out, and none of them noted.
@@ -223,10 +238,34 @@ class TestDemonstration:
         third = RunningStack(home).await_ready()
 
         assert third.end() == 0, third.printed
-        assert "sample purchases" not in third.printed
+        assert "sample purchases" not in third.details
+
+    def shows_the_cart_and_links_to_its_order(self, stack):
+        url = stack.await_line("Try first").split()[-1]
+        assert re.search(r"^  cart +50 +50 +1 +1 +\d+$", stack.printed, re.MULTILINE), stack.printed
+        assert "mandate spent 30.00 of 100.00 USD" in stack.printed
+        assert sum(map(int, re.findall(r"(\d+) got ", stack.printed))) == 50
+        [password] = re.findall(r"member +demo-manager +(\S+)", stack.printed)
+
+        page = submit_form(url, username="demo-manager", password=password)
+
+        assert "Black tee, medium" in page.text
+        assert "mnd_" in page.text
+
+    def fits_one_screen(self, stack):
+        mail_log = stack.home / "logs/mailbox.log"
+        eventually(lambda: "Dispute of" in mail_log.read_text(), "the samples' emails are sent")
+        assert len(stack.lines) <= 22, stack.printed  # a first `make run` adds two for .venv
+        assert max(map(len, stack.lines)) <= 100, stack.printed
+        assert stack.lines[-1].startswith("Try first")
+
+    def prints_later_emails(self, stack):
+        submit_form(f"{stack.url}/orders/password/forgot", email="demo-manager@example.com")
+
+        assert stack.await_line("mail to demo-manager@example.com")
 
     def shows_every_state(self, stack):
-        assert re.search(r"seeded 36 sample purchases in [\d.]+ s", stack.printed), stack.printed
+        assert re.search(r"seeded 36 sample purchases in [\d.]+ s", stack.details), stack.details
         known = demo.read(stack.home)
         merchant = Api(stack.url, known.api_keys["merchant"])
         [control] = re.findall(r"sandbox Stripe controlled at (\S+)/_sandbox/", stack.printed)
@@ -251,7 +290,7 @@ class TestDemonstration:
         assert buy(agent, "TEE-M", discount_codes=["WELCOME10"])["amount_total"] == 2700
 
     def sells_to_the_official_mcp_client(self, stack):
-        [server] = json.loads(stack.await_line("mcpServers"))["mcpServers"].values()
+        [server] = json.loads(re.search(".*mcpServers.*", stack.details)[0])["mcpServers"].values()
 
         for mode, expected in [("auto", "2026-07-28"), ("legacy", "2025-11-25")]:
             version, order = asyncio.run(
@@ -261,7 +300,7 @@ class TestDemonstration:
 
     def sells_from_the_woocommerce_shop(self, stack):
         printed = woo_values(stack)
-        [dashboard] = re.findall(r"complete its orders at (\S+)", stack.printed)
+        [dashboard] = re.findall(r"complete its orders at (\S+)", stack.details)
         order = buy(Api(stack.url, printed["agent"]), "MUG-1", shipping_address=ADDRESS)
 
         def page():
@@ -280,19 +319,6 @@ class TestDemonstration:
 
         eventually(lambda: listed()["status"] == "shipped", "the order is shipped")
         assert listed()["merchant_order_id"] == number
-
-    def cards_win_when_nothing_else_can_be_paid(self, stack, control_url):
-        """Card payments take a detour through the simulator, so they rarely win the demo."""
-        known, sandbox = demo.read(stack.home), SandboxControl(control_url.split("/_sandbox")[0])
-        merchant = Api(stack.url, known.api_keys["merchant"])
-        spender = Spender(merchant, Api(stack.url, "wrong"), sandbox, known.stripe_secret_key)
-        cardholder, beneficiary, _ = spending_ids(stack)
-
-        outcomes, movements = spender.burst(beneficiary, cardholder)
-
-        assert movements == [0, 0, 3]
-        assert outcomes[2] == {"spent": 3, "mandate_limit_exceeded": 13}
-        assert "mandate_limit_exceeded" not in outcomes[0] + outcomes[1]
 
     def orders(self, stack: RunningStack, key: str) -> Any:
         url = f"http://127.0.0.1:{stack.port}/merchants/demo/orders?limit=100"

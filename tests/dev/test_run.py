@@ -37,7 +37,7 @@ def start(folder: Path, migrated: Path) -> Iterator[Start]:
     procfile = stand_in_procfile(folder)
     started: list[RunningStack] = []
 
-    def run(name: str = "home", *, under: Sequence[str] = (), **environment: str) -> RunningStack:
+    def run(name: str = "home", *, under: Sequence[str] = (), **environment) -> RunningStack:
         home = folder / name
         if not home.exists():
             copy_home(migrated, home)
@@ -62,8 +62,9 @@ def eventually(holds: Callable[[], object], what: str) -> None:
 
 
 class TestRun:
-    def test_serves_until_told_to_end_and_leaves_nothing(self, start: Start) -> None:
-        stack = start().await_ready()
+    def test_serves_until_told_to_end_and_leaves_only_other_stacks(self, serving, start):
+        stack = start(verbose=True).await_ready()
+        others = serving.processes()
         known = endpoints.read(stack.home)
         assert known is not None
         eventually(
@@ -75,6 +76,9 @@ class TestRun:
         assert stack.processes() == []
         assert not any(map(liveness.lives, (known.postgres_pid, known.valkey_pid)))
         assert endpoints.read(stack.home) is None
+        assert serving.processes() == others
+        assert (ask(serving.home, "select 1"), ping(serving.home)) == (1, True)
+        assert "sarvex: applying migrations" in set(stack.lines) - set(serving.lines)
 
     def test_ends_with_0_on_ctrl_c_also_before_it_is_ready(self, start: Start) -> None:
         stack = start()
@@ -149,14 +153,6 @@ class TestRun:
             assert stack.wait() == 1
             assert f"sarvex: port {port} is in use: set PORT to another one" in stack.lines
             assert endpoints.read(stack.home) is None
-
-    def test_lives_beside_another_stack(self, serving: RunningStack, start: Start) -> None:
-        before = serving.processes()
-        second = start().await_ready()
-
-        assert second.end() == 0
-        assert serving.processes() == before
-        assert (ask(serving.home, "select 1"), ping(serving.home)) == (1, True)
 
     def test_refuses_the_port_of_another_stack(self, serving: RunningStack, start: Start) -> None:
         second = start(PORT=serving.port)

@@ -7,6 +7,7 @@ import re
 import pytest
 
 from tests.dev.test_demonstration import FULL_TABLE, table
+from tests.dev.test_run import eventually
 from tests.journeys.browser import visitor
 from tests.wheel.installations import BARE_ENVIRONMENT, run
 
@@ -24,7 +25,7 @@ class TestTheInstalledFiles:
 class TestSarvexRun:
     def test_charges_once_for_fifty_requests(self, stack):
         assert table(stack) == FULL_TABLE
-        stack.await_line("shop: verified sync.order.created")
+        eventually(lambda: "verified sync.order.created" in stack.details, "a webhook arrives")
 
     def test_keeps_its_data_in_the_current_folder(self, stack, installations):
         assert (stack.home / "demo.json").exists()
