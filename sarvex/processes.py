@@ -10,6 +10,7 @@ import django
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
+from sarvex.config.garbage_collection import collect_less_often
 from sarvex.home import read_env
 from sarvex.installation import IMPORT_ROOT
 
@@ -84,6 +85,7 @@ def _parser(name: str, description: str, program: str) -> ArgumentParser:
 
 def _load_settings(*server_urls: str) -> None:
     """Exit with one line if a setting is invalid, or a server is neither named nor embedded."""
+    collect_less_often()
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
     try:
         django.setup()

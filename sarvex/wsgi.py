@@ -16,10 +16,12 @@ from django.core.wsgi import get_wsgi_application
 from django.db import reset_queries
 from django.http import HttpResponse
 
+from sarvex.config.garbage_collection import collect_less_often
 from sarvex.logging import mask_standard_error
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
 mask_standard_error()
+collect_less_often()
 
 _django = get_wsgi_application()
 
@@ -40,10 +42,7 @@ def application(environ: dict[str, Any], start_response: StartResponse) -> Itera
     return body
 
 
-# Building queries allocates many short-lived objects. With Python's default threshold of 700,
-# garbage collection takes about a tenth of a page's time.
-gc.freeze()
-gc.set_threshold(20_000)
+gc.freeze()  # everything loaded so far lives as long as the process
 
 # Every thread that waits for the interpreter lock wakes once per interval. With the default of
 # 5 ms, a burst of a few hundred requests spends a third of its CPU on that.

@@ -19,6 +19,8 @@ from django.db.migrations import Migration
 from django.db.migrations.loader import MigrationLoader
 from psycopg import sql
 
+from sarvex.config.garbage_collection import collect_less_often
+
 OURS = ("audit", "idempotency", "orders")
 # Every installation applied these before it had its first order.
 APPLIED_TO_EMPTY_TABLES = {
@@ -57,6 +59,7 @@ def main() -> None:
     if not squawk.exists():
         sys.exit('squawk is not installed: "make lint" installs the locked requirements')
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
+    collect_less_often()
     django.setup()
     with tempfile.TemporaryDirectory(prefix="sarvex-") as folder:
         for name, statements in statements_of_migrations().items():
