@@ -1,4 +1,4 @@
-"""The workers' way in, with crash points and a quick beat."""
+"""The Celery app with crash points."""
 
 from __future__ import annotations
 
@@ -9,22 +9,16 @@ from pathlib import Path
 
 import django
 from celery import signals
-from django.conf import settings
 
 from sarvex.celery import app
+from sarvex.config.garbage_collection import collect_less_often
 
+collect_less_often()
 django.setup()
 
 from tests.crashes import points  # noqa: E402 (the apps must be there first)
 
 points.install()
-# Nobody waits seconds for a regular task when time passes by the tests' own clock.
-QUICKER = 10
-app.conf.beat_schedule = {
-    name: {**entry, "schedule": entry["schedule"] / QUICKER}
-    for name, entry in settings.CELERY_BEAT_SCHEDULE.items()
-    if isinstance(entry["schedule"], float)
-}
 
 PAUSE, SERIAL, TURN = (points.ARMED.with_suffix(name) for name in (".pause", ".serial", ".turn"))
 _locks: list[int] = []

@@ -2,16 +2,21 @@
 
 from __future__ import annotations
 
+import gc
+
 import django
 from django.conf import settings
 from django.core.management import call_command, load_command_class
 from django.utils.module_loading import import_string
 
+from sarvex.config.garbage_collection import collect_less_often
 from tests.crashes.again_and_again import again_and_again
 
 if __name__ == "__main__":
+    collect_less_often()
     django.setup()
     command = load_command_class("orders", "deliver_webhooks")
     for path in (*settings.STORE_CONNECTORS.values(), f"{settings.ROOT_URLCONF}.urlpatterns"):
         import_string(path)
+    gc.freeze()  # a collection in a fork would copy all of this
     again_and_again(lambda: call_command(command))

@@ -8,7 +8,8 @@ from tests.crashes.crashing_celery import app
 
 def work() -> None:
     """Be the worker, as the Procfile starts it."""
-    app.worker_main(["worker", "--concurrency", "2", "--loglevel", "WARNING"])
+    alone = ["--without-gossip", "--without-mingle", "--without-heartbeat"]
+    app.worker_main(["worker", "--concurrency", "2", "--loglevel", "WARNING", *alone])
 
 
 if __name__ == "__main__":

@@ -58,7 +58,7 @@ class CrashStack:
 
     @contextmanager
     def without_beat(self) -> Iterator[None]:
-        """Start no periodic task in this block. At the tests' pace they take much of a core."""
+        """Start no periodic task in this block."""
         self.beat.send_signal(signal.SIGSTOP)
         try:
             yield
@@ -162,12 +162,11 @@ def crash_stack(
         **api_bases(stripe),
         "SARVEX_CRASH_FILE": str(crash_file),
         "SARVEX_DB_CONNECTIONS": "6",
+        "CELERY_SKIP_CHECKS": "1",
     }
     web = [sys.executable, "-m", "tests.crashes.crashing_web", str(port)]
     worker = [sys.executable, "-m", "tests.crashes.crashing_worker"]
-    # `-m` puts the checkout first: PayPal's SDK installs a package that is also named `tests`.
-    celery = [sys.executable, "-m", "celery", "-A", "tests.crashes.crashing_celery"]
-    beat = [*celery, "beat", "--loglevel", "WARNING", "--schedule", str(folder / "beat")]
+    beat = [sys.executable, "-m", "tests.crashes.quick_beat", str(folder / "beat")]
     with ExitStack() as stack:
         up = f"{url}/readyz"
         started = stack.enter_context(
