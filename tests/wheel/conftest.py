@@ -20,7 +20,7 @@ def installations():
             # Its user can write bytecode, so only the modules that it imports get compiled.
             wheel = pool.submit(
                 lambda: install(
-                    f"{build_wheel(folder)}[embedded]", folder / "wheel", "--no-compile"
+                    build_wheel(folder), folder / "wheel", "--no-compile", extras=["embedded"]
                 )
             )
             git = pool.submit(install, commit_working_tree(folder / "source"), folder / "git")

@@ -7,6 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
+import sysconfig
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -14,6 +15,7 @@ from sarvex.dev.account import server_account
 from sarvex.dev.servers import CHECKOUT
 from tests.network.plugin import installer_environment
 from tests.patience import PATIENCE
+from tests.wheel.dependencies import copy_dependencies
 
 # None of the tests' settings, and no virtual environment on PATH.
 BARE_ENVIRONMENT = {"PATH": os.defpath}
@@ -72,18 +74,23 @@ def build_wheel(folder):
     return wheel
 
 
-def install(requirement, root, *options):
+def install(requirement, root, *options, extras=()):
     """Install what the package declares, at the locked versions so that runs are repeatable."""
     # Root's own Python may be in a folder that the unprivileged user cannot enter.
     account = server_account(root)
     python = sys.executable if account.can("-x", sys.base_prefix) else "/usr/bin/python3"
     run(python, "-m", "venv", "--without-pip", root)
+    installation = Installation(root)
+    if installation.site_packages.parent.name == f"python{sysconfig.get_python_version()}":
+        copy_dependencies(installation.site_packages, extras)
+    if extras:
+        requirement = f"{requirement}[{','.join(extras)}]"
     lock = (CHECKOUT / "requirements" / "run.txt").read_text()
     constraints = root / "constraints.txt"
     constraints.write_text("\n".join(re.findall(r"^(\w.*) \\$", lock, re.MULTILINE)))
     target = ("--python", root / "bin" / "python")
     pip(*target, "install", *options, "--constraint", constraints, requirement, cwd=root)
-    return Installation(root)
+    return installation
 
 
 def make_user_folder(parent):
