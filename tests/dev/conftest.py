@@ -13,7 +13,8 @@ import pytest
 
 from sarvex.dev import servers
 from sarvex.dev.places import places_of
-from tests.dev.stacks import RunningStack, stand_in_procfile
+from tests.databases import own_database
+from tests.own_postgres import own_postgres
 
 
 @contextmanager
@@ -41,15 +42,15 @@ def home(folder: Path) -> Iterator[Path]:
 
 
 @pytest.fixture(scope="package")
-def migrated() -> Iterator[Path]:
+def migrated(database: str) -> Iterator[Path]:
     """Prepare a home once, so that not every test waits for `initdb` and the migrations.
 
     `test_demonstration.py` starts in an empty home.
     """
     with short_folder() as made:
         home = made / "home"
-        stack = RunningStack(home, procfile=stand_in_procfile(made), DEMO="0").await_ready()
-        assert stack.end() == 0, stack.printed
+        with own_database(f"{database}_empty"), own_postgres(home):
+            pass  # leaves a stopped server with a copy of that database
         yield home
         clear_away(home)
 

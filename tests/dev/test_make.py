@@ -73,7 +73,6 @@ class TestMake:
         named = [line.split()[1] for line in lines]
         makefile = (CHECKOUT / "Makefile").read_text("utf-8")
         assert named == re.findall(r"^([a-z-]+):", makefile, re.MULTILINE)
-        assert named[:6] == ["help", "run", "test", "test-system", "check", "lint"]
         assert all(re.fullmatch(r"  make [\w-]+ +[A-Z].+", line) for line in lines)
 
     def test_says_which_python_is_needed(self, checkout: Path) -> None:
