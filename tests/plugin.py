@@ -10,6 +10,7 @@ from __future__ import annotations
 import fcntl
 import gc
 import os
+import shutil
 import sys
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
@@ -22,6 +23,7 @@ from xdist.remote import Producer
 
 from sarvex.dev import postgres, servers
 from sarvex.dev.refusals import Refused
+from sarvex.home import metrics_folder
 from tests import databases, distribution, proof
 from tests.crashes import selection
 from tests.suites import suite_of
@@ -132,6 +134,7 @@ def _prepare_run() -> None:
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     sys.dont_write_bytecode = False
     home = _free_slot()
+    shutil.rmtree(metrics_folder(home), ignore_errors=True)  # old counts slow every process start
     given = {name: bool(os.environ.get(name)) for name in ("DATABASE_URL", "REDIS_URL")}
     if not all(given.values()):
         _started.append(home)

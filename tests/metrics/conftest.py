@@ -19,7 +19,7 @@ from tests.processes import api_bases, running, web_process
 
 __all__ = ["quiet"]
 
-CELERY = [str(Path(sys.executable).parent / "celery"), "-A", "sarvex"]
+CELERY = [str(Path(sys.executable).parent / "celery"), "-A", "sarvex", "--skip-checks"]
 
 
 @dataclass(frozen=True)
@@ -65,7 +65,7 @@ def installed(folder: Path, *, name: str, stripe: str, **env: str) -> Iterator[I
         for name, command in {
             "worker": [*CELERY, "worker", "--concurrency", "2"],
             "beat": [*CELERY, "beat", "--schedule", str(folder / "beat")],
-            "webhooks": [sys.executable, "manage.py", "deliver_webhooks"],
+            "webhooks": [sys.executable, "manage.py", "deliver_webhooks", "--skip-checks"],
         }.items():
             log = folder / f"{name}.log"
             stack.enter_context(running(command, url=f"{url}/healthz", log=log, env=env))

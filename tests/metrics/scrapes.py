@@ -21,9 +21,10 @@ class Scrape:
     def value(self, series: str, **labels: object) -> float:
         """Return the sum of the series of that name that have these labels; 0 without any."""
         wanted = {name: str(value) for name, value in labels.items()}
+        lines = [line for line in self.text.splitlines() if line.startswith(series)]
         return sum(
             sample.value
-            for family in text_string_to_metric_families(self.text)
+            for family in text_string_to_metric_families("\n".join(lines))
             for sample in family.samples
             if sample.name == series and wanted.items() <= sample.labels.items()
         )

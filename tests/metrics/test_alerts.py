@@ -184,8 +184,9 @@ def differences(folder: Path, series: dict[str, str], *, firing: tuple[str, ...]
             }
         ],
     }
-    # 240 evaluations, however long the period is.
-    config = {"rule_files": [str(RULES)], "evaluation_interval": f"{hours // 4}m", "tests": [test]}
+    # 48 evaluations, however long the period is: every five minutes in four hours.
+    interval = f"{60 * hours // 48}m"
+    config = {"rule_files": [str(RULES)], "evaluation_interval": interval, "tests": [test]}
     file.write_text(yaml.safe_dump(config), "utf-8")
     result = subprocess.run(
         ["promtool", "test", "rules", str(file)], capture_output=True, text=True, check=False
