@@ -1,4 +1,4 @@
-"""The static part of `make check`: each check in turn, all of them, and one verdict."""
+"""The static part of `make check`: run every check, and report those that fail."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from sarvex.dev.servers import CHECKOUT
@@ -16,8 +17,9 @@ BIN = Path(sys.executable).parent
 
 def main() -> None:
     """Run every static check; exit 1 and name the failed ones when any failed."""
-    failed = [name for name, command in _checks().items() if not _passes(name, command)]
-    if failed:
+    with ThreadPoolExecutor(2) as pool:  # mypy takes longer than all the others together
+        results = {name: pool.submit(_passes, name, command) for name, command in _checks().items()}
+    if failed := [name for name, passed in results.items() if not passed.result()]:
         sys.exit(f"lint: failed: {', '.join(failed)}")
     print("lint: everything passed")
 
@@ -52,9 +54,8 @@ def _passes(name: str, command: list[str | Path]) -> bool:
         check=False,
     )
     passed = result.returncode == 0
-    print(f"lint: {name}: {'ok' if passed else 'FAILED'} ({time.monotonic() - began:.1f} s)")
-    if not passed:
-        print(result.stdout)
+    summary = f"lint: {name}: {'ok' if passed else 'FAILED'} ({time.monotonic() - began:.1f} s)\n"
+    sys.stdout.write(summary if passed else f"{summary}{result.stdout}\n")  # one write per thread
     return passed
 
 

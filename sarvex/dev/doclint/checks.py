@@ -64,6 +64,7 @@ def problems(root: Path) -> list[str]:
     return list(dict.fromkeys(found))
 
 
+@cache
 def anchors(page: Path) -> set[str]:
     tokens = MARKDOWN.parse(page.read_text("utf-8"))
     return {anchor_of(text.content) for tag, text in pairwise(tokens) if tag.type == "heading_open"}

@@ -47,7 +47,8 @@ class Index:
     def has_path(self, pattern: str) -> bool:
         """Match a glob against whole paths, or against their ends if it names no top folder."""
         prefix = "/" if pattern.partition("/")[0] in FOLDERS else "*/"
-        return bool(matching(self.paths, prefix + pattern.rstrip("/")))
+        start = re.split(r"[*?[/]", pattern)[0]  # a substring test is much faster than a glob
+        return bool(matching([p for p in self.paths if start in p], prefix + pattern.rstrip("/")))
 
     def has_dotted_name(self, name: str) -> bool:
         if name in self.registered:
