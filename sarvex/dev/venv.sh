@@ -60,7 +60,7 @@ rm -f .venv/installed-*
 [ "$kind" = test ] && bytecode=--no-compile || bytecode=--compile
 # Exactly these versions and files, nothing compiled here, no other source of surprises.
 .venv/bin/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes \
-    --only-binary=:all: "$bytecode" -r "$lock" || refuse "installing $lock failed: see pip's lines above; try again with the same command"
+    --no-deps --only-binary=:all: "$bytecode" -r "$lock" || refuse "installing $lock failed: see pip's lines above; try again with the same command"
 wanted >"$stamp.draft"
 mv "$stamp.draft" "$stamp"
 # The lock for the tests holds all that running needs.
