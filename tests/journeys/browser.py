@@ -36,6 +36,7 @@ FLAGS = [
     "--disable-background-networking",
     "--disable-component-update",
     "--no-first-run",
+    "--js-flags=--max-opt=1",  # pages close before optimising their scripts pays off
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",  # nothing leaves the machine
     "--font-render-hinting=none",  # the same picture on every machine
 ]
@@ -178,7 +179,7 @@ class Visitor:
 def violations(page: Page, rules: list[str]) -> list[str]:
     """Return what axe, once it is in the page, has against it, a line for each element."""
     options: dict[str, Any] = {"resultTypes": ["violations"], "runOnly": rules}
-    found = page.evaluate("options => axe.run(options)", options)["violations"]
+    found = page.evaluate("async options => (await axe.run(options)).violations", options)
     return [
         f"- {rule['id']} ({rule['impact']}): {rule['help']}\n"
         f"    {node['html'][:200]}\n    {' '.join(node['failureSummary'].split())}"

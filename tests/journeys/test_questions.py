@@ -43,7 +43,7 @@ def reader(request: pytest.FixtureRequest, acme: Shop, visit: Visit) -> Visitor:
 
 
 def only_for(*roles: str) -> pytest.MarkDecorator:
-    """Run a journey with a `reader` of each of these roles, as the others may not make it."""
+    """Run a journey with a `reader` of each of these roles."""
     return pytest.mark.parametrize("reader", roles, indirect=True)
 
 
@@ -104,6 +104,8 @@ class TestWhatCustomersAsk:
 
 
 class TestFinding:
+    # One role in each UI: `TestWhatCustomersAsk` searches and opens a result with every role.
+    @only_for("viewer", "auditor")
     @pytest.mark.parametrize(
         ("journey", "text"),
         [
