@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import atexit
 import gc
 
 
 def collect_less_often() -> None:
     """Raise the collection threshold. Call this before Django's setup.
 
-    Imports, migrations and queries allocate many objects. At Python's default threshold of 700,
-    collections take a tenth or more of their time.
+    Building queries allocates many short-lived objects. At Python's default threshold of 700,
+    collections take about a tenth of a page's time.
     """
     gc.set_threshold(20_000)
+    atexit.register(gc.freeze)  # otherwise exiting collects every loaded class and function
