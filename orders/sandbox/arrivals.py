@@ -41,11 +41,13 @@ class Arrivals:
 
     def matching(self, filters: dict[str, str]) -> list[Arrival]:
         """Return the arrivals whose members have the values that the filters name."""
-        return [
-            arrival
-            for arrival in self.newest
-            if all(_text(getattr(arrival, name, None)) == value for name, value in filters.items())
-        ]
+        found = list(self.newest)
+        if "account" in filters:  # by far the most selective, and needs no conversion
+            account = filters["account"]
+            found = [arrival for arrival in found if arrival.account in (account, None)]
+        for name, value in filters.items():
+            found = [arrival for arrival in found if _text(getattr(arrival, name, None)) == value]
+        return found
 
     def forget(self, account: str | None, handler: str | None = None) -> None:
         """Forget the arrivals of an account and a handler; None stands for all."""

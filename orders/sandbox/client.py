@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+import os
+from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import Any
 
 import requests
+from requests.adapters import HTTPAdapter
 
 from .provider_client import ProviderControl
 from .spending_client import ConnectControl, IssuingControl
@@ -13,10 +16,21 @@ from .summary import Summary
 from .woocommerce_client import ShopControl
 
 PATIENCE = 600.0  # seconds; longer than any wait that is asked for below
+MAX_IDLE_CONNECTIONS = 64
 
 
 class SandboxRefused(Exception):
     """The sandbox answered a control request with an error."""
+
+
+@lru_cache(maxsize=16)
+def _transport(base_url: str, process_id: int) -> tuple[HTTPAdapter, Mapping[str, Any]]:
+    """Return a sandbox's connection pool, and the environment's proxy and TLS options for it.
+
+    Setting them up costs more than a request. A forked process must not share its parent's pool.
+    """
+    options = requests.Session().merge_environment_settings(base_url, {}, None, None, None)
+    return HTTPAdapter(pool_maxsize=MAX_IDLE_CONNECTIONS), options
 
 
 class SandboxControl:
@@ -64,13 +78,11 @@ class SandboxControl:
 
         Raises: SandboxRefused with the sandbox's reason.
         """
-        response = requests.request(
-            method,
-            f"{self.base_url}/_sandbox/{path}",
-            json=body,
-            params=query,
-            timeout=self._timeout,
-        )
+        url = f"{self.base_url}/_sandbox/{path}"
+        request = requests.PreparedRequest()
+        request.prepare(method, url, json=body, params=query)
+        adapter, options = _transport(self.base_url, os.getpid())
+        response = adapter.send(request, timeout=self._timeout, **options)
         if response.status_code != 200:
             raise SandboxRefused(f"{method} {path}: {response.status_code} {response.text}")
         return response.json()

@@ -96,6 +96,8 @@ class World:
 
     def set_clock(self, offset: float) -> None:
         """Shift the clock to this offset from the machine's."""
+        if offset == self.clock.offset:
+            return
         self.clock.offset = offset
         self.journal.note({"clock": offset})
         for provider in self.providers.values():
