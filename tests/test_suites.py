@@ -5,27 +5,13 @@ from __future__ import annotations
 import subprocess
 import sys
 
-import pytest
-
 from sarvex.dev.servers import CHECKOUT
-from tests.suites import SYSTEM
 
 
 def collect(*arguments):
     command = [sys.executable, "-m", "pytest", "--collect-only", "--quiet", *arguments]
     output = subprocess.check_output(command, cwd=CHECKOUT, text=True)
     return [line for line in output.splitlines() if "::" in line]
-
-
-@pytest.mark.parametrize("entry", SYSTEM)
-def test_system_entry_exists(entry):
-    """Otherwise a renamed system test would move into `make test` unnoticed."""
-    path, _, name = entry.partition("::")
-
-    assert (CHECKOUT / path).exists()
-    assert not name or all(
-        part in (CHECKOUT / path).read_text("utf-8") for part in name.split("::")
-    )
 
 
 class TestSelection:

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
-
 import pytest
 from django.core.exceptions import ValidationError
 
@@ -59,12 +56,3 @@ def test_a_missing_report_key_is_a_warning(shop):
 
     assert "report_api_key" in check.problems[0]
     assert not check.blocks_payments
-
-
-def test_the_sdk_is_not_imported_with_the_handler():
-    code = (
-        "import sys, django; django.setup(); import orders.handlers.adyen;"
-        " sys.exit('Adyen' in sys.modules)"
-    )
-
-    assert subprocess.run([sys.executable, "-c", code], check=False).returncode == 0

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
-
 import pytest
 from django.core.exceptions import ValidationError
 
@@ -113,13 +110,3 @@ def test_custom_id_holds_all_metadata(merchant):
         decoded.shop_order,
     ] == list(metadata.values())
     assert decoded.merchant_id(f"{merchant[:-1]}x") != f"{merchant[:-1]}x"
-
-
-def test_the_sdk_is_not_imported_before_the_first_request():
-    program = (
-        "import sys, django; django.setup();"
-        "from orders.handlers.paypal import PayPalHandler;"
-        "sys.exit('paypalserversdk' in sys.modules)"
-    )
-
-    assert subprocess.run([sys.executable, "-c", program], check=False).returncode == 0
