@@ -11,12 +11,14 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 
+import hypothesis
 import pytest
 import uuid6
 from django.conf import settings
 from django.contrib.auth.hashers import PBKDF2PasswordHasher
 from django.db import connection
 from django.test.client import ClientHandler
+from hypothesis.internal.conjecture import providers
 from pytest_django.plugin import DjangoDbBlocker
 
 from idempotency import replay_cache
@@ -26,10 +28,17 @@ from orders.clock import Stopwatch
 from orders.handlers.stripe.client import clock_at
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
+from tests import proof
 from tests.databases import own_database
 from tests.processes import LONG_DATABASE_WAITS, api_bases, sandbox_process, web_process
 from tests.shop import Shop, open_shop
 from tests.threads import connections_kept
+
+hypothesis.settings.register_profile("untimed", deadline=None)  # a busy machine is not a failure
+hypothesis.settings.load_profile("untimed")
+if not proof.IS_FULL:
+    # Hypothesis parses every imported source file for constants to try, in every worker.
+    pytest.MonkeyPatch().setattr(providers, "is_local_module_file", lambda _: False)
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -73,6 +73,6 @@ class _Connection(BaseRequestHandler):
 def wire_to(database_url: str) -> Iterator[Wire]:
     """Lead a way to a database until the block ends."""
     with Wire(database_url) as wire:
-        Thread(target=wire.serve_forever, daemon=True).start()
+        Thread(target=wire.serve_forever, args=[0.01], daemon=True).start()
         yield wire
         wire.shutdown()

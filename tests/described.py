@@ -77,10 +77,11 @@ def _operations() -> list[Described]:
 
 
 def _operation(method: str, path: str) -> dict[str, Any] | None:
+    path = path.rstrip("/")
     found = (
         one.operation
         for one in _operations()
-        if one.method == method and one.pattern.fullmatch(path.rstrip("/"))
+        if one.method == method and one.pattern.fullmatch(path)
     )
     return next(found, None)
 
@@ -88,8 +89,13 @@ def _operation(method: str, path: str) -> dict[str, Any] | None:
 @cache
 def _validator(schema: str) -> Any:
     """Return what validates by a schema, and lets no member pass that it does not name."""
-    strict = _strict({**json.loads(schema), "components": document()["components"]})
+    strict = {**_strict(json.loads(schema)), "components": _strict_components()}
     return jsonschema_rs.Draft202012Validator(strict, validate_formats=True)
+
+
+@cache
+def _strict_components() -> dict[str, Any]:
+    return {"schemas": _strict(document()["components"]["schemas"])}
 
 
 def _strict(schema: Any) -> Any:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import secrets
 from dataclasses import dataclass, field, replace
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 import requests
 from django.conf import settings
@@ -14,8 +14,10 @@ from django.test import Client
 from django.utils.functional import cached_property
 
 from orders.merchants.users import create_member, create_staff
-from tests.journeys.browser import Visitor
 from tests.shop import Shop
+
+if TYPE_CHECKING:  # Playwright is slow to import
+    from tests.journeys.browser import Visitor
 
 FILLED_IN = re.compile(r'<input type="(?:hidden|text)" name="(\w+)" value="([^"]*)"')
 TOKEN = "csrfmiddlewaretoken"

@@ -19,6 +19,7 @@ from pathlib import Path
 from unittest.mock import patch
 
 import pytest
+from _pytest.main import wrap_session
 from xdist.remote import Producer
 
 from sarvex.dev import postgres, servers
@@ -33,11 +34,14 @@ pytest_plugins = ["tests.network.plugin"]
 _SLOTS = servers.CHECKOUT / ".sarvex" / "test"
 _started: list[Path] = []
 FULL_PROOF = "full_proof"
+GC_THRESHOLD = 20_000  # as in the web server
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_load_initial_conftests() -> Generator[None, object, object]:
     """Prepare the environment before pytest-django, which reads the settings in this same hook."""
+    gc.set_threshold(GC_THRESHOLD)
+    _reserve_stack()
     worker = os.environ.get("PYTEST_XDIST_WORKER")
     if worker is None:
         _prepare_run()
@@ -120,6 +124,16 @@ def pytest_unconfigure() -> None:
     """Stop what this run started."""
     while _started:
         servers.stop(_started.pop())
+
+
+def _reserve_stack() -> None:
+    """Run the session in one large chunk of CPython's frame stack.
+
+    CPython maps a 16 KiB chunk whenever a call outgrows the current one, and unmaps it on return.
+    Below pytest's own frames, that happens thousands of times in a test. A frame of just over
+    512 KiB gets a 1 MiB chunk, whose other half holds all deeper calls.
+    """
+    wrap_session.__code__ = wrap_session.__code__.replace(co_stacksize=2**16)
 
 
 def _suite(config: pytest.Config) -> str | None:

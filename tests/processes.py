@@ -105,7 +105,7 @@ def sandbox_process(folder: Path) -> Iterator[str]:
     """Run the sandbox Stripe and yield its base URL."""
     port = free_port()
     url = f"http://127.0.0.1:{port}"
-    # Loading Django would triple the start-up time. tests/orders/sandbox uses the real command.
+    # Loading Django would triple the start-up time. `running_sandbox` uses the real command.
     program = (
         "import asyncio; from orders.sandbox.app import run;"
         f" asyncio.run(run(host='127.0.0.1', port={port}))"

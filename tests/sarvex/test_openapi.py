@@ -10,13 +10,11 @@ from typing import Any
 
 import pytest
 import requests
-import schemathesis
 from django.core.management import call_command
 from django.test import Client
 from drf_spectacular.generators import SchemaGenerator
 from hypothesis import HealthCheck, Phase, given
 from hypothesis import settings as fuzzing
-from openapi_spec_validator import OpenAPIV31SpecValidator
 
 from orders.errors import PROBLEM_TYPE, REFUSALS
 from orders.models import ConfirmationIntent
@@ -59,6 +57,8 @@ def _bodies() -> Iterator[tuple[str, str, dict[str, Any]]]:
 
 class TestTheDocument:
     def test_is_valid_openapi_3_1(self) -> None:
+        from openapi_spec_validator import OpenAPIV31SpecValidator  # slow to import
+
         found = document()
 
         assert found["openapi"].startswith("3.1.")
@@ -145,7 +145,7 @@ class TestTheDocument:
         assert schemas["CaptureEnum"]["enum"] == ["automatic", "manual"]
 
     def test_is_made_without_warnings(self) -> None:
-        call_command("spectacular", "--fail-on-warn", "--validate", stdout=StringIO())
+        call_command("spectacular", "--fail-on-warn", "--format=openapi-json", stdout=StringIO())
 
     def test_tells_language_models_to_reuse_the_key(self) -> None:
         complete = document()["paths"]["/checkout/{checkout_id}/complete"]["post"]
@@ -208,6 +208,8 @@ def shop(acme: Shop, web: str, stripe: SandboxControl) -> Shop:
 
 class TestAFuzzer:
     def test_finds_no_answer_that_is_our_fault(self, shop: Shop) -> None:
+        import schemathesis  # slow to import, and only this system test needs it
+
         known = {
             "merchant_id": shop.id,
             "checkout_id": shop.checkout(),

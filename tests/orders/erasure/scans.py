@@ -37,17 +37,18 @@ def everything() -> set[tuple[str, str]]:
             cursor.execute(f"SELECT {', '.join(texts)} FROM {table}")  # noqa: S608
             for row in cursor.fetchall():
                 found |= {(f"{table}.{c}", v) for c, v in zip(columns, row, strict=True) if v}
-    for name in redis_client().scan_iter(count=1000):
-        if redis_client().type(name) == b"string":
-            place = "replay cache" if name.startswith(replay_cache.PREFIX) else "Redis"
-            found.add((place, (redis_client().get(name) or b"").decode(errors="replace")))
+    names = list(redis_client().scan_iter(count=1000, _type="string"))
+    for name, value in zip(names, redis_client().mget(names), strict=True):
+        place = "replay cache" if name.startswith(replay_cache.PREFIX) else "Redis"
+        found.add((place, (value or b"").decode(errors="replace")))
     return found
 
 
 def holding(stored: set[tuple[str, str]], words: Iterable[str]) -> set[tuple[str, str]]:
     """Return the values with one of the words, in any case. Search stores digits in reverse."""
     wanted = {form.lower() for word in words for form in (word, word[::-1])}
-    return {(place, text) for place, text in stored if any(w in text.lower() for w in wanted)}
+    lowered = ((value, value[1].lower()) for value in stored)
+    return {value for value, text in lowered if any(word in text for word in wanted)}
 
 
 def places(stored: set[tuple[str, str]], words: Iterable[str]) -> set[str]:

@@ -9,7 +9,8 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.spending_client import IssuingControl
 from orders.sandbox.woocommerce_client import ShopControl
-from tests.orders.sandbox.server import Till, running_sandbox
+from tests.orders.sandbox.server import Till
+from tests.processes import sandbox_process
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -20,7 +21,7 @@ def database() -> str:
 
 @pytest.fixture(scope="session")
 def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    with running_sandbox(tmp_path_factory.mktemp("sandbox")) as url:
+    with sandbox_process(tmp_path_factory.mktemp("sandbox")) as url:
         yield url
 
 
