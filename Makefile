@@ -5,13 +5,13 @@ VENV := .venv
 BIN := $(VENV)/bin
 # System tests often wait for other processes, so they get one more worker.
 WORKERS = $(if $(filter test-system,$@),4,3)
-PYTEST = $(BIN)/python -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
+PYTEST = -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
 INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etcd" "etcd etcd-server" haproxy pgbouncer; \
 	do sh sarvex/dev/package.sh $$needed || exit; done
 INSTALL_PATRONI = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
 	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
 .DEFAULT_GOAL := help
-.PHONY: help run test test-system check lint system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots lock
+.PHONY: help run test test-system coverage check lint system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -25,12 +25,20 @@ run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, D
 
 test: ## Run the fast tests, which need only Python (ARGS="-k name", JOBS=3)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
-	@$(PYTEST) --suite=fast $(ARGS)
+	@$(BIN)/python $(PYTEST) --suite=fast $(ARGS)
 
 test-system: system-packages ## Run the remaining tests: browser, pooler, alerts, packaging, upgrades, crashes (ARGS, JOBS)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(INSTALL_PATRONI)
-	@$(PYTEST) --suite=system $(ARGS)
+	@$(BIN)/python $(PYTEST) --suite=system $(ARGS)
+
+coverage: ## Run the fast tests and report branch coverage of the payment core (ARGS, JOBS)
+	@sh sarvex/dev/venv.sh "$(PYTHON)" test
+	@$(BIN)/python -m coverage erase
+	@$(BIN)/python -m coverage run $(PYTEST) --suite=fast $(ARGS)
+	@$(BIN)/python -m coverage combine --quiet
+	@$(BIN)/python -m coverage report
+	@$(BIN)/python -m coverage html
 
 check: lint test test-system ## Run lint, test and test-system
 
