@@ -64,6 +64,7 @@ SYSTEM = (
     "tests/adversarial/test_fifty_spends.py",
     "tests/adversarial/test_histories.py",
     "tests/adversarial/test_money_races.py",
+    "tests/adversarial/test_production_limits.py",
     "tests/orders/handlers/test_connections.py",
     "tests/orders/handlers/test_stripe_errors.py::test_a_connection_that_fails",
     "tests/orders/mandates/test_stop.py::TestRevocationRace",

@@ -174,7 +174,7 @@ def _without_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     members = dict(pairs)
     if len(members) != len(pairs):
         twice, _ = Counter(name for name, _ in pairs).most_common(1)[0]
-        raise MalformedJson(f"Duplicate field: {twice!r}.")
+        raise MalformedJson(f"Duplicate field: {twice[:100]!r}.")
     return members
 
 

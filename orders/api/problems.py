@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Any
 
 import structlog
@@ -13,6 +14,9 @@ from rest_framework import exceptions
 from orders.errors import PROBLEM_TYPE, REFUSALS, Refusal, problem
 
 log = structlog.get_logger(__name__)
+
+# An error must not grow with its request: it goes into logs and into a model's context.
+MAX_ERRORS, MAX_FIELD_LENGTH = 20, 100
 
 CODE_OF_STATUS = {
     400: "invalid_request",
@@ -79,9 +83,12 @@ def refusal_response(code: str, detail: str, request: HttpRequest, **members: An
 def _of_rest_framework(error: exceptions.APIException, request: HttpRequest) -> HttpResponse:
     code = CODE_OF_STATUS.get(error.status_code, "invalid_request")
     if isinstance(error, exceptions.ValidationError):
-        errors = flat_errors(error.detail)
+        invalid = flat_errors(error.detail)
+        errors = {name[:MAX_FIELD_LENGTH]: invalid[name] for name in islice(invalid, MAX_ERRORS)}
         detail = "Some fields are invalid. See `errors` for details."
-        if len(errors) == 1:
+        if len(invalid) > MAX_ERRORS:
+            detail = f"{len(invalid)} fields are invalid. See `errors` for the first of them."
+        elif len(errors) == 1:
             ((member, messages),) = errors.items()
             detail = f"{member}: {' '.join(messages)}"
         return refusal_response("invalid_request", detail, request, errors=errors)

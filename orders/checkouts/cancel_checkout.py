@@ -7,13 +7,13 @@ from datetime import datetime
 from idempotency import request_log
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
-from orders.core import audit_lines, locks
+from orders.core import access, audit_lines
 from orders.core.api_objects.documents import checkout_document
 from orders.core.checkouts import read_checkout
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import NotFound, Refusal
+from orders.errors import Refusal
 from orders.models import CheckoutSession
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
@@ -34,9 +34,7 @@ def cancel_checkout(
     """
 
     def cancel(key: ClaimedKey | None) -> Change:
-        checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
-        if checkout is None:
-            raise NotFound("No such checkout.")
+        checkout = access.locked_checkout(claim)
         if checkout.status == CheckoutSession.Status.CANCELED:
             # Else whoever cancels a dead checkout again could use up the keys of others.
             request_log.remember(claim, "changed_nothing", now=now)

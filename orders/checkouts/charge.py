@@ -12,15 +12,16 @@ from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
+from orders.checkouts.seen_totals import mark_seen
+from orders.checkouts.terms import keep_mandate, refuse_other_total
 from orders.checkouts.unlocked_checkout import read_unlocked_checkout
-from orders.core import locks
+from orders.core import access, locks
 from orders.core.charge_details import Payment, describe
 from orders.core.checkouts import read_checkout
 from orders.core.rules.checkout_rules import (
     PASSED,
     CheckoutSeen,
     paid_before_change,
-    refuse_other_amount,
     refuse_others_cart,
     refuse_second_payment,
     refuse_unless_open,
@@ -75,6 +76,7 @@ class Charge:
     payment: Payment
     now: datetime
     expected_amount_total: int | None = None
+    seen_total: int | None = None
     buyer: dict[str, Any] | None = None
     base_url: str = ""
     mandate_id: str = ""
@@ -122,7 +124,7 @@ class Charge:
         )
         if locked is None:
             raise no_such_checkout(claim)
-        checkout = locked.checkout
+        checkout = access.visible_checkout(locked.checkout, actor=claim.actor)
         if earlier:
             _refuse_if_changed_since(earlier, checkout)
         needs_recovery = may_be_paid_already(turn, locked)
@@ -158,13 +160,19 @@ class Charge:
         checkout = seen.checkout.checkout
         refuse_unless_open(seen.checkout, actor=seen.actor, now=self.now)
         refuse_others_cart(checkout, actor=seen.actor)
-        refuse_other_amount(checkout, self.expected_amount_total)
+        # An earlier attempt under this key was accepted for the same cart, and may have paid.
+        seen_total = checkout.amount_total if seen.earlier else self.seen_total
+        refuse_other_total(
+            checkout, actor=seen.actor, expected=self.expected_amount_total, seen=seen_total
+        )
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
         refuse_without_mandate(self.mandate_id, seen.mandate, is_required=self.requires_mandate)
         if seen.earlier is None:
             refuse_after_declines(checkout, agent_wait=self.agent_wait, now=self.now)
         holds = take_offer(checkout, seen.offer) if seen.offer else []
+        mark_seen(checkout, actor=seen.actor, total=checkout.amount_total)
+        keep_mandate(checkout, actor=seen.actor, mandate_id=self.mandate_id)
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
         return self._plan(seen, holds)

@@ -12,10 +12,55 @@ from idempotency.responses import Answer, Claim
 from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import complete_free_checkout
 from orders.checkouts.recover_charge import recover_charge
+from orders.checkouts.terms import Terms, fill_terms, record_named_mandate
+from orders.core.access import Principal
 from orders.core.charge_details import Payment as Payment
 from orders.core.rules.decline_limits import agent_wait
+from orders.errors import NotFound, Refusal, ServiceUnavailable
+from orders.models import CheckoutSession
 from orders.payments.accept import move_money
 from orders.payments.retries.keyless import complete_without_key
+from orders.payments.retries.keys import KeyReused, RequestInProgress
+
+# These are raised before the checkout's rules are checked.
+NOT_AN_ATTEMPT = (NotFound, KeyReused, RequestInProgress, ServiceUnavailable)
+
+
+def complete_for_caller(
+    *,
+    principal: Principal,
+    claim: Claim,
+    payment: Payment | None,
+    requested: Terms,
+    defaults_from: CheckoutSession | None,
+    base_url: str = "",
+    respond_async: bool = False,
+    now: datetime,
+) -> Answer:
+    """Decide the terms of an API client's request, and run `complete_checkout` with them.
+
+    `defaults_from` is the checkout as the request first read it, for `fill_terms`. With None, as
+    released REST clients expect, a mandate must be named, a buyer replaces the checkout's, and a
+    merchant's key pays the current total.
+    """
+    terms = fill_terms(requested, defaults_from, principal, now=now) if defaults_from else requested
+    try:
+        return complete_checkout(
+            claim=claim,
+            payment=payment,
+            expected_amount_total=terms.expected_amount_total,
+            seen_total=terms.seen_total,
+            buyer=terms.buyer,
+            base_url=base_url,
+            mandate_id=terms.mandate_id,
+            requires_mandate=principal.requires_mandate,
+            respond_async=respond_async,
+            now=now,
+        )
+    except Refusal as error:
+        if requested.mandate_id and not isinstance(error, NOT_AN_ATTEMPT):
+            record_named_mandate(claim, requested.mandate_id)
+        raise
 
 
 def complete_checkout(
@@ -24,6 +69,7 @@ def complete_checkout(
     payment: Payment | None,
     expected_amount_total: int | None,
     buyer: dict[str, Any] | None,
+    seen_total: int | None = None,
     base_url: str = "",
     mandate_id: str = "",
     requires_mandate: bool = False,
@@ -37,6 +83,8 @@ def complete_checkout(
     without a key gets an internal one.
 
     A total of zero needs no `payment`. `base_url` replaces `SARVEX_URL` in a hand-off's link.
+    Without `expected_amount_total`, the total must be `seen_total`, which for an agent defaults to
+    the last one that it was given.
 
     Raises:
         KeyReused, RequestInProgress: the key belongs to a different or unfinished request.
@@ -49,6 +97,7 @@ def complete_checkout(
         request = charge.Charge(
             payment=payment,
             expected_amount_total=expected_amount_total,
+            seen_total=seen_total,
             buyer=buyer,
             base_url=base_url or settings.SARVEX_URL,
             mandate_id=mandate_id,
@@ -66,6 +115,7 @@ def complete_checkout(
     complete = partial(
         complete_free_checkout,
         expected_amount_total=expected_amount_total,
+        seen_total=seen_total,
         buyer=buyer,
         mandate_id=mandate_id,
         requires_mandate=requires_mandate,

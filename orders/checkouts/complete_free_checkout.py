@@ -13,13 +13,13 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.base.constraints import violated_rule
 from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote
-from orders.core import audit_lines, locks
+from orders.checkouts.terms import refuse_other_total
+from orders.core import access, audit_lines, locks
 from orders.core.api_objects.documents import order_document
 from orders.core.checkouts import read_checkout
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import (
     PASSED,
-    refuse_other_amount,
     refuse_others_cart,
     refuse_second_payment,
     refuse_unless_open,
@@ -31,7 +31,7 @@ from orders.core.rules.mandate_rules import (
     usable_mandate,
 )
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.errors import Invalid, NotFound, Refusal
+from orders.errors import Invalid, Refusal
 from orders.models import Order
 from orders.models.orders import derive_order_id
 from orders.payments.effects.merchant_orders import ONE_PAYMENT, paid_by_another
@@ -44,6 +44,7 @@ def complete_free_checkout(
     *,
     expected_amount_total: int | None,
     buyer: dict[str, Any] | None,
+    seen_total: int | None = None,
     mandate_id: str = "",
     requires_mandate: bool = False,
     now: datetime,
@@ -60,16 +61,16 @@ def complete_free_checkout(
 
     def complete(key: ClaimedKey | None) -> keys.Change:
         assert key is not None, "a completion always has a key"
-        checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
-        if checkout is None:
-            raise NotFound("No such checkout.")
+        checkout = access.locked_checkout(claim)
         if checkout.amount_total:
             raise Invalid(
                 "payment: This field is required.", errors={"payment": ["This field is required."]}
             )
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
         refuse_others_cart(checkout, actor=claim.actor)
-        refuse_other_amount(checkout, expected_amount_total)
+        refuse_other_total(
+            checkout, actor=claim.actor, expected=expected_amount_total, seen=seen_total
+        )
         if paid_by := paid_by_another(checkout):
             refuse_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)
         mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)

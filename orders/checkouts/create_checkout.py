@@ -20,6 +20,9 @@ from orders.models.checkouts import new_checkout_id
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
+DEFAULT_LIFETIME = 86_400  # seconds
+MAX_LIFETIME = 30 * 86_400
+
 
 class AmountNotChargeable(Invalid):
     """The basket comes to what no handler could ever charge in its currency."""
@@ -37,7 +40,7 @@ class Basket:
     buyer: dict[str, Any] = field(default_factory=dict)
     shipping_address: dict[str, Any] | None = None
     capture: str = CheckoutSession.Capture.AUTOMATIC
-    expires_in: timedelta = timedelta(days=1)
+    expires_in: timedelta = timedelta(seconds=DEFAULT_LIFETIME)
     metadata: dict[str, str] = field(default_factory=dict)
     provider_customers: dict[str, str] = field(default_factory=dict)
 

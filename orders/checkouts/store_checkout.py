@@ -12,9 +12,10 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.checkouts import pricing
-from orders.checkouts.create_checkout import open_checkout, refuse_unchargeable
+from orders.checkouts.create_checkout import DEFAULT_LIFETIME, open_checkout, refuse_unchargeable
 from orders.checkouts.quoter import Quoter
-from orders.core import audit_lines, locks
+from orders.checkouts.seen_totals import seen_totals
+from orders.core import access, audit_lines
 from orders.core.checkouts import checkout_as_it_stands, read_checkout
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import NotYourCart, refuse_unless_open
@@ -63,14 +64,14 @@ def create_store_checkout(
             capture=fields.get("capture", CheckoutSession.Capture.AUTOMATIC),
             metadata=fields.get("metadata", {}),
             provider_customers=fields.get("provider_customers", {}),
-            expires_at=now + timedelta(seconds=fields.get("expires_in", 86_400)),
+            expires_at=now + timedelta(seconds=fields.get("expires_in", DEFAULT_LIFETIME)),
             client_data=fields.get("client_data"),
             version=1,
         )
         if merchant.store_id and checkout.merchant_order_id:
             message = "The store assigns the order number, so merchant_order_id cannot be set."
             raise Invalid(message, errors={"metadata": [message]})
-        _price(checkout, Cart(items=()), fields, quoter=quoter)
+        _price(checkout, Cart(items=()), fields, actor=claim.actor, quoter=quoter)
         _assign(checkout, claim.actor)
         return open_checkout(claim, checkout, respond=respond, now=now)
 
@@ -99,9 +100,11 @@ def update_checkout(
     def update(key: ClaimedKey | None) -> Change:
         checkout = _lock_changeable(claim, now=now)
         before = _terms(checkout)
-        _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter)
+        _price(checkout, pricing.cart_of(checkout), changes, actor=claim.actor, quoter=quoter)
         assert checkout.pricing is not None
-        checkout.pricing["updated_by"] = claim.actor  # who has seen the current total
+        checkout.pricing["updated_by"] = claim.actor  # read by 0.3.0 during an upgrade
+        if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
+            checkout.pricing["is_shared"] = True
         if changes:  # an earlier request's data may describe what was just replaced
             checkout.client_data = changes.get("client_data")
         rows: Rows = [checkout]
@@ -138,9 +141,7 @@ def _quoter() -> Quoter:
 
 def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
     """Return the locked checkout, if the claim's actor may change it now."""
-    checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
-    if checkout is None:
-        raise NotFound("No such checkout.")
+    checkout = access.locked_checkout(claim)
     if checkout.pricing is None:
         raise Invalid(
             "The merchant set this checkout's prices, so it cannot be changed. Create a new one."
@@ -172,7 +173,7 @@ def _terms(checkout: CheckoutSession) -> list[Any]:
 
 
 def _price(
-    checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, quoter: Quoter
+    checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, actor: str, quoter: Quoter
 ) -> None:
     """Set the checkout's cart and amounts from the store's quote for the changed cart."""
     merchant, cart = checkout.merchant, pricing.changed_cart(cart, changes)
@@ -185,18 +186,21 @@ def _price(
         message = f"The store's prices are in {quote.currency}, not in {checkout.currency}."
         raise Invalid(message, errors={"currency": [message]})
     refuse_unchargeable(merchant.id, quote.total, quote.currency)
+    totals = seen_totals(checkout) | {actor: quote.total}
     counts = pricing.stock_counts(quote)
     for name, value in pricing.priced_fields(quote).items():
         setattr(checkout, name, value)
     checkout.currency, checkout.shipping_address = quote.currency, cart.address
     checkout.buyer = changes.get("buyer", checkout.buyer)
-    checkout.pricing = pricing.pricing_of(
+    previous = checkout.pricing or {}
+    current = pricing.pricing_of(
         cart,
         dated,
         store_id=merchant.store_id,
-        agent=(checkout.pricing or {}).get("agent", ""),
+        agent=previous.get("agent", ""),
         available=StockHold.available(merchant, counts, counted_at=dated.quoted_at),
     )
+    checkout.pricing = previous | current | {"seen_totals": totals}
 
 
 def _unknown_products(error: UnknownProducts, line_items: list[dict[str, Any]]) -> Invalid:

@@ -7,6 +7,8 @@ from functools import cache
 
 from django.db.models import QuerySet
 
+from idempotency.responses import Claim
+from orders.core import locks
 from orders.core.compiled import Statement, first_row, next_object
 from orders.errors import NotFound
 from orders.models import ApiKey, CheckoutSession, Mandate, Operation, Order
@@ -31,12 +33,31 @@ class Principal:
 
 
 def checkout(principal: Principal, checkout_id: str) -> CheckoutSession:
-    """Return the merchant's checkout. Raises `NotFound`."""
+    """Return a checkout that the caller may see. Raises `NotFound`."""
     ids = {":merchant": principal.merchant_id, ":checkout": checkout_id}
     values = first_row(_checkout_statement(), ids)
-    if values is None:
+    row = None if values is None else next_object(CheckoutSession, values)
+    return visible_checkout(row, actor=principal.actor)
+
+
+def locked_checkout(claim: Claim) -> CheckoutSession:
+    """Lock the claim's checkout, if its actor may see it. Raises `NotFound`."""
+    row = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
+    return visible_checkout(row, actor=claim.actor)
+
+
+def visible_checkout(row: CheckoutSession | None, *, actor: str) -> CheckoutSession:
+    """Return the checkout, unless it is missing or another agent created it. Raises `NotFound`."""
+    if row is None or _is_private(row, actor):
         raise NotFound("No such checkout.")
-    return next_object(CheckoutSession, values)
+    return row
+
+
+def _is_private(row: CheckoutSession, actor: str) -> bool:
+    if not row.belongs_to_other_agent_than(actor) or (row.pricing or {}).get("is_shared"):
+        return False
+    # Version 0.3.0 let an agent pay for another's cart, and its retry must find that payment.
+    return not row.operations.filter(actor=actor).exists()
 
 
 @cache

@@ -41,12 +41,18 @@ def checkout_as_seen_by(principal: Principal, checkout_id: str, *, now: datetime
     Raises `NotFound`, or `ClosedAfterRestore` if the checkout is open in a restored database and
     may already have been paid.
     """
-    checkout = access.checkout(principal, checkout_id)
+    return checkout_for_reader(principal, access.checkout(principal, checkout_id), now=now)
+
+
+def checkout_for_reader(
+    principal: Principal, checkout: CheckoutSession, *, now: datetime
+) -> dict[str, Any]:
+    """Render a checkout from `access.checkout`, as `checkout_as_seen_by` does."""
     if checkout.status == CheckoutSession.Status.OPEN:
         refuse_after_restore(checkout.merchant)
     document = checkout_as_it_stands(checkout, actor=principal.actor, now=now)
     if not principal.is_agent:
-        document["complete_attempts"] = complete_attempts(principal.merchant_id, checkout_id)
+        document["complete_attempts"] = complete_attempts(principal.merchant_id, checkout.id)
     return document
 
 

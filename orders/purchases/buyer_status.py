@@ -54,6 +54,7 @@ class BuyerStatus:
     title: str
     tone: str
     message: str
+    code: str = ""  # an order's `status_detail`
     advice: str = ""
     is_pending: bool = False
     is_open: bool = False
@@ -62,6 +63,7 @@ class BuyerStatus:
 
 
 CONFIRMING = BuyerStatus(
+    code=Sign.BEING_CHECKED.value,
     title="Payment being confirmed",
     tone="warn",
     message="A payment for this purchase is being confirmed, and may have gone through.",
@@ -115,6 +117,7 @@ def order_status(facts: PurchaseFacts, zone: ZoneInfo) -> BuyerStatus:
     return BuyerStatus(
         title=title,
         tone=tone,
+        code=sign.value,
         message=_to_buyer(state.headline),
         advice="Recent changes may not be shown yet." if is_restoring else advice,
         is_pending=sign in (Sign.BEING_CHECKED, Sign.WAITING_FOR_PROVIDER, Sign.UNDER_WAY),

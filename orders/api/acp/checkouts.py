@@ -51,7 +51,7 @@ def create(request: Request) -> Answer:
 
 
 def read(request: Request) -> Answer:
-    return request.call.respond(checkouts.read(request.call, request.checkout_id))
+    return checkouts.show(request.call, request.checkout_id)
 
 
 def update(request: Request) -> Answer:

@@ -10,7 +10,7 @@ from django.http import HttpRequest, HttpResponse
 
 from orders.api.acp.paths import json_path
 from orders.api.problems import response_for
-from orders.api.protocols.mandates import HEADER
+from orders.api.protocols.pay import MANDATE_REQUIRED
 from orders.checkouts.offers import PriceChanged
 from orders.errors import Refusal
 
@@ -21,10 +21,6 @@ RENAMED = {
     "idempotency_request_in_progress": (409, "idempotency_in_flight"),
 }
 # In place of native messages that name native fields or routes.
-MANDATE_REQUIRED = (
-    f"This API key requires a mandate. Send the mandate's id in the {HEADER} header. Nothing was"
-    " charged."
-)
 PRICE_CHANGED = (
     "The store's prices have changed. Nothing was charged. Update the session with {} to get the"
     " new prices, then complete it with a new Idempotency-Key."

@@ -11,6 +11,12 @@ HTTP_FIELDS = frozenset({"type", "title", "status", "detail", "operation"})
 
 PAID = "The purchase is complete. Tell the buyer, and do not pay again. get_order shows its status."
 PAID_BY_OTHER = "Someone else has completed this checkout. Do not pay again."
+ENDED = "Give the buyer `status_message`. Buy again only if they ask you to, in a new checkout."
+CHANGED = "Give the buyer `status_message`, and do not pay again. get_order shows later changes."
+NEW_TOTAL = (
+    "Call get_checkout. If the buyer agrees to it, call complete_checkout with its `amount_total`"
+    " as `expected_amount_total`."
+)
 PENDING = (
     "The payment's outcome is not known yet, and it may have succeeded. This is not a decline."
     " Wait a few seconds, then call complete_checkout again with the same arguments: it never"

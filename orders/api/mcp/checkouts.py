@@ -12,6 +12,7 @@ from orders.api.authentication import Forbidden
 from orders.api.capacity import slow_request
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
+from orders.api.mcp.order_status import status_fields
 from orders.api.protocols.checkouts import has_late_payment, unless_lost
 from orders.api.protocols.shops import shop_of
 from orders.api.validation.cart_inputs import (
@@ -22,7 +23,8 @@ from orders.api.validation.cart_inputs import (
 from orders.api.validation.inputs import NothingInput, validated
 from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
-from orders.core.checkouts import checkout_as_seen_by
+from orders.checkouts.seen_totals import show_checkout
+from orders.core import access
 from orders.models import CheckoutSession, Operation
 
 Status = CheckoutSession.Status
@@ -75,7 +77,7 @@ def get_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
 def current_checkout(caller: Caller, checkout_id: str) -> dict[str, Any]:
     """Return the checkout as a tool's result. Raises `NotFound`, and as `lost_in_restore`."""
     with unless_lost(caller.call(), checkout_id):
-        checkout = checkout_as_seen_by(caller.principal, checkout_id, now=caller.now)
+        checkout = show_checkout(caller.principal, checkout_id, now=caller.now)
     return _with_next_step(caller, checkout)
 
 
@@ -103,12 +105,14 @@ def _with_next_step(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
     has_failed = (checkout["operation"] or {}).get("status") == Operation.Status.FAILED
     if has_failed and has_late_payment(caller.call(), checkout["id"]):
         return result | {"next_step": advice.NEEDS_REVIEW}
+    if checkout["status"] == Status.COMPLETED and checkout["order_id"]:
+        return result | status_fields(access.order(caller.principal, checkout["order_id"]))
     return result | {"next_step": _next_step(checkout)}
 
 
 def _next_step(checkout: dict[str, Any]) -> str:
     if checkout["status"] == Status.COMPLETED:
-        return advice.PAID if checkout["order_id"] else advice.PAID_BY_OTHER
+        return advice.PAID_BY_OTHER
     if checkout["status"] == Status.COMPLETING:
         return advice.PENDING
     if checkout["status"] != Status.OPEN:

@@ -2,29 +2,26 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import orjson
-from django.db import InterfaceError, OperationalError, connection
+from django.db import InterfaceError, OperationalError
 
 from idempotency.responses import Answer, Claim
-from orders.api.capacity import slow_request
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.mcp.attempts import complete_once
 from orders.api.mcp.checkouts import payment_handlers
+from orders.api.mcp.order_status import status_fields
 from orders.api.problems import response_for
 from orders.api.protocols.checkouts import unless_lost
-from orders.api.protocols.mandates import mandate_for, named_mandate
-from orders.api.protocols.pay import payment_of
-from orders.api.public_url import public_url
+from orders.api.protocols.pay import pay
 from orders.api.validation.inputs import CompleteInput, validated
-from orders.checkouts import complete_checkout as core
+from orders.checkouts.terms import TotalNotSeen
 from orders.core import access
 from orders.core.api_objects.documents import order_document
 from orders.core.checkouts import checkout_as_seen_by
-from orders.core.rules.checkout_rules import AmountChanged
 from orders.errors import NotFound, Refusal
 from orders.handlers.base import KEY_TAKEN_ELSEWHERE
 from orders.models import CheckoutSession
@@ -34,11 +31,6 @@ Status = CheckoutSession.Status
 ACCEPTED = 202
 # After these errors, nothing is known about this call's payment or an earlier call's.
 INCONCLUSIVE = ("service_unavailable", "internal_error", "idempotency_request_in_progress")
-# Plain SQL, because the ORM would add a tenth to the CPU time of a payment.
-TOTAL = """
-SELECT amount_total, status = 'open' AND expires_at > %s, pricing ->> 'updated_by'
-FROM orders_checkoutsession WHERE id = %s AND merchant_id = %s
-"""
 
 
 def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
@@ -53,6 +45,8 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         return _after_error(caller, checkout_id, problem)
     document = orjson.loads(response.body)
     if document.get("object") == "order":
+        if response.replayed:
+            return _earlier_order(caller, checkout_id, document["order_id"])
         return _completed(caller, document)
     if response.status == ACCEPTED:
         return pending(checkout_id, next_action=document.get("next_action"))
@@ -72,50 +66,31 @@ def pending(checkout_id: str, *, next_action: dict[str, Any] | None = None) -> d
 
 
 def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
-    call, principal = caller.call(), caller.principal
-    payment = payment_of(fields)
-    if payment and not payment.return_url:
-        payment = replace(payment, return_url=call.buyer_url(claim.subject))
-    total = fields.get("expected_amount_total")
-    mandate_id = fields.get("mandate") or named_mandate(call)
-    buyer = fields.get("buyer") or None
-    if total is None:
-        total = _known_total(caller, claim.subject)
-    if buyer or (principal.requires_mandate and not mandate_id):
-        checkout = access.checkout(principal, claim.subject)
-        buyer = buyer and checkout.buyer | buyer
-        mandate_id = mandate_id or mandate_for(call, checkout)
-
-    def complete(attempt: Claim) -> Answer:
-        with slow_request(claim.merchant, attempt):
-            return core.complete_checkout(
-                claim=attempt,
-                payment=payment,
-                expected_amount_total=total,
-                buyer=buyer,
-                base_url=public_url(caller.request),
-                mandate_id=mandate_id,
-                requires_mandate=principal.requires_mandate,
-                now=caller.now,
-            )
-
-    return complete_once(claim, complete, now=caller.now)
-
-
-def _known_total(caller: Caller, checkout_id: str) -> int | None:
-    """Return the total, unless the caller may not have seen it. None if there is no checkout."""
-    with connection.cursor() as cursor:
-        cursor.execute(TOTAL, [caller.now, checkout_id, caller.principal.merchant_id])
-        total, is_open, updated_by = cursor.fetchone() or (None, False, None)
-    if is_open and updated_by not in (None, caller.principal.actor):
+    complete = partial(
+        pay,
+        caller.request,
+        caller.principal,
+        fields=fields,
+        defaults_from=access.checkout(caller.principal, claim.subject),
+        default_return_url=caller.call().buyer_url(claim.subject),
+        now=caller.now,
+    )
+    try:
+        return complete_once(claim, complete, now=caller.now)
+    except TotalNotSeen as error:
         raise advice.AdvisedError(
-            AmountChanged.code,
-            "Someone else updated the checkout, so its total may be new. Nothing was charged.",
-            "Call get_checkout. If the buyer agrees to it, call complete_checkout with its"
-            " `amount_total` as `expected_amount_total`.",
-            amount_total=total,
-        )
-    return total
+            error.code, error.detail, advice.NEW_TOTAL, **error.members
+        ) from error
+
+
+def _earlier_order(caller: Caller, checkout_id: str, order_id: str) -> dict[str, Any]:
+    """Return the order as it is now: it may have been voided or refunded since it was placed."""
+    try:
+        order = access.order(caller.principal, order_id)
+        result, status = _completed(caller, order_document(order)), status_fields(order)
+    except (NotFound, OperationalError, InterfaceError):  # a cached order can outlive a restore
+        return pending(checkout_id)
+    return result if status["next_step"] == advice.PAID else result | status
 
 
 def _completed(caller: Caller, order: dict[str, Any]) -> dict[str, Any]:
@@ -155,8 +130,7 @@ def _superseded(caller: Caller, checkout_id: str) -> dict[str, Any] | None:
     if checkout["status"] == Status.COMPLETING:
         return pending(checkout_id, next_action=(checkout["operation"] or {}).get("next_action"))
     if checkout["status"] == Status.COMPLETED and checkout["order_id"]:
-        order = access.order(caller.principal, checkout["order_id"])
-        return _completed(caller, order_document(order))
+        return _earlier_order(caller, checkout_id, checkout["order_id"])
     return None
 
 

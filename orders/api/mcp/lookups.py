@@ -17,6 +17,7 @@ from orders.api.mcp.arguments import (
     pop_key,
 )
 from orders.api.mcp.checkouts import current_checkout
+from orders.api.mcp.order_status import status_fields
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.products import product_page
 from orders.api.validation.inputs import NothingInput, validated
@@ -27,6 +28,7 @@ from orders.core.api_objects.documents import order_document
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
+from orders.core.purchase_status.flags import Sign
 from orders.core.sent_keys import uses_of
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Operation
@@ -54,7 +56,10 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     order_id = validated(OrderQuery, arguments)["order_id"]
     with unless_lost(caller.call(), order_id):
         order = access.order(caller.principal, order_id)
-    return order_document(order) if caller.principal.is_agent else merchant_order_document(order)
+    document = (
+        order_document(order) if caller.principal.is_agent else merchant_order_document(order)
+    )
+    return document | status_fields(order)
 
 
 def get_mandate(caller: Caller, arguments: Arguments) -> dict[str, Any]:
@@ -91,11 +96,14 @@ def get_request_status(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     operation = checkout["operation"] or {}
     if status == Status.COMPLETING:
         status = "requires_action" if "action_url" in checkout else "pending"
+    elif checkout.get("status_detail") == Sign.CANCELLED:
+        status = Status.CANCELED
     elif status == Status.OPEN and operation.get("status") == Operation.Status.FAILED:
         status = "payment_failed"
         next_step = f"The last payment failed: see `checkout.operation.error`. {next_step}"
     result = {"idempotency_key": key, "status": status, "checkout_id": checkout_id}
-    result |= {name: checkout[name] for name in ("order_id", "action_url") if checkout.get(name)}
+    names = ("order_id", "action_url", "status_detail", "status_message")
+    result |= {name: checkout[name] for name in names if checkout.get(name)}
     return result | {"checkout": checkout, "next_step": next_step}
 
 

@@ -144,6 +144,10 @@ GET_REQUEST_STATUS = _object(
 )
 
 ACTION_URL = _text("The page where the buyer approves the payment.")
+ORDER_STATUS = {
+    "status_detail": _text("The order's current state, such as to_ship, cancelled or refunded."),
+    "status_message": _text("That state in words for the buyer."),
+}
 NEXT_CURSOR = _nullable(_text())
 PAYMENT_HANDLERS = _array({"type": "object"}, description="The merchant's handlers and methods.")
 PRODUCTS = _result(
@@ -157,6 +161,7 @@ CHECKOUT = _result(
         "checkout_id": _text(),
         **_fields(CheckoutSessionDocument),
         "payment_handlers": PAYMENT_HANDLERS,
+        **ORDER_STATUS,
         "action_url": ACTION_URL,
     }
 )
@@ -167,13 +172,14 @@ COMPLETION = _result(
         "order_id": _text(),
         "order": {"type": "object"},
         "order_url": _text("The page where the buyer can see the order."),
+        **ORDER_STATUS,
         "action_url": ACTION_URL,
         "action_expires_at": _text(),
         "message": _text("Why the merchant must review a pending payment."),
         "payment_handlers": PAYMENT_HANDLERS,
     }
 )
-ORDER = _result(_fields(OrderDocument))
+ORDER = _result(_fields(OrderDocument) | ORDER_STATUS)
 MANDATES = _result(
     {**_fields(MandateDocument), "data": _array({"type": "object"}), "next_cursor": NEXT_CURSOR}
 )
@@ -186,6 +192,7 @@ REQUEST_STATUS = _result(
         ),
         "checkout_id": _text(),
         "order_id": _text(),
+        **ORDER_STATUS,
         "action_url": ACTION_URL,
         "checkout": {"type": "object"},
     }

@@ -164,6 +164,12 @@ READ_CHECKOUT: dict[str, Any] = {
         notes=LOST,
     ),
 }
+MANDATE = OpenApiParameter(
+    "Sarvex-Mandate",
+    {"type": "string", "pattern": "^[A-Za-z0-9_]{0,40}$"},
+    OpenApiParameter.HEADER,
+    description="The mandate to spend under. If you also send `mandate`, both must be the same.",
+)
 COMPLETE_CHECKOUT: dict[str, Any] = {
     "operation_id": "completeCheckout",
     "summary": "Complete a checkout session",
@@ -175,7 +181,7 @@ COMPLETE_CHECKOUT: dict[str, Any] = {
         " a 402 response means that the payment was declined. To try another payment method, use"
         " a new key."
     ),
-    "parameters": [key_parameter(required=True), PREFER],
+    "parameters": [key_parameter(required=True), PREFER, MANDATE],
     "request": CompleteInput,
     "examples": sent(examples.COMPLETE),
     "responses": answers(

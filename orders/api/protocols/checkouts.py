@@ -21,6 +21,7 @@ from orders.api.protocols.sessions import Session, Status
 from orders.api.validation.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
 from orders.api.validation.inputs import validated
 from orders.checkouts.cancel_checkout import cancel_checkout
+from orders.checkouts.seen_totals import record_seen, total_seen_by
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core import access
 from orders.core.rules.checkout_rules import CheckoutCanceled
@@ -70,12 +71,31 @@ def cancel(call: Call, checkout_id: str) -> Answer:
     return translate_late_replay(call, response)
 
 
+def show(call: Call, checkout_id: str) -> Answer:
+    """Respond with the current session, and let the caller pay its total. Raises as `read` does."""
+    session = _current_session(call, checkout_id)
+    response = call.respond(session)
+    if call.request.method != "HEAD":
+        record_seen(session.checkout, call.principal, now=call.now)
+    return response
+
+
 def read(call: Call, checkout_id: str) -> Session:
-    """Return the current session, with the caller's own payment and order.
+    """Return the current session for an error or a replay, with the caller's payment and order.
+
+    It counts only as the first total that the caller sees. Otherwise, a retry of the same request
+    would pay a new total after a lost response.
 
     Raises:
         NotFound, and the errors of `lost_in_restore`.
     """
+    session = _current_session(call, checkout_id)
+    if total_seen_by(session.checkout, call.principal.actor) is None:
+        record_seen(session.checkout, call.principal, now=call.now)
+    return session
+
+
+def _current_session(call: Call, checkout_id: str) -> Session:
     with unless_lost(call, checkout_id):
         checkout = access.checkout(call.principal, checkout_id)
     session = call.session(checkout)

@@ -14,13 +14,12 @@ from idempotency.responses import Answer, Claim
 from orders.api.capacity import slow_request
 from orders.api.protocols.calls import Call
 from orders.api.protocols.checkouts import read, translate_late_replay, unless_lost
-from orders.api.protocols.mandates import mandate_for
-from orders.api.protocols.pay import payment_of
+from orders.api.protocols.pay import pay
 from orders.api.protocols.sessions import Session, Status
-from orders.api.public_url import public_url
 from orders.api.validation.inputs import CompleteInput, validated
-from orders.checkouts.complete_checkout import complete_checkout
+from orders.checkouts.seen_totals import show_new_total
 from orders.checkouts.store_checkout import update_checkout
+from orders.checkouts.terms import TotalNotSeen
 from orders.core import access
 from orders.core.rules.checkout_rules import AmountChanged
 from orders.errors import NotFound, Refusal, ServiceUnavailable
@@ -86,30 +85,17 @@ def earlier_fields(call: Call, checkout_id: str) -> dict[str, Any] | None:
 def _pay_or_reprice(
     call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]
 ) -> Answer:
-    """Charge only the total that the caller was last given."""
+    """Pay, or return the session with its new total: these protocols have no error for that."""
     fields = validated(CompleteInput, fields)
-    if _was_changed_by_other(call, checkout) and _used_key(claim) is None:
-        return _reprice(call, claim)
     try:
         return _pay(call, claim, checkout, fields)
     except AmountChanged as error:
         key = _used_key(claim)
         if key is None or key.answer is not None:
-            return _reprice(call, claim)
+            return _reprice(call, claim, error)
         if key.state == State.RELEASED:  # the key belongs to an attempt that was not sent
             raise
         raise keys.RequestInProgress("A duplicate of this request is paying.") from error
-
-
-def _was_changed_by_other(call: Call, checkout: CheckoutSession) -> bool:
-    """Whether someone else made the last update to a cart that the caller may update too."""
-    actor = call.principal.actor
-    return (
-        (checkout.pricing or {}).get("updated_by", actor) != actor
-        and checkout.status_at(call.now) == Status.OPEN
-        and not checkout.belongs_to_other_agent_than(actor)
-        and not (call.principal.is_agent and checkout.is_merchants_own)
-    )
 
 
 def _used_key(claim: Claim) -> ClaimedKey | None:
@@ -119,32 +105,31 @@ def _used_key(claim: Claim) -> ClaimedKey | None:
 
 
 def _pay(call: Call, claim: Claim, checkout: CheckoutSession, fields: dict[str, Any]) -> Answer:
-    payment = payment_of(fields)
-    with slow_request(claim.merchant, claim):
-        return complete_checkout(
-            claim=claim,
-            payment=payment and replace(payment, return_url=call.buyer_url(checkout.id)),
-            expected_amount_total=checkout.amount_total,
-            buyer=checkout.buyer | fields["buyer"] if fields.get("buyer") else None,
-            base_url=public_url(call.request),
-            mandate_id=mandate_for(call, checkout),
-            requires_mandate=call.principal.requires_mandate,
-            now=call.now,
-        )
+    return pay(
+        call.request,
+        call.principal,
+        claim,
+        fields,
+        defaults_from=checkout,
+        default_return_url=call.buyer_url(checkout.id),
+        now=call.now,
+    )
 
 
-def _reprice(call: Call, claim: Claim) -> Answer:
-    """Take over the current price, and store that as the response for the completion's key.
+def _reprice(call: Call, claim: Claim, error: AmountChanged) -> Answer:
+    """Store the session with its new total as the response for the completion's key.
 
     A retry is then a replay. Only a new key can pay a price that the caller had not seen before.
     """
+
+    def respond(checkout: CheckoutSession) -> Answer:
+        return call.respond(call.session(checkout, price_changed=True))
+
+    claim = replace(claim, route="update_checkout")
+    if isinstance(error, TotalNotSeen):
+        return show_new_total(claim=claim, respond=respond, now=call.now)
     with slow_request(claim.merchant):
-        return update_checkout(
-            claim=replace(claim, route="update_checkout"),
-            changes={},
-            respond=lambda checkout: call.respond(call.session(checkout, price_changed=True)),
-            now=call.now,
-        )
+        return update_checkout(claim=claim, changes={}, respond=respond, now=call.now)
 
 
 def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: Answer) -> Answer:

@@ -1,13 +1,68 @@
-"""Read the payment of a request to complete a checkout."""
+"""Pass a request to complete a checkout to the core. Every protocol pays through `pay`."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
+from dataclasses import replace
+from datetime import datetime
 from typing import Any
 
-from orders.checkouts.complete_checkout import Payment
+from django.http import HttpRequest
+
+from idempotency.responses import Answer, Claim
+from orders.api.capacity import slow_request
+from orders.api.public_url import public_url
+from orders.checkouts.complete_checkout import Payment, complete_for_caller
+from orders.checkouts.terms import Terms
+from orders.core.access import Principal
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
+from orders.models import CheckoutSession
+
+MANDATE_HEADER = "Sarvex-Mandate"
+# For UCP and ACP, in place of a message that names a field of the REST API.
+MANDATE_REQUIRED = (
+    f"This API key requires a mandate. Send the mandate's id in the {MANDATE_HEADER} header."
+    " Nothing was charged."
+)
+
+
+def pay(
+    request: HttpRequest,
+    principal: Principal,
+    claim: Claim,
+    fields: Mapping[str, Any],
+    *,
+    defaults_from: CheckoutSession | None,
+    default_return_url: str = "",
+    respond_async: bool = False,
+    now: datetime,
+) -> Answer:
+    """Complete the claim's checkout with a validated `CompleteInput`.
+
+    `defaults_from` and the errors are those of `complete_for_caller`. Without a return URL, a
+    payment that needs the buyer's authentication fails.
+    """
+    payment = payment_of(fields)
+    if payment and default_return_url and not payment.return_url:
+        payment = replace(payment, return_url=default_return_url)
+    requested = Terms(
+        expected_amount_total=fields.get("expected_amount_total"),
+        mandate_id=mandate_of(request, fields),
+        buyer=fields.get("buyer"),
+    )
+    with slow_request(claim.merchant, claim):
+        return complete_for_caller(
+            principal=principal,
+            claim=claim,
+            payment=payment,
+            requested=requested,
+            defaults_from=defaults_from,
+            base_url=public_url(request) if payment and payment.return_url else "",
+            respond_async=respond_async,
+            now=now,
+        )
 
 
 def payment_of(fields: Mapping[str, Any]) -> Payment | None:
@@ -19,3 +74,14 @@ def payment_of(fields: Mapping[str, Any]) -> Payment | None:
             errors={"payment.handler": [f"Must be one of: {', '.join(known_handlers())}."]},
         )
     return payment
+
+
+def mandate_of(request: HttpRequest, fields: Mapping[str, Any]) -> str:
+    """Return the mandate that the header or the field names, or "". Raises `Invalid`."""
+    header, field = request.META.get("HTTP_SARVEX_MANDATE", "").strip(), fields.get("mandate", "")
+    if not re.fullmatch(r"\w{0,40}", header, re.ASCII):
+        raise Invalid(f"The {MANDATE_HEADER} header must be a mandate's id.")
+    if header and field and header != field:
+        message = f"The {MANDATE_HEADER} header and `mandate` name different mandates."
+        raise Invalid(message, errors={"mandate": [message]})
+    return header or field

@@ -15,8 +15,7 @@ from orders.api.authentication import AGENT, MERCHANT, OPERATOR, Forbidden
 from orders.api.capacity import slow_request
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
 from orders.api.openapi import schemas
-from orders.api.protocols.pay import payment_of
-from orders.api.public_url import public_url
+from orders.api.protocols.pay import pay
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.api.validation.cart_inputs import (
     CheckoutUpdateInput,
@@ -27,8 +26,8 @@ from orders.api.validation.cart_inputs import (
 )
 from orders.api.validation.inputs import CheckoutInput, CompleteInput, NothingInput, validated
 from orders.checkouts.cancel_checkout import cancel_checkout
-from orders.checkouts.complete_checkout import complete_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
+from orders.checkouts.seen_totals import show_checkout
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core.checkouts import checkout_as_seen_by
 from orders.core.key_aliases import resolve_alias
@@ -82,7 +81,8 @@ class ReadCheckout(DirectEndpoint):
         """Returns the checkout session, including its order id or operation if it has one."""
         if not self.principal.is_agent:
             request_log.flush_and_wait()
-        return Response(checkout_as_seen_by(self.principal, checkout_id, now=timezone.now()))
+        read = checkout_as_seen_by if request.method == "HEAD" else show_checkout
+        return Response(read(self.principal, checkout_id, now=timezone.now()))
 
     @extend_schema(**schemas.UPDATE_CHECKOUT)
     def post(self, request: Request, checkout_id: str) -> HttpResponse:
@@ -134,20 +134,16 @@ class CompleteCheckout(DirectEndpoint):
         if cached_answer is not None:
             return reply(cached_answer, key=key)
         fields = validated(CompleteInput, body)
-        payment = payment_of(fields)
         respond_async = prefers_async(request._request)
-        with slow_request(principal.merchant_id, claim):
-            answer = complete_checkout(
-                claim=claim,
-                payment=payment,
-                expected_amount_total=fields.get("expected_amount_total"),
-                buyer=fields.get("buyer"),
-                base_url=public_url(request._request) if payment and payment.return_url else "",
-                mandate_id=fields.get("mandate", ""),
-                requires_mandate=principal.requires_mandate,
-                respond_async=respond_async,
-                now=now,
-            )
+        answer = pay(
+            request._request,
+            principal,
+            claim,
+            fields,
+            defaults_from=None,
+            respond_async=respond_async,
+            now=now,
+        )
         return reply(answer, key=key or alias, respond_async=respond_async)
 
 

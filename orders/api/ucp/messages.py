@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from orders.api.protocols.pay import MANDATE_REQUIRED
 from orders.api.protocols.sessions import LATE_PAYMENT, Session, Status
 from orders.api.ucp.fulfillment import OPTION, Shipping, shipping_of
 from orders.errors import Refusal
@@ -20,6 +21,12 @@ CODES = {
     "payment_method_unknown": "payment_failed",
     "payment_method_unusable": "payment_failed",
     "provider_rejected": "payment_failed",
+}
+# In place of messages that name fields or routes of the REST API.
+CONTENTS = {
+    "mandate_required": MANDATE_REQUIRED,
+    "amount_changed": "The prices have changed. Nothing was charged. Update the checkout to get"
+    " the new prices, then complete it with a new idempotency key.",
 }
 PATHS = {
     "buyer.name": "$.buyer",
@@ -81,7 +88,7 @@ def refusal_messages(refusal: Refusal, session: Session | None = None) -> list[d
     if code == "payment_failed" or any(field.startswith("payment") for field in by_field):
         return [error(code, refusal.detail, INSTRUMENTS)]
     if not by_field:
-        return [error(code, refusal.detail)]
+        return [error(code, CONTENTS.get(code, refusal.detail))]
     shipping = shipping_of(session.checkout) if session else Shipping()
     known = {message.message for message in session.messages} if session else set()
     return [

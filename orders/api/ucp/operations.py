@@ -99,8 +99,7 @@ def create(caller: Caller, checkout: Any, *, key: str, content: str) -> Answer:
 
 @_operation(CHECKOUT)
 def get(caller: Caller, checkout_id: str) -> Answer:
-    call = _call(caller)
-    return call.respond(checkouts.read(call, _resource_id(checkout_id)))
+    return checkouts.show(_call(caller), _resource_id(checkout_id))
 
 
 @_operation(CHECKOUT)

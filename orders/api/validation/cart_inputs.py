@@ -19,6 +19,7 @@ from orders.api.validation.inputs import (
     Seconds,
     Text,
 )
+from orders.checkouts.create_checkout import MAX_LIFETIME
 
 MAX_ITEMS = 100
 PRICES = ("shipping_amount", "tax_amount", "discount_amount")
@@ -59,7 +60,7 @@ class StoreCheckoutInput(CheckoutUpdateInput):
     line_items = _cart_items(required=True)
     currency = Currency(required=False)
     capture = Choice(["automatic", "manual"], required=False)
-    expires_in = Seconds(required=False, least=1, most=30 * 86_400)
+    expires_in = Seconds(required=False, least=1, most=MAX_LIFETIME)
     metadata = Metadata(required=False)
     provider_customers = ProviderCustomers(required=False)
 

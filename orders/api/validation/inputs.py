@@ -15,6 +15,7 @@ from rest_framework import serializers
 
 from orders.api.validation.card_data import has_card_data
 from orders.base.emails import validate_email
+from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
 from orders.core.events import FOR_MERCHANTS
 from orders.currencies import MAX_AMOUNT, is_currency
 from orders.handlers.base import PAYMENT_METHODS
@@ -259,7 +260,7 @@ class CheckoutInput(Members):
     buyer = Buyer(required=False, default=dict)
     shipping_address = Address(required=False, allow_null=True, default=None)
     capture = Choice(["automatic", "manual"], required=False, default="automatic")
-    expires_in = Seconds(required=False, default=86_400, least=1, most=30 * 86_400)
+    expires_in = Seconds(required=False, default=DEFAULT_LIFETIME, least=1, most=MAX_LIFETIME)
     metadata = Metadata(required=False, default=dict)
     provider_customers = ProviderCustomers(required=False)
 

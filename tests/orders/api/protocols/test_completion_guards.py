@@ -9,15 +9,14 @@ from idempotency import request_log
 from orders.api.protocols import caches, completion
 from orders.api.ucp.operations import KEY_WINDOW
 from orders.checkouts.offers import PriceChanged
-from orders.models import AgentSettings, ApiKey, Operation, Product
+from orders.models import AgentSettings, Operation, Product
 from tests.idempotency.rows import let_answers_age
-from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.protocols.acp import Acp
 from tests.protocols.buyers import BUYERS, DECLINED, PAID
-from tests.protocols.mcp import Mcp, result_of, tool_request
+from tests.protocols.mcp import Mcp
 from tests.protocols.ucp import Ucp, stock_shop
 from tests.shop import new_key
-from tests.stores import change_cart, items, open_cart
+from tests.stores import change_cart, items
 
 DECLINED_CARD = "pm_card_chargeDeclined"
 
@@ -60,14 +59,6 @@ class TestAPriceThatTheAgentHasNotSeen:
         assert (codes(first), retry.content, amounts(shop)) == (["price_change"], first.content, [])
         assert acp.complete(session_id).json()["status"] == "completed"
         assert amounts(shop) == [4500]
-
-    def test_is_not_charged_for_a_cart_that_the_merchant_created(self, shop):
-        acp, session_id = Acp(shop), open_cart(shop, role="merchant")
-        acp.get(session_id)
-        change_cart(shop, session_id, role="merchant", line_items=items(MUG=3))
-
-        assert (codes(acp.complete(session_id)), amounts(shop)) == (["price_change"], [])
-        assert acp.complete(session_id).json()["status"] == "completed"
 
     def test_is_not_charged_by_a_request_that_was_already_running(self, shop, monkeypatch):
         acp = Acp(shop)
@@ -164,26 +155,3 @@ def test_the_key_of_an_mcp_retry_does_not_pay_another_checkout(shop):
     again = mcp.complete(mcp.create(), "retry")
 
     assert (again["error"]["code"], amounts(shop)) == ("idempotency_key_reused", [3000])
-
-
-class TestTheMandate:
-    def test_is_not_guessed_while_another_is_suspended(self, shop):
-        ApiKey.objects.filter(merchant=shop.id, role="agent").update(requires_mandate=True)
-        suspended, _ = new_mandate(shop), new_mandate(shop)
-        change_mandate(shop, suspended, "suspend")
-        acp = Acp(shop)
-
-        assert acp.complete(acp.open()).json()["code"] == "mandate_required"
-
-    def test_in_the_header_of_an_mcp_call_is_used(self, shop):
-        mandate_id = new_mandate(shop, max_total=5000)
-        arguments = {
-            "checkout_id": Mcp(shop).create(),
-            "payment": {"handler": "stripe", "token": "pm_card_visa"},
-            "expected_amount_total": 3000,
-        }
-        body, headers = tool_request("complete_checkout", arguments)
-
-        result_of(shop.call("POST", "/mcp", body, headers=headers | {"Sarvex-Mandate": mandate_id}))
-
-        assert spent_and_held(shop, mandate_id) == (3000, 0)

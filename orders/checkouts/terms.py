@@ -1,0 +1,113 @@
+"""Decide which total, mandate and buyer apply to a completion, in every protocol."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import datetime
+from typing import Any
+
+from django.db import transaction
+from django.db.models import Q
+
+from idempotency.responses import Claim
+from idempotency.rows import write
+from orders.checkouts.seen_totals import total_seen_by
+from orders.core import access, locks
+from orders.core.access import Principal
+from orders.core.mandate_usage import EXHAUSTED, read_usages, status_of
+from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
+from orders.currencies import format_amount
+from orders.models import CheckoutSession, Mandate
+
+
+class TotalNotSeen(AmountChanged):
+    """The total has changed since the caller was last given the checkout."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Terms:
+    """The terms of one completion.
+
+    `expected_amount_total` is the total that the request names. `seen_total` is the one that the
+    caller had been given when the request arrived.
+    """
+
+    expected_amount_total: int | None = None
+    seen_total: int | None = None
+    mandate_id: str = ""
+    buyer: dict[str, Any] | None = None
+
+
+def fill_terms(
+    requested: Terms, checkout: CheckoutSession, principal: Principal, *, now: datetime
+) -> Terms:
+    """Fill in the terms that a request leaves out. Call it before any lock is taken."""
+    seen_total = total_seen_by(checkout, principal.actor)
+    return replace(
+        requested,
+        seen_total=checkout.amount_total if seen_total is None else seen_total,
+        mandate_id=requested.mandate_id or default_mandate(checkout, principal, now=now),
+        buyer=checkout.buyer | requested.buyer if requested.buyer else None,
+    )
+
+
+def default_mandate(checkout: CheckoutSession, principal: Principal, *, now: datetime) -> str:
+    """Return the mandate for a caller that needs one and names none; "" if it must name one.
+
+    An agent's mandates can be different people's budgets. So a checkout stays with the mandate of
+    its last attempt, and Sarvex never chooses between several, even if one is suspended.
+    """
+    if not principal.requires_mandate:
+        return ""
+    if earlier := (checkout.last_mandates or {}).get(principal.actor):
+        return earlier
+    current = list(
+        access.mandates(principal).filter(
+            Q(expires_at=None) | Q(expires_at__gt=now),
+            Q(not_before=None) | Q(not_before__lte=now),
+            status__in=[Mandate.Status.ACTIVE, Mandate.Status.SUSPENDED],
+            currency=checkout.currency,
+        )
+    )
+    if len(current) > 1:  # a sole exhausted mandate is kept, because its error names the limit
+        usages = read_usages((mandate.id for mandate in current), now=now)
+        current = [row for row in current if status_of(row, usages[row.id]) != EXHAUSTED]
+    return current[0].id if len(current) == 1 else ""
+
+
+def keep_mandate(checkout: CheckoutSession, *, actor: str, mandate_id: str) -> None:
+    """Set the mandate of the actor's last attempt on a locked checkout."""
+    if mandate_id:
+        checkout.last_mandates = (checkout.last_mandates or {}) | {actor: mandate_id}
+
+
+@transaction.atomic(durable=True)
+def record_named_mandate(claim: Claim, mandate_id: str) -> None:
+    """Save the mandate that a rejected request named, so that a retry gets no other."""
+    checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
+    if checkout is not None:
+        keep_mandate(checkout, actor=claim.actor, mandate_id=mandate_id)
+        write([checkout])
+
+
+def refuse_other_total(
+    checkout: CheckoutSession, *, actor: str, expected: int | None, seen: int | None
+) -> None:
+    """Raise `AmountChanged` unless the caller names the total, was given it, or never saw one.
+
+    The error itself does not count as giving the total: its response can be lost, and the retry
+    would then pay.
+    """
+    if expected is not None:
+        refuse_other_amount(checkout, expected)
+        return
+    if seen is None and actor.startswith("agent:"):
+        seen = total_seen_by(checkout, actor)
+    if seen not in (None, checkout.amount_total):
+        total = format_amount(checkout.amount_total, checkout.currency)
+        raise TotalNotSeen(
+            f"The checkout has changed since you last read it, and its total is now {total}."
+            " Nothing was charged. To accept that total, read the checkout again or send"
+            " `expected_amount_total`.",
+            amount_total=checkout.amount_total,
+        )

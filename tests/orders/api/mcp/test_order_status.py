@@ -1,0 +1,36 @@
+"""Every tool reports an order's current state, as the buyer's page does."""
+
+from html import unescape
+
+import pytest
+from django.test import Client
+
+from tests.protocols.mcp import Mcp
+
+
+@pytest.mark.parametrize(
+    ("capture", "action", "state", "request_status"),
+    [("manual", "void", "cancelled", "canceled"), ("automatic", "refund", "refunded", "completed")],
+)
+def test_an_ended_purchase_is_not_called_complete(acme, capture, action, state, request_status):
+    model, checkout_id = Mcp(acme), acme.checkout(capture=capture)
+    paid = model.complete(checkout_id, "k")
+    assert model.call("get_checkout", checkout_id=checkout_id)["next_step"] == paid["next_step"]
+    assert acme.ask(paid["order_id"], action).status == 200
+
+    results = [
+        model.call("get_request_status", idempotency_key="k"),
+        model.call("get_checkout", checkout_id=checkout_id),
+        model.call("get_order", order_id=paid["order_id"]),
+        model.complete(checkout_id, "k"),
+        model.complete(checkout_id, "new"),
+        model.complete(checkout_id, "other card", "pm_card_mastercard"),
+    ]
+
+    page = unescape(Client().get(paid["order_url"]).text)
+    for result in results:
+        assert "complete" not in result["next_step"]
+        assert result["status_detail"] == state
+        assert result["status_message"] in page
+    assert results[0]["status"] == request_status
+    assert {result["order"]["status"] for result in results[3:]} == {state}
