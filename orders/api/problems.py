@@ -84,7 +84,7 @@ def _of_rest_framework(error: exceptions.APIException, request: HttpRequest) -> 
     code = CODE_OF_STATUS.get(error.status_code, "invalid_request")
     if isinstance(error, exceptions.ValidationError):
         invalid = flat_errors(error.detail)
-        errors = {name[:MAX_FIELD_LENGTH]: invalid[name] for name in islice(invalid, MAX_ERRORS)}
+        errors = first_errors(invalid)
         detail = "Some fields are invalid. See `errors` for details."
         if len(invalid) > MAX_ERRORS:
             detail = f"{len(invalid)} fields are invalid. See `errors` for the first of them."
@@ -93,6 +93,10 @@ def _of_rest_framework(error: exceptions.APIException, request: HttpRequest) -> 
             detail = f"{member}: {' '.join(messages)}"
         return refusal_response("invalid_request", detail, request, errors=errors)
     return refusal_response(code, str(error.detail), request)
+
+
+def first_errors(errors: dict[str, list[str]]) -> dict[str, list[str]]:
+    return {name[:MAX_FIELD_LENGTH]: errors[name] for name in islice(errors, MAX_ERRORS)}
 
 
 def flat_errors(detail: Any, path: str = "") -> dict[str, list[str]]:

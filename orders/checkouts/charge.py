@@ -49,6 +49,10 @@ class NothingToCharge(Exception):
 class NeedsRecovery(Exception):
     """The provider may already hold this payment; see `orders.checkouts.recover_charge`."""
 
+    def __init__(self, earlier: Operation | None = None) -> None:
+        super().__init__()
+        self.mandate_id = earlier.mandate_id if earlier else None
+
 
 @dataclass(frozen=True, kw_only=True)
 class ChargeSnapshot:
@@ -156,7 +160,7 @@ class Charge:
             MandateRequired, MandateNotYours, OutOfStock, CheckoutNotReady, NotYourCart, RateLimited
         """
         if seen.needs_recovery:
-            raise NeedsRecovery
+            raise NeedsRecovery(seen.earlier)
         checkout = seen.checkout.checkout
         refuse_unless_open(seen.checkout, actor=seen.actor, now=self.now)
         refuse_others_cart(checkout, actor=seen.actor)
@@ -171,7 +175,7 @@ class Charge:
         if seen.earlier is None:
             refuse_after_declines(checkout, agent_wait=self.agent_wait, now=self.now)
         holds = take_offer(checkout, seen.offer) if seen.offer else []
-        mark_seen(checkout, actor=seen.actor, total=checkout.amount_total)
+        mark_seen(checkout, actor=seen.actor)
         keep_mandate(checkout, actor=seen.actor, mandate_id=self.mandate_id)
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id

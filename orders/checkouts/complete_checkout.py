@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from typing import Any
@@ -108,7 +109,9 @@ def complete_checkout(
         pay = partial(move_money, request, respond_async=respond_async, now=now)
         try:
             return pay(claim) if claim.key else complete_without_key(claim, pay, now=now)
-        except charge.NeedsRecovery:  # rolled back: this attempt wrote and sent nothing
+        except charge.NeedsRecovery as paid:  # rolled back: this attempt wrote and sent nothing
+            # A late charge stays with its mandate, whichever one the retry's header names.
+            request = replace(request, mandate_id=paid.mandate_id or mandate_id)
             return recover_charge(request, claim, respond_async=respond_async)
         except charge.NothingToCharge:
             pass

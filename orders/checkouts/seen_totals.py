@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 from django.db import transaction
 
@@ -18,32 +18,47 @@ from orders.core.rules.checkout_rules import refuse_unless_open
 from orders.models import ApiKey, CheckoutSession
 from orders.payments.retries import keys
 
-# Version 0.3.0 did not record readers, so any caller may have seen an earlier total of its carts.
-ANY_CALLER, EARLIER_TOTAL = "*", -1
+ANY_CALLER = "*"
 PAYABLE = (CheckoutSession.Status.OPEN, CheckoutSession.Status.COMPLETING)
 
 
-def seen_totals(checkout: CheckoutSession) -> dict[str, int]:
-    """Return the totals by actor."""
+class Seen(NamedTuple):
+    """A checkout as it was given to a caller."""
+
+    total: int
+    version: int
+
+    @classmethod
+    def of(cls, checkout: CheckoutSession) -> Seen:
+        return cls(checkout.amount_total, checkout.version)
+
+
+OUTDATED = Seen(total=-1, version=0)
+
+
+def seen_totals(checkout: CheckoutSession) -> dict[str, list[int]]:
+    """Return each actor's `Seen` in its stored form."""
     pricing = checkout.pricing
     if pricing is None:
         return {}
     if "seen_totals" in pricing:
         return pricing["seen_totals"]
+    # Release 0.3.0 did not record readers, so any caller may have seen any version of its carts.
     if checkout.version == 1:
-        return {ANY_CALLER: checkout.amount_total}
-    return {ANY_CALLER: EARLIER_TOTAL, pricing.get("updated_by", ""): checkout.amount_total}
+        return {ANY_CALLER: [*Seen.of(checkout)]}
+    return {ANY_CALLER: [*OUTDATED], pricing.get("updated_by", ""): [*Seen.of(checkout)]}
 
 
-def total_seen_by(checkout: CheckoutSession, actor: str) -> int | None:
+def seen_by(checkout: CheckoutSession, actor: str) -> Seen | None:
     totals = seen_totals(checkout)
-    return totals.get(actor, totals.get(ANY_CALLER))
+    stored = totals.get(actor, totals.get(ANY_CALLER))
+    return Seen(*stored) if stored else None
 
 
-def mark_seen(checkout: CheckoutSession, *, actor: str, total: int) -> None:
-    """Set the actor's total on a locked checkout."""
+def mark_seen(checkout: CheckoutSession, *, actor: str, seen: Seen | None = None) -> None:
+    """Note on a locked checkout that the actor was given it, by default as it is now."""
     if checkout.pricing is not None:
-        totals = seen_totals(checkout) | {actor: total}
+        totals = seen_totals(checkout) | {actor: [*(seen or Seen.of(checkout))]}
         checkout.pricing = checkout.pricing | {"seen_totals": totals}
 
 
@@ -53,12 +68,12 @@ def record_seen(checkout: CheckoutSession, principal: Principal, *, now: datetim
         checkout.pricing is None
         or principal.role == ApiKey.Role.OPERATOR
         or checkout.status_at(now) not in PAYABLE
-        or total_seen_by(checkout, principal.actor) == checkout.amount_total
+        or seen_by(checkout, principal.actor) == Seen.of(checkout)
     ):
         return
     with transaction.atomic(durable=True):
         if locked := locks.checkout(merchant_id=checkout.merchant_id, checkout_id=checkout.id):
-            mark_seen(locked, actor=principal.actor, total=checkout.amount_total)
+            mark_seen(locked, actor=principal.actor, seen=Seen.of(checkout))
             write([locked])
 
 
@@ -80,7 +95,7 @@ def show_new_total(*, claim: Claim, respond: CheckoutResponder, now: datetime) -
     def show(key: ClaimedKey | None) -> keys.Change:
         checkout = access.locked_checkout(claim)
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
-        mark_seen(checkout, actor=claim.actor, total=checkout.amount_total)
+        mark_seen(checkout, actor=claim.actor)
         return keys.Change(rows=[checkout], answer=respond(checkout), result_id=checkout.id)
 
     return keys.respond_once(claim, show, now=now)

@@ -14,7 +14,7 @@ from idempotency.rows import Rows
 from orders.checkouts import pricing
 from orders.checkouts.create_checkout import DEFAULT_LIFETIME, open_checkout, refuse_unchargeable
 from orders.checkouts.quoter import Quoter
-from orders.checkouts.seen_totals import seen_totals
+from orders.checkouts.seen_totals import mark_seen, seen_totals
 from orders.core import access, audit_lines
 from orders.core.checkouts import checkout_as_it_stands, read_checkout
 from orders.core.responses import CheckoutResponder, done
@@ -71,8 +71,9 @@ def create_store_checkout(
         if merchant.store_id and checkout.merchant_order_id:
             message = "The store assigns the order number, so merchant_order_id cannot be set."
             raise Invalid(message, errors={"metadata": [message]})
-        _price(checkout, Cart(items=()), fields, actor=claim.actor, quoter=quoter)
+        _price(checkout, Cart(items=()), fields, quoter=quoter)
         _assign(checkout, claim.actor)
+        mark_seen(checkout, actor=claim.actor)
         return open_checkout(claim, checkout, respond=respond, now=now)
 
     return keys.respond_once(claim, create, now=now)
@@ -100,7 +101,7 @@ def update_checkout(
     def update(key: ClaimedKey | None) -> Change:
         checkout = _lock_changeable(claim, now=now)
         before = _terms(checkout)
-        _price(checkout, pricing.cart_of(checkout), changes, actor=claim.actor, quoter=quoter)
+        _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter)
         assert checkout.pricing is not None
         checkout.pricing["updated_by"] = claim.actor  # read by 0.3.0 during an upgrade
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
@@ -121,6 +122,7 @@ def update_checkout(
                 "currency": checkout.currency,
             }
             rows.append(entry)
+        mark_seen(checkout, actor=claim.actor)
         if respond:
             answer = respond(checkout)
         else:
@@ -173,7 +175,7 @@ def _terms(checkout: CheckoutSession) -> list[Any]:
 
 
 def _price(
-    checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, actor: str, quoter: Quoter
+    checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, quoter: Quoter
 ) -> None:
     """Set the checkout's cart and amounts from the store's quote for the changed cart."""
     merchant, cart = checkout.merchant, pricing.changed_cart(cart, changes)
@@ -186,7 +188,7 @@ def _price(
         message = f"The store's prices are in {quote.currency}, not in {checkout.currency}."
         raise Invalid(message, errors={"currency": [message]})
     refuse_unchargeable(merchant.id, quote.total, quote.currency)
-    totals = seen_totals(checkout) | {actor: quote.total}
+    totals = seen_totals(checkout)  # before the amounts change
     counts = pricing.stock_counts(quote)
     for name, value in pricing.priced_fields(quote).items():
         setattr(checkout, name, value)

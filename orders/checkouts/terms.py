@@ -7,21 +7,21 @@ from datetime import datetime
 from typing import Any
 
 from django.db import transaction
-from django.db.models import Q
+from django.db.models import Q, Sum
 
 from idempotency.responses import Claim
 from idempotency.rows import write
-from orders.checkouts.seen_totals import total_seen_by
+from orders.checkouts.seen_totals import OUTDATED, Seen, seen_by
 from orders.core import access, locks
 from orders.core.access import Principal
-from orders.core.mandate_usage import EXHAUSTED, read_usages, status_of
+from orders.core.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
 from orders.currencies import format_amount
-from orders.models import CheckoutSession, Mandate
+from orders.models import CheckoutSession, Mandate, Operation
 
 
 class TotalNotSeen(AmountChanged):
-    """The total has changed since the caller was last given the checkout."""
+    """The checkout has changed since the caller was last given it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,11 +41,14 @@ class Terms:
 def fill_terms(
     requested: Terms, checkout: CheckoutSession, principal: Principal, *, now: datetime
 ) -> Terms:
-    """Fill in the terms that a request leaves out. Call it before any lock is taken."""
-    seen_total = total_seen_by(checkout, principal.actor)
+    """Fill in the terms that a request leaves out. Call it before any lock is taken.
+
+    After any unseen change, such as another item at the same price, no total counts as seen.
+    """
+    is_current = seen_by(checkout, principal.actor) in (None, Seen.of(checkout))
     return replace(
         requested,
-        seen_total=checkout.amount_total if seen_total is None else seen_total,
+        seen_total=checkout.amount_total if is_current else OUTDATED.total,
         mandate_id=requested.mandate_id or default_mandate(checkout, principal, now=now),
         buyer=checkout.buyer | requested.buyer if requested.buyer else None,
     )
@@ -71,8 +74,18 @@ def default_mandate(checkout: CheckoutSession, principal: Principal, *, now: dat
     )
     if len(current) > 1:  # a sole exhausted mandate is kept, because its error names the limit
         usages = read_usages((mandate.id for mandate in current), now=now)
-        current = [row for row in current if status_of(row, usages[row.id]) != EXHAUSTED]
+        current = [row for row in current if not _is_used_up(row, usages[row.id])]
     return current[0].id if len(current) == 1 else ""
+
+
+def _is_used_up(mandate: Mandate, usage: Usage) -> bool:
+    """Whether the mandate is exhausted, and no payment in progress can fail and free it."""
+    if status_of(mandate, usage) != EXHAUSTED:
+        return False
+    if not usage.total.held:
+        return True
+    authorised = mandate.reservations.filter(operation__status=Operation.Status.SUCCEEDED)
+    return authorised.aggregate(total=Sum("held"))["total"] == usage.total.held
 
 
 def keep_mandate(checkout: CheckoutSession, *, actor: str, mandate_id: str) -> None:
@@ -101,8 +114,8 @@ def refuse_other_total(
     if expected is not None:
         refuse_other_amount(checkout, expected)
         return
-    if seen is None and actor.startswith("agent:"):
-        seen = total_seen_by(checkout, actor)
+    if seen is None and actor.startswith("agent:") and (last := seen_by(checkout, actor)):
+        seen = last.total
     if seen not in (None, checkout.amount_total):
         total = format_amount(checkout.amount_total, checkout.currency)
         raise TotalNotSeen(

@@ -33,7 +33,7 @@ class EntryPoint:
     def __init__(self, shop):
         self.shop = shop
 
-    def complete(self, checkout_id, token="pm_card_visa", *, key="", header="", **fields):
+    def complete(self, checkout_id, token=acp.CARD, *, key="", header="", **fields):
         """`header` is the mandate to send in Sarvex-Mandate."""
         headers = {"Sarvex-Mandate": header} if header else {}
         return self._complete(checkout_id, token, key or new_key(), headers, fields)

@@ -13,6 +13,10 @@ PAID = "The purchase is complete. Tell the buyer, and do not pay again. get_orde
 PAID_BY_OTHER = "Someone else has completed this checkout. Do not pay again."
 ENDED = "Give the buyer `status_message`. Buy again only if they ask you to, in a new checkout."
 CHANGED = "Give the buyer `status_message`, and do not pay again. get_order shows later changes."
+REOPENED = (
+    "Its checkout was reopened, and may have been paid since. Call get_checkout before you tell the"
+    " buyer, and do not create another checkout."
+)
 NEW_TOTAL = (
     "Call get_checkout. If the buyer agrees to it, call complete_checkout with its `amount_total`"
     " as `expected_amount_total`."

@@ -106,7 +106,9 @@ def _with_next_step(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
     if has_failed and has_late_payment(caller.call(), checkout["id"]):
         return result | {"next_step": advice.NEEDS_REVIEW}
     if checkout["status"] == Status.COMPLETED and checkout["order_id"]:
-        return result | status_fields(access.order(caller.principal, checkout["order_id"]))
+        return result | status_fields(
+            caller.principal, access.order(caller.principal, checkout["order_id"])
+        )
     return result | {"next_step": _next_step(checkout)}
 
 

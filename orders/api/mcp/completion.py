@@ -87,7 +87,10 @@ def _earlier_order(caller: Caller, checkout_id: str, order_id: str) -> dict[str,
     """Return the order as it is now: it may have been voided or refunded since it was placed."""
     try:
         order = access.order(caller.principal, order_id)
-        result, status = _completed(caller, order_document(order)), status_fields(order)
+        result, status = (
+            _completed(caller, order_document(order)),
+            status_fields(caller.principal, order),
+        )
     except (NotFound, OperationalError, InterfaceError):  # a cached order can outlive a restore
         return pending(checkout_id)
     return result if status["next_step"] == advice.PAID else result | status

@@ -59,7 +59,7 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     document = (
         order_document(order) if caller.principal.is_agent else merchant_order_document(order)
     )
-    return document | status_fields(order)
+    return document | status_fields(caller.principal, order)
 
 
 def get_mandate(caller: Caller, arguments: Arguments) -> dict[str, Any]:

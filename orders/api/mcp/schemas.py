@@ -167,7 +167,10 @@ CHECKOUT = _result(
 )
 COMPLETION = _result(
     {
-        "status": _text(enum=["completed", "pending", "requires_action"]),
+        "status": _text(
+            "`completed` means that an order was placed. `status_detail` reports a later change.",
+            enum=["completed", "pending", "requires_action"],
+        ),
         "checkout_id": _text(),
         "order_id": _text(),
         "order": {"type": "object"},

@@ -21,7 +21,7 @@ from orders.api.protocols.sessions import Session, Status
 from orders.api.validation.cart_inputs import CheckoutUpdateInput, StoreCheckoutInput
 from orders.api.validation.inputs import validated
 from orders.checkouts.cancel_checkout import cancel_checkout
-from orders.checkouts.seen_totals import record_seen, total_seen_by
+from orders.checkouts.seen_totals import record_seen, seen_by
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core import access
 from orders.core.rules.checkout_rules import CheckoutCanceled
@@ -90,7 +90,7 @@ def read(call: Call, checkout_id: str) -> Session:
         NotFound, and the errors of `lost_in_restore`.
     """
     session = _current_session(call, checkout_id)
-    if total_seen_by(session.checkout, call.principal.actor) is None:
+    if seen_by(session.checkout, call.principal.actor) is None:
         record_seen(session.checkout, call.principal, now=call.now)
     return session
 

@@ -9,7 +9,7 @@ from django.conf import settings
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
-from orders.api.problems import flat_errors
+from orders.api.problems import first_errors, flat_errors
 from orders.api.validation.card_inputs import CardInput
 from orders.api.validation.inputs import Choice, Members, Messages, NothingInput, Text, validated
 from orders.api.validation.mandate_inputs import terms_from
@@ -75,5 +75,6 @@ def _check_card(fields: dict[str, Any], *, merchant_id: str, now: datetime) -> N
 
 
 def _invalid(errors: dict[str, list[str]]) -> Invalid:
+    errors = first_errors(errors)
     detail = " ".join(f"{name}: {' '.join(messages)}" for name, messages in errors.items())
     return Invalid(detail, errors=errors)

@@ -118,6 +118,15 @@ class TestChangedTotal:
         agent.read(checkout_id)
         assert (agent.complete(checkout_id).code, charges(acme)) == ("paid", [])
 
+    def test_includes_other_items_at_the_same_price_except_in_rest(self, acme, agent):
+        add_product(acme, "CAP")
+        checkout_id = agent.open()
+        change_cart(acme, checkout_id, role="merchant", line_items=items(CAP=1))
+
+        assert agent.complete(checkout_id).code == (
+            "amount_changed" if agent.fills_terms else "paid"
+        )
+
     def test_does_not_change_a_replay(self, acme, agent):
         checkout_id = agent.open()
         agent.complete(checkout_id, DECLINED, key="k")
@@ -186,6 +195,16 @@ class TestRequiredMandate:
 
         assert agent.complete(checkout_id).code.startswith("mandate_")
         assert charges(acme) == []
+
+    @only(lambda entry_point: entry_point.fills_terms)
+    @pytest.mark.parametrize(
+        ("token", "code"), [("pm_card_visa", "paid"), ("pm_sandbox_drop_after", "mandate_required")]
+    )
+    def test_is_used_up_by_an_authorisation_only_once_it_is_known(self, acme, agent, token, code):
+        first, _ = new_mandate(acme, max_purchases=1), new_mandate(acme)
+        acme.complete(acme.checkout(capture="manual"), "k", token, mandate=first)
+
+        assert agent.complete(agent.open()).code == code
 
     def test_is_not_guessed_and_the_error_says_how_to_name_it(self, acme, agent):
         suspended, _ = new_mandate(acme), new_mandate(acme)

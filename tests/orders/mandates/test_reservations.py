@@ -102,7 +102,7 @@ class TestRefund:
 def late_charge(shop, stripe, mandate, meanwhile):
     """Return the retry of a charge that Stripe made after it was recorded as not sent."""
     key = new_key()
-    retry = partial(shop.complete, shop.checkout(), key, mandate=mandate)
+    retry = partial(shop.complete, shop.checkout(), key, headers={"Sarvex-Mandate": mandate})
     stripe.gate(key, times=1, account=shop.account, method="POST")
     with Threads(1) as pool:
         sent = pool.submit(retry)
@@ -135,6 +135,13 @@ class TestLateMoney:
             read_mandate(acme, mandate).items()
             >= {"spent": 7000, "held": 0, "purchases": 2}.items()
         )
+
+    def test_stays_with_its_mandate_when_the_retry_names_another(self, acme, stripe):
+        first, second = new_mandate(acme), new_mandate(acme)
+        _, retry = late_charge(acme, stripe, first, lambda: None)
+
+        assert retry(headers={"Sarvex-Mandate": second}).json()["mandate_id"] == first
+        assert (spent_and_held(acme, first), spent_and_held(acme, second)) == ((3500, 0), (0, 0))
 
     def test_is_not_cancelled_by_a_stop_while_its_recovery_is_queued(self, acme, stripe):
         mandate = new_mandate(acme)

@@ -34,3 +34,14 @@ def test_an_ended_purchase_is_not_called_complete(acme, capture, action, state, 
         assert result["status_message"] in page
     assert results[0]["status"] == request_status
     assert {result["order"]["status"] for result in results[3:]} == {state}
+
+
+def test_a_lapsed_order_does_not_hide_that_its_checkout_was_paid_again(acme, stripe):
+    model, checkout_id = Mcp(acme), acme.checkout(capture="manual")
+    stripe.expire(model.complete(checkout_id, "first")["order"]["payment"]["reference"])
+    acme.hear_all(stripe)
+    second = model.complete(checkout_id, "second")
+
+    assert "Call get_checkout" in model.complete(checkout_id, "first")["next_step"]
+    checkout = model.call("get_checkout", checkout_id=checkout_id)
+    assert (checkout["order_id"], checkout["status_detail"]) == (second["order_id"], "authorized")

@@ -14,6 +14,7 @@ from orders.models import ApiKey, CheckoutSession, MerchantHost, Platform, Platf
 from orders.platforms.payment_settings import PaymentSettings
 from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, profile, stock_shop
 from tests.signing import Signer, p256
+from tests.stores import open_cart
 
 
 @pytest.fixture
@@ -152,7 +153,8 @@ def test_another_agent_does_not_see_the_unselected_destinations(shop):
     [method] = body["fulfillment"]["methods"]
     method["destinations"].append(ADDRESS | {"id": "work", "street_address": "9 Quay Street"})
     method["selected_destination_id"] = "home"
-    checkout_id = owner.open(body)
+    checkout_id = open_cart(shop, role="merchant")
+    owner.update(checkout_id, body)
 
     seen = replace(owner, api_key=shop.another_key("agent", "other")).get(checkout_id)
 
