@@ -12,7 +12,7 @@ from idempotency.responses import Claim
 from idempotency.rows import Rows
 from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
-from orders.checkouts.seen_totals import mark_seen
+from orders.checkouts.seen_totals import Seen, mark_seen
 from orders.checkouts.terms import keep_mandate, refuse_other_total
 from orders.checkouts.unlocked_checkout import read_unlocked_checkout
 from orders.core import access, locks
@@ -51,7 +51,7 @@ class NeedsRecovery(Exception):
 
     def __init__(self, earlier: Operation | None = None) -> None:
         super().__init__()
-        self.mandate_id = earlier.mandate_id if earlier else None
+        self.late_charge = earlier if earlier and earlier.contradicted_by else None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -80,7 +80,7 @@ class Charge:
     payment: Payment
     now: datetime
     expected_amount_total: int | None = None
-    seen_total: int | None = None
+    last_seen: Seen | None = None
     buyer: dict[str, Any] | None = None
     base_url: str = ""
     mandate_id: str = ""
@@ -165,9 +165,9 @@ class Charge:
         refuse_unless_open(seen.checkout, actor=seen.actor, now=self.now)
         refuse_others_cart(checkout, actor=seen.actor)
         # An earlier attempt under this key was accepted for the same cart, and may have paid.
-        seen_total = checkout.amount_total if seen.earlier else self.seen_total
+        last_seen = Seen.of(checkout) if seen.earlier else self.last_seen
         refuse_other_total(
-            checkout, actor=seen.actor, expected=self.expected_amount_total, seen=seen_total
+            checkout, actor=seen.actor, expected=self.expected_amount_total, seen=last_seen
         )
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)

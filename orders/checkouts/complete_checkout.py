@@ -13,6 +13,7 @@ from idempotency.responses import Answer, Claim
 from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import complete_free_checkout
 from orders.checkouts.recover_charge import recover_charge
+from orders.checkouts.seen_totals import Seen
 from orders.checkouts.terms import Terms, fill_terms, record_named_mandate
 from orders.core.access import Principal
 from orders.core.charge_details import Payment as Payment
@@ -50,7 +51,7 @@ def complete_for_caller(
             claim=claim,
             payment=payment,
             expected_amount_total=terms.expected_amount_total,
-            seen_total=terms.seen_total,
+            last_seen=terms.last_seen,
             buyer=terms.buyer,
             base_url=base_url,
             mandate_id=terms.mandate_id,
@@ -70,7 +71,7 @@ def complete_checkout(
     payment: Payment | None,
     expected_amount_total: int | None,
     buyer: dict[str, Any] | None,
-    seen_total: int | None = None,
+    last_seen: Seen | None = None,
     base_url: str = "",
     mandate_id: str = "",
     requires_mandate: bool = False,
@@ -84,8 +85,7 @@ def complete_checkout(
     without a key gets an internal one.
 
     A total of zero needs no `payment`. `base_url` replaces `SARVEX_URL` in a hand-off's link.
-    Without `expected_amount_total`, the total must be `seen_total`, which for an agent defaults to
-    the last one that it was given.
+    `refuse_other_total` checks `expected_amount_total` and `last_seen`.
 
     Raises:
         KeyReused, RequestInProgress: the key belongs to a different or unfinished request.
@@ -98,7 +98,7 @@ def complete_checkout(
         request = charge.Charge(
             payment=payment,
             expected_amount_total=expected_amount_total,
-            seen_total=seen_total,
+            last_seen=last_seen,
             buyer=buyer,
             base_url=base_url or settings.SARVEX_URL,
             mandate_id=mandate_id,
@@ -110,15 +110,15 @@ def complete_checkout(
         try:
             return pay(claim) if claim.key else complete_without_key(claim, pay, now=now)
         except charge.NeedsRecovery as paid:  # rolled back: this attempt wrote and sent nothing
-            # A late charge stays with its mandate, whichever one the retry's header names.
-            request = replace(request, mandate_id=paid.mandate_id or mandate_id)
+            if paid.late_charge:  # it keeps its mandate, whichever one the retry's header names
+                request = replace(request, mandate_id=paid.late_charge.mandate_id or "")
             return recover_charge(request, claim, respond_async=respond_async)
         except charge.NothingToCharge:
             pass
     complete = partial(
         complete_free_checkout,
         expected_amount_total=expected_amount_total,
-        seen_total=seen_total,
+        last_seen=last_seen,
         buyer=buyer,
         mandate_id=mandate_id,
         requires_mandate=requires_mandate,

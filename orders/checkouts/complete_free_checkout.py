@@ -13,6 +13,7 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import write
 from orders.base.constraints import violated_rule
 from orders.checkouts.offers import new_quoter, read_offer, take_offer, withdraw_quote
+from orders.checkouts.seen_totals import Seen
 from orders.checkouts.terms import refuse_other_total
 from orders.core import access, audit_lines, locks
 from orders.core.api_objects.documents import order_document
@@ -44,7 +45,7 @@ def complete_free_checkout(
     *,
     expected_amount_total: int | None,
     buyer: dict[str, Any] | None,
-    seen_total: int | None = None,
+    last_seen: Seen | None = None,
     mandate_id: str = "",
     requires_mandate: bool = False,
     now: datetime,
@@ -69,7 +70,7 @@ def complete_free_checkout(
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
         refuse_others_cart(checkout, actor=claim.actor)
         refuse_other_total(
-            checkout, actor=claim.actor, expected=expected_amount_total, seen=seen_total
+            checkout, actor=claim.actor, expected=expected_amount_total, seen=last_seen
         )
         if paid_by := paid_by_another(checkout):
             refuse_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)

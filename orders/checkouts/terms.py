@@ -11,7 +11,7 @@ from django.db.models import Q, Sum
 
 from idempotency.responses import Claim
 from idempotency.rows import write
-from orders.checkouts.seen_totals import OUTDATED, Seen, seen_by
+from orders.checkouts.seen_totals import Seen, seen_by
 from orders.core import access, locks
 from orders.core.access import Principal
 from orders.core.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
@@ -28,12 +28,12 @@ class TotalNotSeen(AmountChanged):
 class Terms:
     """The terms of one completion.
 
-    `expected_amount_total` is the total that the request names. `seen_total` is the one that the
-    caller had been given when the request arrived.
+    `expected_amount_total` is the total that the request names. `last_seen` is the checkout as
+    the caller knew it when the request arrived.
     """
 
     expected_amount_total: int | None = None
-    seen_total: int | None = None
+    last_seen: Seen | None = None
     mandate_id: str = ""
     buyer: dict[str, Any] | None = None
 
@@ -41,14 +41,10 @@ class Terms:
 def fill_terms(
     requested: Terms, checkout: CheckoutSession, principal: Principal, *, now: datetime
 ) -> Terms:
-    """Fill in the terms that a request leaves out. Call it before any lock is taken.
-
-    After any unseen change, such as another item at the same price, no total counts as seen.
-    """
-    is_current = seen_by(checkout, principal.actor) in (None, Seen.of(checkout))
+    """Fill in the terms that a request leaves out. Call it before any lock is taken."""
     return replace(
         requested,
-        seen_total=checkout.amount_total if is_current else OUTDATED.total,
+        last_seen=seen_by(checkout, principal.actor) or Seen.of(checkout),
         mandate_id=requested.mandate_id or default_mandate(checkout, principal, now=now),
         buyer=checkout.buyer | requested.buyer if requested.buyer else None,
     )
@@ -104,9 +100,12 @@ def record_named_mandate(claim: Claim, mandate_id: str) -> None:
 
 
 def refuse_other_total(
-    checkout: CheckoutSession, *, actor: str, expected: int | None, seen: int | None
+    checkout: CheckoutSession, *, actor: str, expected: int | None, seen: Seen | None
 ) -> None:
     """Raise `AmountChanged` unless the caller names the total, was given it, or never saw one.
+
+    With `seen`, any change counts, such as another item at the same price. Without it, only an
+    agent is checked, and only its total.
 
     The error itself does not count as giving the total: its response can be lost, and the retry
     would then pay.
@@ -114,9 +113,12 @@ def refuse_other_total(
     if expected is not None:
         refuse_other_amount(checkout, expected)
         return
-    if seen is None and actor.startswith("agent:") and (last := seen_by(checkout, actor)):
-        seen = last.total
-    if seen not in (None, checkout.amount_total):
+    if seen is not None:
+        has_changed = seen != Seen.of(checkout)
+    else:
+        seen = seen_by(checkout, actor) if actor.startswith("agent:") else None
+        has_changed = seen is not None and seen.total != checkout.amount_total
+    if has_changed:
         total = format_amount(checkout.amount_total, checkout.currency)
         raise TotalNotSeen(
             f"The checkout has changed since you last read it, and its total is now {total}."

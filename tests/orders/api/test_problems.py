@@ -183,7 +183,7 @@ class TestADefectOfOurOwn:
     ) -> None:
         monkeypatch.setattr(settings, "DEBUG", debug)
         monkeypatch.setattr(orders, "page", _raise)
-        monkeypatch.setattr(checkouts, "complete_checkout", _raise)
+        monkeypatch.setattr(checkouts, "pay", _raise)
         monkeypatch.setattr(replay_cache, "is_up", _raise)
 
         told = [
@@ -202,7 +202,7 @@ class TestADefectOfOurOwn:
     ) -> None:
         checkout, key = acme.checkout(), new_key()
         with monkeypatch.context() as broken:
-            broken.setattr(checkouts, "complete_checkout", _raise)
+            broken.setattr(checkouts, "pay", _raise)
             problem(acme.complete(checkout, key), "internal_error")
 
         assert acme.complete(checkout, key).status == 200

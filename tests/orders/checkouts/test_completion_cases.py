@@ -224,7 +224,7 @@ class TestAnotherAgent:
         codes = [call(checkout_id).code for call in (other.read, other.complete, other.cancel)]
 
         assert (codes, charges(acme)) == (["not_found"] * 3, [])
-        assert agent.complete(checkout_id).code == "paid"
+        assert (agent.read(checkout_id).code, agent.complete(checkout_id).code) == ("ok", "paid")
         assert other.complete(checkout_id).code == "not_found"
 
     def test_can_reach_a_merchants_cart(self, acme, agent, other):

@@ -99,10 +99,11 @@ class TestRefund:
         assert read_mandate(acme, mandate).items() >= {"spent": 7000, "left": 0}.items()
 
 
-def late_charge(shop, stripe, mandate, meanwhile):
+def late_charge(shop, stripe, mandate, meanwhile, *, in_header=False):
     """Return the retry of a charge that Stripe made after it was recorded as not sent."""
     key = new_key()
-    retry = partial(shop.complete, shop.checkout(), key, headers={"Sarvex-Mandate": mandate})
+    naming = {"headers": {"Sarvex-Mandate": mandate}} if in_header else {"mandate": mandate}
+    retry = partial(shop.complete, shop.checkout(), key, **naming)
     stripe.gate(key, times=1, account=shop.account, method="POST")
     with Threads(1) as pool:
         sent = pool.submit(retry)
@@ -138,7 +139,7 @@ class TestLateMoney:
 
     def test_stays_with_its_mandate_when_the_retry_names_another(self, acme, stripe):
         first, second = new_mandate(acme), new_mandate(acme)
-        _, retry = late_charge(acme, stripe, first, lambda: None)
+        _, retry = late_charge(acme, stripe, first, lambda: None, in_header=True)
 
         assert retry(headers={"Sarvex-Mandate": second}).json()["mandate_id"] == first
         assert (spent_and_held(acme, first), spent_and_held(acme, second)) == ((3500, 0), (0, 0))

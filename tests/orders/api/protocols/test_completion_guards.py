@@ -60,6 +60,15 @@ class TestAPriceThatTheAgentHasNotSeen:
         assert acp.complete(session_id).json()["status"] == "completed"
         assert amounts(shop) == [4500]
 
+    def test_is_not_charged_for_items_swapped_during_the_request(self, shop, monkeypatch):
+        acp, tees = Acp(shop), items(**{"TEE-M": 2})
+        session_id = acp.open()
+        before_next_payment(
+            monkeypatch, lambda: change_cart(shop, session_id, role="merchant", line_items=tees)
+        )
+
+        assert (codes(acp.complete(session_id)), amounts(shop)) == (["price_change"], [])
+
     def test_is_not_charged_by_a_request_that_was_already_running(self, shop, monkeypatch):
         acp = Acp(shop)
         session_id = acp.open()
