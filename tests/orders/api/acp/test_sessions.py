@@ -9,7 +9,7 @@ from orders.models import AgentSettings, Merchant, Product, Store
 from orders.stores.connect import set_store
 from tests.orders.api.acp.shops import add_code, add_shipping, charges, error, state, totals
 from tests.protocols.acp import ADDRESS, Acp
-from tests.stores import add_product, change_cart, stop_calling
+from tests.stores import add_product, change_cart, open_cart, stop_calling
 
 NO_ADDRESS = "missing", "$.fulfillment_details.address"
 
@@ -215,8 +215,10 @@ class TestAnotherAgent:
         other = Acp(acme, acme.another_key("agent", "other"))
 
         assert error(other.update(session_id, coupons=[])) == (404, "not_found")
+        session_id = open_cart(acme, role="merchant")
         acp.update(session_id, line_items=[{"id": "MUG"}])
         assert error(other.complete(session_id)) == (403, "forbidden")
         acp.complete(session_id)
-        assert not {"order", "metadata"} & other.get(session_id).json().keys()
+        session = other.get(session_id).json()
+        assert (session["status"], session.keys() & {"order", "metadata"}) == ("completed", set())
         assert error(Acp(rival).get(session_id)) == (404, "not_found")

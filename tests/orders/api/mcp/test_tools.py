@@ -277,7 +277,7 @@ class TestRetries:
 
 class TestAccess:
     def test_follows_the_roles_of_the_rest_api(self, model, rival):
-        checkout = model.create()
+        checkout = model.shop.checkout()
         order_id = model.complete(checkout, "key")["order_id"]
         other = replace(model, token=model.shop.another_key("agent", "other"))
         operator = replace(model, token=model.shop.keys["operator"])
