@@ -33,6 +33,7 @@ class TestAliases:
 
     def test_work_in_every_form_of_import_in_a_new_process(self):
         program = """
+from idempotency.answers import Claim
 import orders.verbs
 import django; django.setup()
 from orders.handlers.base import *
