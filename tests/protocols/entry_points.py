@@ -12,6 +12,7 @@ from tests.shop import Reply, new_key
 from tests.stores import items, open_cart
 
 NATIVE_CODES = {
+    "invalid": "invalid_request",
     "price_change": "amount_changed",
     "price_changed": "amount_changed",
     "payment_failed": "payment_declined",

@@ -9,7 +9,7 @@ import orjson
 from django.http import HttpRequest, HttpResponse
 
 from orders.api.acp.paths import json_path
-from orders.api.problems import response_for
+from orders.api.problems import MAX_FIELD_LENGTH, response_for
 from orders.api.protocols.pay import MANDATE_REQUIRED
 from orders.checkouts.offers import PriceChanged
 from orders.errors import Refusal
@@ -46,6 +46,7 @@ class AcpError(Refusal):
 
 class InvalidField(AcpError):
     def __init__(self, path: str, reason: str, *, code: str = "invalid") -> None:
+        path = path[:MAX_FIELD_LENGTH]
         super().__init__(f"{path}: {reason}", code=code, param=path)
 
 

@@ -250,5 +250,6 @@ def test_the_buyer_of_a_completion_reaches_the_order(acme, agent):
 def test_unknown_fields_get_a_short_response(agent, names):
     result = agent.complete(agent.open(), **dict.fromkeys(map(str, names), 0))
 
-    assert result.code == ("invalid_request" if agent.has_fields else "paid")
+    ignores_them = isinstance(agent, ENTRY_POINTS["ucp"])  # whose schemas are open
+    assert result.code == ("paid" if ignores_them else "invalid_request")
     assert len(result.response.content) < 4000
