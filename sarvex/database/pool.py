@@ -61,14 +61,6 @@ class Pool(ConnectionPool[Connection]):
         if self.get_stats()["requests_waiting"]:
             self.check()
 
-    def _get_ready_connection(self, timeout: float | None) -> Connection | None:
-        """Take the most recently used connection, whose prepared statements and caches are warm.
-
-        psycopg takes the least recently used one, and calls this with the pool's lock held.
-        """
-        self._pool.rotate()
-        return super()._get_ready_connection(timeout)
-
     def _take(self, timeout: float) -> Connection:
         """Wait for a connection. In an outage few threads may, or none is left for `/readyz`."""
         is_stalled = self._is_stalled and not self.get_stats()["pool_available"]
