@@ -22,6 +22,7 @@ import pytest
 from _pytest.main import wrap_session
 from xdist.remote import Producer
 
+from sarvex.config.garbage_collection import collect_less_often
 from sarvex.dev import postgres, servers
 from sarvex.dev.refusals import Refused
 from sarvex.home import metrics_folder
@@ -34,13 +35,12 @@ pytest_plugins = ["tests.network.plugin"]
 _SLOTS = servers.CHECKOUT / ".sarvex" / "test"
 _started: list[Path] = []
 FULL_PROOF = "full_proof"
-GC_THRESHOLD = 20_000  # as in the web server
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
 def pytest_load_initial_conftests() -> Generator[None, object, object]:
     """Prepare the environment before pytest-django, which reads the settings in this same hook."""
-    gc.set_threshold(GC_THRESHOLD)
+    collect_less_often()
     _reserve_stack()
     worker = os.environ.get("PYTEST_XDIST_WORKER")
     if worker is None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import os
 import sys
 
@@ -21,7 +20,6 @@ def execute(argv: list[str]) -> None:
     """Run the command. Invalid settings, no database or a missing privilege exit with one line."""
     collect_less_often()
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
-    gc.set_threshold(20_000)  # imports and migrations allocate many long-lived objects
     try:
         # A command has one thread: a pool would only delay a connection error.
         settings.DATABASES["default"].get("OPTIONS", {}).pop("pool", None)
