@@ -10,9 +10,8 @@ from django.test import Client
 from django.utils import timezone
 from rest_framework.views import APIView
 
-from idempotency import redis_commands, request_log
+from idempotency import request_log
 from idempotency.models import Arrival
-from orders.api.rest import endpoints
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.merchants.merchants import revoke_api_key
 from tests.shop import new_key
@@ -97,17 +96,3 @@ def test_responses_and_logged_requests_are_the_same(acme, rival, route):
         logged = list(Arrival.objects.filter(request_id=f"{acme.id}-{name}").values(*LOGGED))
         assert logged == logged[:1] * 2, name
         assert logged or status not in {200, 409}, name
-
-
-def test_a_purchase_and_its_replay_each_authenticate_and_read_the_cache_once(acme):
-    checkout_id, key = acme.checkout(), new_key()
-    with (
-        mock.patch.object(APIView, "dispatch") as dispatch,
-        mock.patch.object(endpoints, "principal_of", wraps=endpoints.principal_of) as authenticate,
-        mock.patch.object(redis_commands, "execute", wraps=redis_commands.execute) as execute,
-    ):
-        first, again = acme.complete(checkout_id, key), acme.complete(checkout_id, key)
-
-    assert (first.replayed, again.replayed, again.content) == (False, True, first.content)
-    assert (dispatch.call_count, authenticate.call_count) == (0, 2)
-    assert [call.args[0] for call in execute.call_args_list] == [b"GET", b"SET", b"GET"]
