@@ -14,18 +14,13 @@ from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import complete_free_checkout
 from orders.checkouts.recover_charge import recover_charge
 from orders.checkouts.seen_totals import Seen
-from orders.checkouts.terms import Terms, fill_terms, record_named_mandate
+from orders.checkouts.terms import Terms, fill_terms
 from orders.core.access import Principal
 from orders.core.charge_details import Payment as Payment
 from orders.core.rules.decline_limits import agent_wait
-from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession
 from orders.payments.accept import move_money
 from orders.payments.retries.keyless import complete_without_key
-from orders.payments.retries.keys import KeyReused, RequestInProgress
-
-# These are raised before the checkout's rules are checked.
-NOT_AN_ATTEMPT = (NotFound, KeyReused, RequestInProgress, ServiceUnavailable)
 
 
 def complete_for_caller(
@@ -46,23 +41,18 @@ def complete_for_caller(
     merchant's key pays the current total.
     """
     terms = fill_terms(requested, defaults_from, principal, now=now) if defaults_from else requested
-    try:
-        return complete_checkout(
-            claim=claim,
-            payment=payment,
-            expected_amount_total=terms.expected_amount_total,
-            last_seen=terms.last_seen,
-            buyer=terms.buyer,
-            base_url=base_url,
-            mandate_id=terms.mandate_id,
-            requires_mandate=principal.requires_mandate,
-            respond_async=respond_async,
-            now=now,
-        )
-    except Refusal as error:
-        if requested.mandate_id and not isinstance(error, NOT_AN_ATTEMPT):
-            record_named_mandate(claim, requested.mandate_id)
-        raise
+    return complete_checkout(
+        claim=claim,
+        payment=payment,
+        expected_amount_total=terms.expected_amount_total,
+        last_seen=terms.last_seen,
+        buyer=terms.buyer,
+        base_url=base_url,
+        mandate_id=terms.mandate_id,
+        requires_mandate=principal.requires_mandate,
+        respond_async=respond_async,
+        now=now,
+    )
 
 
 def complete_checkout(

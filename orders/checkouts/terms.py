@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from django.db import transaction
+from django.db import InterfaceError, OperationalError, transaction
 from django.db.models import Q, Sum
 
 from idempotency.responses import Claim
@@ -17,7 +19,9 @@ from orders.core.access import Principal
 from orders.core.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
 from orders.currencies import format_amount
+from orders.errors import NotFound, Refusal
 from orders.models import CheckoutSession, Mandate, Operation
+from orders.payments.retries.keys import KeyReused, RequestInProgress
 
 
 class TotalNotSeen(AmountChanged):
@@ -58,7 +62,7 @@ def default_mandate(checkout: CheckoutSession, principal: Principal, *, now: dat
     """
     if not principal.requires_mandate:
         return ""
-    if earlier := (checkout.last_mandates or {}).get(principal.actor):
+    if earlier := _last_mandate(checkout, principal.actor):
         return earlier
     current = list(
         access.mandates(principal).filter(
@@ -72,6 +76,14 @@ def default_mandate(checkout: CheckoutSession, principal: Principal, *, now: dat
         usages = read_usages((mandate.id for mandate in current), now=now)
         current = [row for row in current if not _is_used_up(row, usages[row.id])]
     return current[0].id if len(current) == 1 else ""
+
+
+def _last_mandate(checkout: CheckoutSession, actor: str) -> str | None:
+    if named := (checkout.last_mandates or {}).get(actor):
+        return named
+    # An attempt made under 0.3.0 has its mandate only on the operation.
+    attempts = checkout.operations.filter(actor=actor, mandate__isnull=False)
+    return attempts.order_by("created_at").values_list("mandate", flat=True).last()
 
 
 def _is_used_up(mandate: Mandate, usage: Usage) -> bool:
@@ -90,13 +102,21 @@ def keep_mandate(checkout: CheckoutSession, *, actor: str, mandate_id: str) -> N
         checkout.last_mandates = (checkout.last_mandates or {}) | {actor: mandate_id}
 
 
-@transaction.atomic(durable=True)
-def record_named_mandate(claim: Claim, mandate_id: str) -> None:
+@contextmanager
+def keep_mandate_on_error(claim: Claim, mandate_id: str) -> Iterator[None]:
     """Save the mandate that a rejected request named, so that a retry gets no other."""
-    checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
-    if checkout is not None:
-        keep_mandate(checkout, actor=claim.actor, mandate_id=mandate_id)
-        write([checkout])
+    try:
+        yield
+    except (NotFound, KeyReused, RequestInProgress):  # not a new attempt on this checkout
+        raise
+    except Refusal as error:
+        if mandate_id and not isinstance(error.__cause__, OperationalError | InterfaceError):
+            with transaction.atomic(durable=True):
+                checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
+                if checkout is not None:
+                    keep_mandate(checkout, actor=claim.actor, mandate_id=mandate_id)
+                    write([checkout])
+        raise
 
 
 def refuse_other_total(

@@ -14,7 +14,7 @@ from idempotency.responses import Answer, Claim
 from orders.api.capacity import slow_request
 from orders.api.public_url import public_url
 from orders.checkouts.complete_checkout import Payment, complete_for_caller
-from orders.checkouts.terms import Terms
+from orders.checkouts.terms import Terms, keep_mandate_on_error
 from orders.core.access import Principal
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
@@ -52,7 +52,7 @@ def pay(
         mandate_id=mandate_of(request, fields),
         buyer=fields.get("buyer"),
     )
-    with slow_request(claim.merchant, claim):
+    with keep_mandate_on_error(claim, requested.mandate_id), slow_request(claim.merchant, claim):
         return complete_for_caller(
             principal=principal,
             claim=claim,

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from orders.api import capacity
 from orders.models import ApiKey, CheckoutSession, DiscountCode, Order
 from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.protocols.entry_points import ENTRY_POINTS
@@ -188,10 +189,23 @@ class TestRequiredMandate:
         assert retry.code == (error if agent.fills_terms else "mandate_required")
         assert spent_and_held(acme, someone_elses) == (0, 0)
 
-    def test_is_not_substituted_after_a_decline(self, acme, agent):
+    @pytest.mark.parametrize("before_upgrade", [False, True])
+    def test_is_not_substituted_after_a_decline(self, acme, agent, before_upgrade):
         named, _, checkout_id = new_mandate(acme), new_mandate(acme), acme.checkout()
         assert agent.complete(checkout_id, DECLINED, header=named).code == "payment_declined"
+        if before_upgrade:
+            CheckoutSession.objects.filter(id=checkout_id).update(last_mandates=None)
         change_mandate(acme, named, "revoke")
+
+        assert agent.complete(checkout_id).code.startswith("mandate_")
+        assert charges(acme) == []
+
+    def test_is_not_substituted_after_an_overload(self, acme, agent, monkeypatch):
+        named, _, checkout_id = new_mandate(acme), new_mandate(acme), acme.checkout()
+        change_mandate(acme, named, "revoke")
+        with monkeypatch.context() as patch:
+            patch.setattr(capacity, "_places", capacity.Places(0))
+            assert agent.complete(checkout_id, header=named).code != "mandate_revoked"
 
         assert agent.complete(checkout_id).code.startswith("mandate_")
         assert charges(acme) == []
