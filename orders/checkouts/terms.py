@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from django.db import InterfaceError, OperationalError, transaction
+from django.db import transaction
 from django.db.models import Q, Sum
 
 from idempotency.responses import Claim
@@ -19,7 +19,7 @@ from orders.core.access import Principal
 from orders.core.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
 from orders.currencies import format_amount
-from orders.errors import NotFound, Refusal
+from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession, Mandate, Operation
 from orders.payments.retries.keys import KeyReused, RequestInProgress
 
@@ -110,7 +110,9 @@ def keep_mandate_on_error(claim: Claim, mandate_id: str) -> Iterator[None]:
     except (NotFound, KeyReused, RequestInProgress):  # not a new attempt on this checkout
         raise
     except Refusal as error:
-        if mandate_id and not isinstance(error.__cause__, OperationalError | InterfaceError):
+        # After a lost commit, a second database error would hide that the outcome is unknown.
+        is_outage = isinstance(error, ServiceUnavailable) and error.__cause__ is not None
+        if mandate_id and not is_outage:
             with transaction.atomic(durable=True):
                 checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
                 if checkout is not None:
