@@ -4,7 +4,7 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 # System tests often wait for other processes, so they get one more worker.
-WORKERS = $(if $(filter test-system,$@),4,3)
+WORKERS = $(if $(filter test-system,$@),3,2)
 PYTEST = -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
 INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etcd" "etcd etcd-server" haproxy pgbouncer; \
 	do sh sarvex/dev/package.sh $$needed || exit; done
@@ -23,7 +23,7 @@ run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, D
 	@sh sarvex/dev/venv.sh "$(PYTHON)" run
 	@DEMO=$(DEMO) $(BIN)/python -m sarvex.dev.run $(if $(filter-out 0,$(VERBOSE)),--verbose)
 
-test: ## Run the fast tests, which need only Python (ARGS="-k name", JOBS=3)
+test: ## Run the fast tests, which need only Python (ARGS="-k name", JOBS=2)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python $(PYTEST) --suite=fast $(ARGS)
 

@@ -28,6 +28,7 @@ from orders.clock import Stopwatch
 from orders.handlers.stripe.client import clock_at
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
+from sarvex.database.pool import Pool
 from tests import proof
 from tests.databases import own_database
 from tests.processes import LONG_DATABASE_WAITS, api_bases, sandbox_process, web_process
@@ -92,6 +93,20 @@ def middleware_loaded_once() -> Iterator[None]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(ClientHandler, "load_middleware", load)
+        yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def warm_connections():
+    """Reuse the latest connection, whose statements are prepared. psycopg cycles through all."""
+    take = Pool._get_ready_connection
+
+    def take_latest(pool, timeout):
+        pool._pool.rotate()
+        return take(pool, timeout)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Pool, "_get_ready_connection", take_latest)
         yield
 
 

@@ -28,6 +28,7 @@ LONGEST = (
 TOGETHER = (
     ("tests/upgrades/",),
     ("tests/wheel/",),
+    ("tests/journeys/",),
     ("tests/dev/test_run.py", "tests/dev/test_manage.py"),
     (  # the web server, in the fast suite
         "tests/adversarial/test_at_once.py",

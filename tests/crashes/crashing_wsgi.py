@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from importlib import import_module
 
+from django.contrib.auth.hashers import PBKDF2PasswordHasher
 from django.urls import reverse
 
 from sarvex.wsgi import application
@@ -13,5 +14,6 @@ from tests.crashes import points
 reverse("openapi")
 import_module("sarvex.health")._migrated = True
 points.install()
+PBKDF2PasswordHasher.iterations = 1  # as in the `cheap_passwords` fixture
 
 __all__ = ["application"]
