@@ -13,6 +13,7 @@ from django.db.models.functions import Now
 
 from idempotency.models import OutboxEvent
 from orders.models import StoreOrder
+from tests import proof
 from tests.crashes.steps import come_to_rest, let_time_pass, wait_for, wait_until_dead
 from tests.crashes.store_sender import STALE_AFTER, let_store_time_pass
 from tests.patience import PATIENCE
@@ -21,6 +22,7 @@ from tests.stores import create_cart, items
 from tests.threads import Threads
 
 SEED, BUYERS = 28, 4
+PURCHASES = proof.times(quick=180, full=500)
 PRICES, STOCK = {"MUG": "12.99", "TEE": "24.50", "PEN": "1.35"}, 10_000
 ADDRESS = {
     "name": "Ada Buyer",
@@ -36,7 +38,8 @@ WRITES = {
     "refund": {"method": "POST", "route": "orders/*/refunds"},
 }
 # Percent of each kind of write. `drop_then_act` applies it after Sarvex has seen it fail.
-DROPS = {"drop_before": 4, "drop_after": 4, "drop_then_act": 3}
+# A shorter run drops a larger share, so that it meets each kind as often.
+DROPS = dict.fromkeys(("drop_before", "drop_after", "drop_then_act"), 2000 // PURCHASES)
 # The sender dies while the store has such a write, before or after the store applies it.
 SENDER_KILLS = [(write, when) for write in WRITES for when in ("before", "after")]
 WORKER_KILLS = (

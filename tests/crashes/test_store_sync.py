@@ -16,7 +16,7 @@ from orders.stores.sender import SYNC_THREADS
 from tests.crashes import store_storm
 from tests.crashes.steps import wait_for
 from tests.crashes.store_sender import STALE_AFTER, let_store_time_pass, store_sender
-from tests.crashes.store_storm import PRICES, STOCK, StoreStorm
+from tests.crashes.store_storm import PRICES, PURCHASES, STOCK, StoreStorm
 from tests.orders.webhooks.receivers import receiver
 from tests.shop import new_key, open_shop
 from tests.stores import stop_calling
@@ -80,16 +80,16 @@ def unsynced(shop):
     return list(rows.values_list("order_id", "state", "detail"))
 
 
-def test_500_purchases_and_their_refunds_reach_the_store_once(stack, sender):
+def test_purchases_and_their_refunds_reach_the_store_once(stack, sender):
     shop, woo = open_store(stack, "acme")
     storm = StoreStorm(stack, shop, woo, sender)
 
-    storm.run(500)
+    storm.run(PURCHASES)
 
     copies, refunds = copies_in(woo), refunds_in(woo)
     orders = {order["checkout_session_id"]: order for order in shop.orders()}
     payments = {payment.reference: payment for payment in shop.provider().payments()}
-    assert len(woo.orders()) == len(copies) == len(orders) == len(payments) == 500
+    assert len(woo.orders()) == len(copies) == len(orders) == len(payments) == PURCHASES
     sold = Counter()
     for purchase in storm.purchases:
         order = orders[purchase.checkout_id]
