@@ -3,8 +3,8 @@ SHELL := /bin/sh
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
-# System tests often wait for other processes, so they get one more worker.
-WORKERS = $(if $(filter test-system,$@),3,2)
+# System tests often wait for other processes, so they get three workers even on two CPUs.
+WORKERS = $(if $(filter test-system,$@),3,logical --maxprocesses=3)
 PYTEST = -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
 INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etcd" "etcd etcd-server" haproxy pgbouncer; \
 	do sh sarvex/dev/package.sh $$needed || exit; done
