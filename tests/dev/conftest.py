@@ -45,7 +45,7 @@ def home(folder: Path) -> Iterator[Path]:
 def migrated(database: str) -> Iterator[Path]:
     """Prepare a home once, so that not every test waits for `initdb` and the migrations.
 
-    `test_demonstration.py` starts in an empty home.
+    `tests/wheel` starts in an empty home.
     """
     with short_folder() as made:
         home = made / "home"
