@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from django.db import transaction
+from django.db import InterfaceError, OperationalError, transaction
 from django.db.models import Q, Sum
 
 from idempotency.responses import Claim
 from idempotency.rows import write
 from orders.checkouts.seen_totals import Seen, seen_by
-from orders.core import access, locks
+from orders.core import access
 from orders.core.access import Principal
 from orders.core.mandate_usage import EXHAUSTED, Usage, read_usages, status_of
 from orders.core.rules.checkout_rules import AmountChanged, refuse_other_amount
@@ -62,7 +62,7 @@ def default_mandate(checkout: CheckoutSession, principal: Principal, *, now: dat
     """
     if not principal.requires_mandate:
         return ""
-    if earlier := _last_mandate(checkout, principal.actor):
+    if (earlier := _last_mandate(checkout, principal.actor)) is not None:
         return earlier
     current = list(
         access.mandates(principal).filter(
@@ -79,7 +79,7 @@ def default_mandate(checkout: CheckoutSession, principal: Principal, *, now: dat
 
 
 def _last_mandate(checkout: CheckoutSession, actor: str) -> str | None:
-    if named := (checkout.last_mandates or {}).get(actor):
+    if (named := (checkout.last_mandates or {}).get(actor)) is not None:
         return named
     # An attempt made under 0.3.0 has its mandate only on the operation.
     attempts = checkout.operations.filter(actor=actor, mandate__isnull=False)
@@ -107,18 +107,34 @@ def keep_mandate_on_error(claim: Claim, mandate_id: str) -> Iterator[None]:
     """Save the mandate that a rejected request named, so that a retry gets no other."""
     try:
         yield
-    except (NotFound, KeyReused, RequestInProgress):  # not a new attempt on this checkout
+    except (NotFound, RequestInProgress):  # not a new attempt on this checkout
         raise
-    except Refusal as error:
-        # After a lost commit, a second database error would hide that the outcome is unknown.
-        is_outage = isinstance(error, ServiceUnavailable) and error.__cause__ is not None
-        if mandate_id and not is_outage:
-            with transaction.atomic(durable=True):
-                checkout = locks.checkout(merchant_id=claim.merchant, checkout_id=claim.subject)
-                if checkout is not None:
-                    keep_mandate(checkout, actor=claim.actor, mandate_id=mandate_id)
-                    write([checkout])
+    except (ServiceUnavailable, KeyReused):
+        # A second database error must not hide the first, which says whether work began.
+        with suppress(NotFound, OperationalError, InterfaceError):
+            if mandate_id:
+                _save_unprocessed_mandate(claim, mandate_id)
         raise
+    except Refusal:
+        if mandate_id:
+            with suppress(NotFound), transaction.atomic(durable=True):
+                checkout = access.locked_checkout(claim)
+                keep_mandate(checkout, actor=claim.actor, mandate_id=mandate_id)
+                write([checkout])
+        raise
+
+
+@transaction.atomic(durable=True)
+def _save_unprocessed_mandate(claim: Claim, mandate_id: str) -> None:
+    """Save a request's mandate without waiting for a lock, because the server may be overloaded.
+
+    The request may be an old retry. So if another mandate is saved, the next request must name one.
+    """
+    rows = CheckoutSession.objects.filter(merchant_id=claim.merchant, id=claim.subject)
+    row = rows.select_for_update(no_key=True, skip_locked=True).first()
+    saved = access.visible_checkout(row, actor=claim.actor).last_mandates or {}
+    if saved.get(claim.actor) != mandate_id:
+        rows.update(last_mandates=saved | {claim.actor: "" if claim.actor in saved else mandate_id})
 
 
 def refuse_other_total(

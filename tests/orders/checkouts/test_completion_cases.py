@@ -1,6 +1,7 @@
 """The table of completion cases. Each case runs through every entry point; a mug costs 15.00."""
 
 from dataclasses import replace
+from unittest.mock import patch
 
 import pytest
 
@@ -31,6 +32,10 @@ def agent(request, acme):
 def other(agent, acme):
     """Another agent of the same merchant."""
     return type(agent)(replace(acme, keys={"agent": acme.another_key("agent", "other")}))
+
+
+def overloaded():
+    return patch.object(capacity, "_places", capacity.Places(0))
 
 
 def charges(shop):
@@ -200,15 +205,32 @@ class TestRequiredMandate:
         assert agent.complete(checkout_id).code.startswith("mandate_")
         assert charges(acme) == []
 
-    def test_is_not_substituted_after_an_overload(self, acme, agent, monkeypatch):
+    def test_is_not_substituted_after_an_overload(self, acme, agent):
         named, _, checkout_id = new_mandate(acme), new_mandate(acme), acme.checkout()
         change_mandate(acme, named, "revoke")
-        with monkeypatch.context() as patch:
-            patch.setattr(capacity, "_places", capacity.Places(0))
+        with overloaded():
             assert agent.complete(checkout_id, header=named).code != "mandate_revoked"
 
         assert agent.complete(checkout_id).code.startswith("mandate_")
         assert charges(acme) == []
+
+    def test_must_be_named_after_an_overload_that_may_be_an_old_retry(self, acme, agent):
+        old, new, checkout_id = new_mandate(acme), new_mandate(acme), acme.checkout()
+        assert agent.complete(checkout_id, DECLINED, header=new).code == "payment_declined"
+        with overloaded():
+            agent.complete(checkout_id, header=old)
+
+        assert agent.complete(checkout_id).code == "mandate_required"
+        assert agent.complete(checkout_id, header=new).code == "paid"
+
+    def test_is_not_the_earlier_one_after_a_reused_key_named_another(self, acme, agent):
+        old, new, checkout_id = new_mandate(acme), new_mandate(acme), acme.checkout()
+        agent.complete(checkout_id, DECLINED, key="k", header=old)
+        agent.complete(checkout_id, key="k", header=new)
+
+        agent.complete(checkout_id)
+
+        assert spent_and_held(acme, old) == (0, 0)
 
     @only(lambda entry_point: entry_point.fills_terms)
     @pytest.mark.parametrize(
