@@ -92,7 +92,7 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
     # (`orders.core.rules.decline_limits`).
     declines = models.IntegerField(default=0, db_default=0)
     declined_at = models.DateTimeField(null=True)
-    # The mandate of each actor's last attempt to pay (`orders.checkouts.terms`).
+    # The mandate of each actor's last attempt to pay, or "" if unclear (`orders.checkouts.terms`).
     last_mandates = models.JSONField(null=True)
     # The search vector (`orders.search.searchable_fields`), kept until there is an order.
     # It is empty while the checkout awaits indexing.
