@@ -12,10 +12,10 @@ from xdist.scheduler import LoadScopeScheduling
 
 # Folders and files, the longest first; all others follow as they were collected.
 LONGEST = (
+    "tests/journeys/",
     "tests/crashes/",
     "tests/upgrades/",
     "tests/wheel/",
-    "tests/journeys/",
     "tests/failover/",
     "tests/dev/",
     "tests/metrics/",

@@ -53,8 +53,9 @@ def problems(root: Path) -> list[str]:
             tokens = list(_tokens(path))
             errors += _check_page(path, tokens, index)
             errors += _check_labels(path, labels)
-            images -= {(path.parent / str(token.attrGet("src"))).resolve() for _, token in tokens}
-            links = (urlsplit(str(token.attrGet("href"))).path for _, token in tokens)
+            sources = {str(token.attrGet("src")) for _, token in tokens}
+            images -= {(path.parent / source).resolve() for source in sources}
+            links = {urlsplit(str(token.attrGet("href"))).path for _, token in tokens}
             unlinked -= {(path.parent / link).resolve() for link in links}
         elif path.suffix in {"", ".py", ".html", ".yml", ".sh", ".toml", ".example"}:
             errors += _check_source(path, index)
