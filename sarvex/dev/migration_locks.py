@@ -21,8 +21,14 @@ from psycopg import sql
 
 from sarvex.config.garbage_collection import collect_less_often
 
-# Each app's last released migration. Only later ones can still change, so only they are checked.
-RELEASED = {"audit": "0015", "idempotency": "0012", "orders": "0125"}
+OURS = ("audit", "idempotency", "orders")
+# Every installation applied these before it had its first order.
+APPLIED_TO_EMPTY_TABLES = {
+    ("orders", "0005_contradictions"),
+    ("orders", "0006_money_verbs"),
+    ("orders", "0011_merchant_time_zone"),
+    ("orders", "0012_support_refund_limit"),
+}
 OLDEST_POSTGRESQL = 14
 NOT_ABOUT_WAITING = (
     "adding-foreign-key-constraint",  # a new column holds nothing to check; others are found below
@@ -59,8 +65,6 @@ def main() -> None:
         for name, statements in statements_of_migrations().items():
             Path(folder, f"{name}.sql").write_text(statements, "utf-8")
         files = sorted(file.name for file in Path(folder).iterdir())
-        if not files:
-            return
         result = subprocess.run(
             [squawk, f"--exclude={','.join(NOT_ABOUT_WAITING)}", "--reporter=gcc",
              f"--pg-version={OLDEST_POSTGRESQL}.0", *files],
@@ -71,7 +75,7 @@ def main() -> None:
 
 
 def statements_of_migrations() -> dict[str, str]:
-    """Return the SQL of each unreleased migration by its name, such as `orders.0002_x`."""
+    """Return the SQL of each of our migrations by the migration's name, such as `orders.0002_x`."""
     # What Django would ask of a server, and open a connection for.
     vars(connection)["pg_version"] = OLDEST_POSTGRESQL * 10_000
     vars(connection.ops)["compose_sql"] = _with_values
@@ -80,7 +84,7 @@ def statements_of_migrations() -> dict[str, str]:
     return {
         f"{app}.{name}": _statements(loader, migration)
         for (app, name), migration in loader.graph.nodes.items()
-        if app in RELEASED and name[:4] > RELEASED[app]
+        if app in OURS and (app, name) not in APPLIED_TO_EMPTY_TABLES
     }
 
 
