@@ -59,6 +59,13 @@ class ShopProcess:
         finally:
             process.kill()
             process.communicate()
+            # A kill can cut a write short. That webhook got no response, so it is sent again.
+            self.file.write_bytes(self._complete_lines())
+
+    def _complete_lines(self) -> bytes:
+        """Return the log without a last line that is only partly written."""
+        log = self.file.read_bytes() if self.file.exists() else b""
+        return log[: log.rfind(b"\n") + 1]
 
     def received(self) -> list[dict[str, Any]]:
         """Return the webhooks that were verified: `id`, `body`, `event` and the answer's `status`.
@@ -66,9 +73,7 @@ class ShopProcess:
         One that was signed just before a rotation may come when the shop knows the new secret only.
         It is refused, and sent again.
         """
-        if not self.file.exists():
-            return []
-        webhooks = [json.loads(line) for line in self.file.read_text("utf-8").splitlines()]
+        webhooks = [json.loads(line) for line in self._complete_lines().splitlines()]
         return [webhook for webhook in webhooks if webhook["status"] != 400]
 
     def wait_for(self, more: int) -> None:
@@ -101,7 +106,7 @@ def _serve(port: int, file: Path, behaviour: str, secret: str) -> None:
                 "event": event,
                 "status": status,
             }
-            os.write(log, f"{json.dumps(received)}\n".encode())  # whole, however we die
+            os.write(log, f"{json.dumps(received)}\n".encode())
             if behaviour == HANGS:
                 Event().wait()
             self.send_response(status)
