@@ -53,6 +53,10 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
     max_per_month = models.BigIntegerField(null=True)
     max_total = models.BigIntegerField(null=True)
     max_purchases = models.BigIntegerField(null=True)
+    # A larger purchase or payout needs a person's approval.
+    approval_above = models.BigIntegerField(null=True)
+    # Defines the days, weeks and months of the limits.
+    time_zone = models.CharField(max_length=64, default="UTC", db_default="UTC")
     skus = models.JSONField(default=list)
     handlers = models.JSONField(default=list)
     beneficiaries = models.JSONField(default=list)

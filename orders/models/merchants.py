@@ -78,6 +78,8 @@ class Merchant(models.Model):
     )
     # Whether an API request that increases spending authority needs a user's approval.
     requires_confirmation = models.BooleanField(default=False, db_default=False)
+    # Whether it has a live provider. Derived from its credentials, which SQL cannot read.
+    is_live = models.BooleanField(default=False, db_default=False, editable=False)
     # The Reply-To of receipts.
     support_email = models.CharField(
         max_length=254, blank=True, default="", db_default="", validators=[validate_email]

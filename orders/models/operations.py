@@ -128,6 +128,8 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     provider_credential = models.ForeignKey(
         ProviderCredential, on_delete=models.PROTECT, related_name="+", null=True, db_index=False
     )
+    # True for real money, false for the provider's test mode, null if unknown.
+    livemode = models.BooleanField(null=True)
     # A digest of the handler and a charge's token, if the handler declares `exclusive_tokens`.
     token_digest = models.CharField(max_length=64, blank=True, default="", db_default="")
     # The id that the handler's `prepare_charge` returned, committed before the charge is sent.

@@ -124,6 +124,8 @@ class Order(ConcurrentTransitionMixin, models.Model):
     )
     # The checkout has a second payment. Stored so that order events carry it without a query.
     charged_twice = models.BooleanField(default=False, db_default=False)
+    # The `livemode` of its charge. Null if that is unknown.
+    livemode = models.BooleanField(null=True)
     stock_available = models.BooleanField(default=True)
     idempotency_key = models.CharField(max_length=255)
     generation = models.PositiveIntegerField()

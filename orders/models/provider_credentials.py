@@ -24,6 +24,8 @@ class ProviderCredential(models.Model):
     handler = models.CharField(max_length=40)
     # Field name → ciphertext. Empty once the credentials are removed: operations refer to the row.
     sealed = models.JSONField(default=dict)
+    # Whether new payments are rejected. Earlier ones can still be refunded and reconciled.
+    is_disabled = models.BooleanField(default=False, db_default=False)
     updated_at = models.DateTimeField(db_default=Now())
 
     class Meta:
