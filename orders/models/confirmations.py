@@ -24,7 +24,7 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
     """A request that `actor` wants to send, and a person's decision about it."""
 
     class Action(models.TextChoices):
-        """The requests that increase spending authority."""
+        """The requests that increase spending authority, and large payments."""
 
         CREATE_MANDATE = "create_mandate"
         RESUME_MANDATE = "resume_mandate"
@@ -32,6 +32,13 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
         CREATE_CARD = "create_card"
         UNFREEZE_CARD = "unfreeze_card"
         CREATE_ONBOARDING_LINK = "create_onboarding_link"
+        CHANGE_MANDATE = "change_mandate"
+        # Only Sarvex creates these, for a payment above a mandate's `approval_above`.
+        PURCHASE = "purchase"
+        PAYOUT = "payout"
+        CARD_PAYMENT = "card_payment"
+
+    PAYMENTS = (Action.PURCHASE, Action.PAYOUT, Action.CARD_PAYMENT)
 
     class Status(models.TextChoices):
         PENDING = "pending"
@@ -59,7 +66,10 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
     expires_at = models.DateTimeField()
 
     class Meta:
-        indexes = [models.Index(fields=["merchant", "-id"], name="confirmations_by_time")]
+        indexes = [
+            models.Index(fields=["merchant", "-id"], name="confirmations_by_time"),
+            models.Index(fields=["subject", "expires_at"], name="confirmations_by_subject"),
+        ]
 
     def __str__(self) -> str:
         return self.id

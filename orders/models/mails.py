@@ -34,6 +34,7 @@ class Mail(models.Model):
         REFUND_FAILED = "refund_failed"
         INVITATION = "invitation"
         PASSWORD_RESET = "password_reset"  # noqa: S105
+        APPROVAL_REQUESTED = "approval_requested"
 
     class Status(models.TextChoices):
         """queued → sending → sent, refused or unknown; back to queued when proven not sent."""

@@ -36,7 +36,7 @@ class RequestBody(Messages, serializers.Field[Any, Any, Any, Any]):
 class ConfirmationIntentInput(Members):
     """The request to approve. `subject` is the id of the mandate, card or beneficiary to act on."""
 
-    action = Choice(Action.values)
+    action = Choice([name for name in Action.values if name not in ConfirmationIntent.PAYMENTS])
     subject = Text(required=False, most=40)
     body = RequestBody(required=False, default=dict)
 
