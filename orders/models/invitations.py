@@ -46,7 +46,8 @@ class Invitation(models.Model):
                 name="one_pending_invitation_per_email",
             ),
             models.CheckConstraint(
-                condition=Q(role__in=["viewer", "manager"]), name="invitation_role_is_known"
+                condition=Q(role__in=["viewer", "shipper", "manager"]),
+                name="invitation_role_is_known",
             ),
         ]
         indexes = [models.Index(fields=["merchant", "created_at"], name="invitations_by_merchant")]

@@ -32,6 +32,7 @@ class Mail(models.Model):
         WEBHOOK_DISABLED = "webhook_disabled"
         DISPUTE = "dispute"
         REFUND_FAILED = "refund_failed"
+        SECURITY = "security"
         INVITATION = "invitation"
         PASSWORD_RESET = "password_reset"  # noqa: S105
         APPROVAL_REQUESTED = "approval_requested"

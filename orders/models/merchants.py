@@ -254,9 +254,10 @@ class Member(models.Model):
     """A user with access to one merchant's order pages."""
 
     class Role(models.TextChoices):
-        """Viewers have read-only access; managers can make changes."""
+        """Viewers only read, shippers also fulfil orders, and managers can change everything."""
 
         VIEWER = "viewer"
+        SHIPPER = "shipper"
         MANAGER = "manager"
 
     id = models.BigAutoField(primary_key=True)
@@ -270,7 +271,7 @@ class Member(models.Model):
         permissions = [("end_access", "Can end what people of merchants may do")]
         constraints = [
             models.CheckConstraint(
-                condition=Q(role__in=["viewer", "manager"]), name="member_role_is_known"
+                condition=Q(role__in=["viewer", "shipper", "manager"]), name="member_role_is_known"
             ),
         ]
 
