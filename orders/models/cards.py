@@ -79,6 +79,9 @@ class Card(models.Model):
     # Consecutive failed writes, for the backoff.
     failures = models.PositiveIntegerField(default=0)
     next_sync_at = models.DateTimeField(null=True)
+    # The limits that the provider last confirmed, and from when they may be out of date.
+    provider_limits = models.JSONField(null=True)
+    limits_due_at = models.DateTimeField(null=True)
     reference = models.CharField(max_length=255, blank=True, default="")
     brand = models.CharField(max_length=40, blank=True, default="")
     last4 = models.CharField(max_length=4, blank=True, default="")
@@ -168,13 +171,17 @@ class CardAuthorization(models.Model):
     seller = models.CharField(max_length=200, blank=True, default="")
     # The fields of each `RequestEntry`, in order of `sequence`.
     requests = models.JSONField(default=list)
-    held = models.BigIntegerField(default=0)  # as the provider last reported it
+    held = models.BigIntegerField(default=0)
+    # Set once the provider has ended the authorisation and `held` is kept for a late capture.
+    hold_ends_at = models.DateTimeField(null=True)
     captured = models.BigIntegerField(default=0)
     # The part of Sarvex's approvals that has been released. A later capture of it is unapproved.
     released = models.BigIntegerField(default=0)
     # The part of `held` and `captured` that no approval covers, and when it last increased.
     unapproved = models.BigIntegerField(default=0)
     unapproved_at = models.DateTimeField(null=True)
+    # Whether `unapproved` is plausible and within the limits, as a tip usually is.
+    is_tolerated = models.BooleanField(default=False, db_default=False)
     # The part of `captured` that refunds have returned to the mandate.
     restored = models.BigIntegerField(default=0)
     # Increases with every change, so that an older provider response never overwrites a newer one.

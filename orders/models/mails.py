@@ -36,6 +36,7 @@ class Mail(models.Model):
         INVITATION = "invitation"
         PASSWORD_RESET = "password_reset"  # noqa: S105
         APPROVAL_REQUESTED = "approval_requested"
+        CARD_FROZEN = "card_frozen"
 
     class Status(models.TextChoices):
         """queued → sending → sent, refused or unknown; back to queued when proven not sent."""
