@@ -28,6 +28,7 @@ from orders.core.pending import WAITS_FOR_BUYER
 from orders.core.responses import done
 from orders.core.rules.mandate_rules import why_unusable
 from orders.errors import NotFound, Refusal
+from orders.mandates.change_limits import why_ended
 from orders.models import Mandate, Operation
 from orders.payments.cancel_operation import cancel_for_mandate
 from orders.payments.retries import keys
@@ -90,9 +91,7 @@ def change_mandate(
 def _allow_resume(
     mandate: Mandate, claim: Claim, confirmation: Confirmation | None, *, now: datetime
 ) -> None:
-    is_revoked = mandate.status == Mandate.Status.REVOKED
-    if is_revoked or (mandate.expires_at and mandate.expires_at <= now):
-        reason = "The mandate was revoked." if is_revoked else "The mandate has expired."
+    if reason := why_ended(mandate, now=now):
         raise CannotResume(f"{reason} Create a new one.", violations=[reason])
     if mandate.status == Mandate.Status.SUSPENDED:
         if confirmation:  # an approval from before this suspension was for an earlier one

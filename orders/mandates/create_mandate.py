@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field
 from datetime import datetime
+from functools import cache
+from zoneinfo import available_timezones
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
@@ -36,6 +38,9 @@ class Terms:
     max_per_month: int | None = None
     max_total: int | None = None
     max_purchases: int | None = None
+    approval_above: int | None = None
+    time_zone: str = "UTC"
+    enforce: bool = False
     skus: list[str] = field(default_factory=list)
     handlers: list[str] = field(default_factory=list)
     beneficiaries: list[str] = field(default_factory=list)
@@ -98,6 +103,8 @@ def check_terms(terms: Terms, *, merchant_id: str, now: datetime) -> None:
 def _problems(terms: Terms, merchant_id: str, *, now: datetime) -> Iterator[tuple[str, str]]:
     if not is_one_line(terms.agent):
         yield "agent", "Must be an API key's name: one line, without surrounding spaces."
+    if terms.time_zone != "UTC" and terms.time_zone not in _time_zones():
+        yield "time_zone", "Must be an IANA time zone, such as America/Los_Angeles."
     if unknown := set(terms.handlers) - set(known_handlers()):
         yield "handlers", f"Unknown handler {min(unknown)!r}. Use: {', '.join(known_handlers())}."
     saved = Beneficiary.objects.filter(merchant_id=merchant_id, id__in=terms.beneficiaries)
@@ -112,3 +119,8 @@ def _problems(terms: Terms, merchant_id: str, *, now: datetime) -> Iterator[tupl
         yield "replaces", "This agent has no such mandate."
     elif terms.replaces_id and (newer := own.filter(replaces=terms.replaces_id).first()):
         yield "replaces", f"That mandate has already been replaced by {newer.id}."
+
+
+@cache
+def _time_zones() -> set[str]:
+    return available_timezones() - {"localtime"}  # which differs between servers

@@ -17,7 +17,7 @@ from orders.models.findings import AnomalyRun, Finding
 from orders.models.intended_repeats import IntendedRepeat
 from orders.models.invitations import Invitation
 from orders.models.mails import Mail
-from orders.models.mandates import Mandate
+from orders.models.mandates import LimitChange, Mandate
 from orders.models.merchant_events import MerchantEvent, MerchantEventStream
 from orders.models.merchants import ApiKey, Member, Merchant
 from orders.models.offline_refunds import OfflineRefund
@@ -69,6 +69,7 @@ __all__ = [
     "Finding",
     "IntendedRepeat",
     "Invitation",
+    "LimitChange",
     "Mail",
     "Mandate",
     "MandateDay",

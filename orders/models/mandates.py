@@ -17,6 +17,8 @@ LIMITS = (
     "max_total",
     "max_purchases",
 )
+APPROVAL_ABOVE = "approval_above"
+CHANGEABLE = (*LIMITS, APPROVAL_ABOVE)
 
 
 def new_mandate_id() -> str:
@@ -25,7 +27,7 @@ def new_mandate_id() -> str:
 
 
 class Mandate(ConcurrentTransitionMixin, models.Model):
-    """One agent's authority to spend. Its terms never change; a new mandate replaces it.
+    """One agent's authority to spend. Its limits can change; other terms need a new mandate.
 
     Amounts are in minor units of `currency`, and a null limit is no limit. Empty `skus` and
     `handlers` allow all. Empty `beneficiaries` allows none.
@@ -55,8 +57,10 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
     max_purchases = models.BigIntegerField(null=True)
     # A larger purchase or payout needs a person's approval.
     approval_above = models.BigIntegerField(null=True)
-    # Defines the days, weeks and months of the limits.
+    # Defines the days, weeks and months of the limits. Fixed, because usage is summed by day.
     time_zone = models.CharField(max_length=64, default="UTC", db_default="UTC")
+    # It made its agent require a mandate, and that requirement has not been lifted since.
+    enforce = models.BooleanField(default=False, db_default=False)
     skus = models.JSONField(default=list)
     handlers = models.JSONField(default=list)
     beneficiaries = models.JSONField(default=list)
@@ -106,3 +110,24 @@ class Mandate(ConcurrentTransitionMixin, models.Model):
     @transition(field=status, source=[Status.ACTIVE, Status.SUSPENDED], target=Status.REVOKED)
     def revoke(self) -> None:
         """Block new spending permanently."""
+
+
+class LimitChange(models.Model):
+    """A change of one limit, kept so that spending is compared with the limit in force then."""
+
+    id = models.BigAutoField(primary_key=True)
+    mandate = models.ForeignKey(
+        Mandate, on_delete=models.PROTECT, related_name="limit_changes", db_index=False
+    )
+    type = models.CharField(max_length=20)  # one of `CHANGEABLE`
+    before = models.BigIntegerField(null=True)
+    after = models.BigIntegerField(null=True)
+    # How much of the new limit was already held or spent.
+    used = models.BigIntegerField()
+    created_at = models.DateTimeField()
+
+    class Meta:
+        indexes = [models.Index(fields=["mandate", "id"], name="limit_changes_by_time")]
+
+    def __str__(self) -> str:
+        return f"{self.type} of {self.mandate_id}"

@@ -80,6 +80,9 @@ class Merchant(models.Model):
     requires_confirmation = models.BooleanField(default=False, db_default=False)
     # Whether it has a live provider. Derived from its credentials, which SQL cannot read.
     is_live = models.BooleanField(default=False, db_default=False, editable=False)
+    # The names of agents that need a mandate, with or without an API key. Every purchase reads this
+    # row, so a new name applies before cached keys expire.
+    enforced_agents = models.JSONField(null=True, blank=True, editable=False)
     # The Reply-To of receipts.
     support_email = models.CharField(
         max_length=254, blank=True, default="", db_default="", validators=[validate_email]

@@ -53,6 +53,11 @@ class MandateDocument(Document):
     max_per_month: Cap
     max_total: Cap
     max_purchases: int | None
+    approval_above: Annotated[
+        int | None, "A larger purchase or payout needs a person's approval. In minor units."
+    ]
+    time_zone: Annotated[str, "The IANA time zone of the limits' days, weeks and months."]
+    enforce: Annotated[bool, "Whether this mandate makes its agent require a mandate."]
     skus: Annotated[list[str], "Empty allows all."]
     handlers: Annotated[list[str], "Empty allows all."]
     beneficiaries: Annotated[list[str], "Empty allows no payouts."]

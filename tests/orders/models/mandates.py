@@ -109,7 +109,12 @@ VIOLATIONS = [
     ),
     *(
         Violation(TERMS, f"another {name}", partial(update, a_mandate, {name: value}))
-        for name, value in {"max_total": 1, "agent": "x", "skus": ["x"], "expires_at": NOW}.items()
+        for name, value in {
+            "time_zone": "Asia/Tokyo",
+            "agent": "x",
+            "skus": ["x"],
+            "expires_at": NOW,
+        }.items()
     ),
     Violation(
         TERMS,
