@@ -106,6 +106,8 @@ class Payout(models.Model):
     # The provider made it after it had been recorded as failed. Another payout may have taken its
     # reference in between, so the unique constraint must not apply to it.
     is_late = models.BooleanField(default=False)
+    # It was made in test mode, and a live payout to its beneficiary has taken its reference.
+    is_superseded = models.BooleanField(default=False, db_default=False)
     created_by = models.CharField(max_length=255)
     created_at = models.DateTimeField()
     updated_at = models.DateTimeField()
@@ -115,7 +117,7 @@ class Payout(models.Model):
         constraints = [
             models.UniqueConstraint(
                 fields=["beneficiary", "reference"],
-                condition=HOLDS_REFERENCE & Q(is_late=False),
+                condition=HOLDS_REFERENCE & Q(is_late=False, is_superseded=False),
                 name="one_live_payout_per_reference",
             ),
             models.CheckConstraint(
@@ -176,6 +178,9 @@ class OrphanPayout(models.Model):
     operation_name = models.CharField(max_length=40)  # the lost operation's id
     destination = models.CharField(max_length=255)
     reference_digest = models.CharField(max_length=64)
+    # The caller's reference as the provider shows it, if it does.
+    reference = models.TextField(blank=True, default="", db_default="")
+    livemode = models.BooleanField(null=True)
     amount = models.BigIntegerField()
     currency = models.CharField(max_length=3)
     payout = models.ForeignKey(Payout, on_delete=models.PROTECT, related_name="+", null=True)
