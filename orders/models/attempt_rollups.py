@@ -23,6 +23,10 @@ class AttemptRollup(models.Model):
     succeeded = models.PositiveIntegerField()
     declined = models.PositiveIntegerField()
     retries = models.PositiveIntegerField()
+    # The part of each count that was in test mode.
+    test_succeeded = models.IntegerField(default=0, db_default=0)
+    test_declined = models.IntegerField(default=0, db_default=0)
+    test_retries = models.IntegerField(default=0, db_default=0)
     # The ids of the charges that had no outcome yet. Readers look them up.
     unfinished = models.JSONField(null=True)
 

@@ -46,6 +46,8 @@ class BalanceTransaction(models.Model):
     source = models.CharField(max_length=255, blank=True)
     payment = models.CharField(max_length=255, blank=True)
     payout = models.CharField(max_length=255, blank=True, default="")
+    # The mode of the account that reported it; null if unknown.
+    livemode = models.BooleanField(null=True)
     made_at = models.DateTimeField()
     available_at = models.DateTimeField()
     read_at = models.DateTimeField(db_default=Now())

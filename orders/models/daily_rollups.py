@@ -29,6 +29,8 @@ class DailyRollup(models.Model):
         Merchant, on_delete=models.PROTECT, related_name="+", db_index=False
     )
     time_zone = models.CharField(max_length=64)
+    # The merchant's `is_live` when the day was summed. Reports ignore sums of the other kind.
+    excludes_tests = models.BooleanField(default=False, db_default=False)
     source = models.CharField(max_length=10, choices=Source)
     day = models.DateField()
     ends_at = models.DateTimeField()

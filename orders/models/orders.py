@@ -295,6 +295,11 @@ class Order(ConcurrentTransitionMixin, models.Model):
                 name="disputed_orders",
             ),
             models.Index(
+                fields=["merchant", "-created_at", "-id"],
+                condition=Q(livemode=False),
+                name="test_orders_by_time",
+            ),
+            models.Index(
                 fields=["merchant"],
                 condition=~Q(provider_differs=""),
                 name="orders_the_provider_has_else",
@@ -331,9 +336,9 @@ class Order(ConcurrentTransitionMixin, models.Model):
             ),
             models.Index(
                 fields=["merchant", "created_at"],
-                include=["currency", "payment_handler", "amount_total"],
+                include=["currency", "payment_handler", "amount_total", "livemode"],
                 condition=Q(payment_status="authorized"),
-                name="authorised_amounts",
+                name="authorised_amounts_and_modes",
             ),
             # For work queues: oldest first, across all merchants.
             models.Index(
