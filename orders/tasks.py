@@ -11,6 +11,7 @@ from django.utils import timezone
 
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.cards.sync import sync_due
+from orders.merchants.go_live import update_modes
 from orders.payments import look_up
 from orders.payments.stalled import release_stalled_operations
 from orders.prune import Pruned, prune
@@ -80,10 +81,11 @@ def roll_up_attempts() -> None:
 
 @shared_task(name="orders.watch_anomalies", ignore_result=True)
 def write_down_anomalies() -> None:
-    """Write down which anomalies there are, and which are gone.
+    """Bring the merchants' modes up to date, then record current and ended anomalies.
 
     Where a kind could not be looked for the task has not succeeded: an alert tells if it lasts.
     """
+    update_modes()
     if missed := watch_anomalies():
         raise Ignore(f"nobody knows of {missed}")
 

@@ -105,13 +105,13 @@ def checkout_to_pay(
     if values is None:
         return None
     locked = next_object(CheckoutSession, values)
-    is_taken, has_orphans, credential_id, encrypted_json, version = islice(values, 5)
+    is_taken, has_orphans, credential_id, encrypted_json, is_disabled, version = islice(values, 6)
     locked.merchant = next_object(Merchant, values, version=version)
     if handler:
         secrets = orjson.loads(encrypted_json or "{}")
-        ProviderCredential(id=credential_id, handler=handler, sealed=secrets).pin_to(
-            locked.merchant
-        )
+        ProviderCredential(
+            id=credential_id, handler=handler, sealed=secrets, is_disabled=bool(is_disabled)
+        ).pin_to(locked.merchant)
     return CheckoutToPay(
         checkout=locked, is_order_id_taken=is_taken, merchant_has_orphans=has_orphans
     )
@@ -189,6 +189,7 @@ def _checkout_statement() -> Statement:
             ),
             credential_id=F("credential__id"),
             sealed=F("credential__sealed"),
+            is_disabled=F("credential__is_disabled"),
             merchant_version=RawSQL("orders_merchant.xmin::text", []),
         )
         .filter(merchant_id=MERCHANT, id=CHECKOUT)

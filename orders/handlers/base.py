@@ -97,6 +97,8 @@ class Outcome(Storable):
     under_review: bool = False  # the provider opened a fraud review of this charge
     # Allow-listed facts about a card, beneficiary or payout. Not stored with the operation.
     details: dict[str, Any] = field(default_factory=dict)
+    # False for test money, if the response says so. It overrides `uses_live_account`.
+    livemode: bool | None = None
     # The fields below qualify an `UNKNOWN` result.
     # The provider has the request, and it is pending on the `BUYER` or the `PROVIDER`.
     waiting_for: str = ""
@@ -411,7 +413,9 @@ class Handler(Protocol):
         return now
 
     def uses_live_account(self) -> bool:
-        """Whether the credentials may move real money (the default), so `check_provider` stops."""
+        """Whether the credentials may move real money (the default), so `check_provider` stops.
+        It sets `livemode`, which is null by default, and must not send a request.
+        """
         return True
 
     def read_account(self) -> str:

@@ -9,6 +9,7 @@ from django.db.models.functions import Now
 
 from orders.handlers.credentials import CredentialSchema
 from orders.handlers.registry import known_handlers, schema_of
+from orders.merchants.go_live import update_mode
 from orders.merchants.lookup import find_merchant
 from orders.models import ProviderCredential
 from orders.models.secrets import SecretUnreadable, encrypt
@@ -39,9 +40,11 @@ def seal(values: Mapping[str, str]) -> dict[str, str]:
 
 def write_row(merchant_id: str, handler: str, sealed: Mapping[str, str]) -> None:
     """Store encrypted values. The caller holds the merchant's lock and saves the merchant first."""
+    values = {"sealed": sealed, "updated_at": Now(), **({} if sealed else {"is_disabled": False})}
     ProviderCredential.objects.update_or_create(
-        merchant_id=merchant_id, handler=handler, defaults={"sealed": sealed, "updated_at": Now()}
+        merchant_id=merchant_id, handler=handler, defaults=values
     )
+    update_mode(merchant_id, changed_handler=handler)
 
 
 def readable_values(row: ProviderCredential) -> dict[str, str]:

@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-from copy import copy
 from dataclasses import dataclass
 from datetime import datetime
 
-import structlog
 from django.conf import settings
 from django.utils.module_loading import import_string
 from django.utils.text import get_text_list
 
 from orders.handlers.defaults import implements
-from orders.handlers.registry import handler_for, known_handlers, label_of
+from orders.handlers.modes import provider_mode, with_credentials
+from orders.handlers.registry import known_handlers, label_of
 from orders.merchants.credentials import readable_values, schemas
 from orders.models import Merchant, ProviderCredential
-
-log = structlog.get_logger(__name__)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -29,6 +26,7 @@ class ProviderStatus:
     webhook_url: str
     changed_at: datetime | None
     lacks_webhook_secret: bool = False  # it is configured, but its events are rejected
+    is_disabled: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +58,7 @@ def providers_of(merchant_id: str) -> list[ProviderStatus]:
                 handler=name,
                 label=label_of(name),
                 is_configured=is_configured,
+                is_disabled=is_configured and rows[name].is_disabled,
                 webhook_url=webhook_url(merchant_id, name),
                 changed_at=rows[name].updated_at if name in rows else None,
                 lacks_webhook_secret=is_configured and webhook_secret not in ("", *stored),
@@ -68,13 +67,13 @@ def providers_of(merchant_id: str) -> list[ProviderStatus]:
     return sorted(providers, key=lambda provider: not provider.is_configured)
 
 
-def modes_of(merchant: Merchant) -> Modes:
+def modes_of(merchant: Merchant, *, only_enabled: bool = False) -> Modes:
     """Sort the handlers that the merchant can use by mode, with one query and no request."""
-    rows, known_schemas, modes = _rows(merchant.id), schemas(), Modes([], [])
-    merchant = copy(merchant)
-    for row in rows.values():
-        row.pin_to(merchant)
+    merchant = with_credentials(merchant)
+    rows, known_schemas, modes = merchant.pinned_credentials, schemas(), Modes([], [])
     for name in known_handlers():
+        if only_enabled and name in rows and rows[name].is_disabled:
+            continue
         if name not in known_schemas:  # Sarvex cannot see its credentials, so it may be in use
             is_test = _is_test(name, merchant)
         elif name in rows and rows[name].sealed.keys() >= set(known_schemas[name].required):
@@ -99,9 +98,4 @@ def _rows(merchant_id: str) -> dict[str, ProviderCredential]:
 def _is_test(name: str, merchant: Merchant) -> bool:
     if not implements(import_string(settings.PAYMENT_HANDLERS[name]), "uses_live_account"):
         return False
-    try:
-        return not handler_for(name, merchant).uses_live_account()
-    except Exception:
-        # A faulty third-party handler must not take down every page.
-        log.exception("handler_mode_unknown", merchant=merchant.id, handler=name)
-        return False
+    return provider_mode(name, merchant) is False

@@ -1,4 +1,4 @@
-"""Set or remove a merchant's credentials for a payment handler."""
+"""Set, disable or remove a merchant's credentials for a payment handler."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from django.db import transaction
 
 from audit.record import record
 from orders.core.audit_lines import noted
+from orders.errors import NotFound
 from orders.handlers.registry import label_of
 from orders.merchants.credential_change import (
     Accounts,
@@ -138,6 +139,25 @@ def remove_provider(
     write_row(merchant_id, handler, {})
     facts = {"handler": handler, "unresolved_operations": unresolved, "open_cards": spending.cards}
     _record("remove_provider", facts, merchant_id=merchant_id, actor=actor, now=now)
+
+
+@transaction.atomic
+def set_provider_disabled(
+    *, merchant_id: str, handler: str, disabled: bool, actor: str, now: datetime
+) -> None:
+    """Take a provider out of use for new payments, or back into use. Its credentials stay.
+
+    Raises:
+        NoSuchMerchant
+        NotFound: the merchant has no credentials for the handler.
+    """
+    row = ProviderCredential.of(find_merchant(merchant_id, lock=True), handler)
+    if not row.sealed:
+        raise NotFound(f"{merchant_id} has no {label_of(handler)} credentials")
+    if row.is_disabled != disabled:
+        ProviderCredential.objects.filter(id=row.id).update(is_disabled=disabled)
+        name = "disable_provider" if disabled else "enable_provider"
+        _record(name, {"handler": handler}, merchant_id=merchant_id, actor=actor, now=now)
 
 
 def _record(

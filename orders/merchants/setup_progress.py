@@ -21,7 +21,10 @@ class SetupProgress:
     @property
     def has_provider(self) -> bool:
         """Whether a provider can take payments and deliver its events."""
-        return any(p.is_configured and not p.lacks_webhook_secret for p in self.providers)
+        return any(
+            p.is_configured and not (p.lacks_webhook_secret or p.is_disabled)
+            for p in self.providers
+        )
 
     @property
     def steps(self) -> tuple[bool, ...]:

@@ -50,6 +50,8 @@ class Product(models.Model):
     # Unsold items, including those under a `StockHold`; null if stock is not tracked. It is
     # negative if a payment succeeded for items that were gone by then.
     stock = models.BigIntegerField(null=True)
+    # Items that test orders took since the merchant last changed `stock`. Going live returns them.
+    test_sold = models.BigIntegerField(default=0, db_default=0, editable=False)
     is_active = models.BooleanField(default=True)
     search = SearchVectorField(null=True, editable=False)
 

@@ -158,6 +158,10 @@ class Merchant(models.Model):
         limits = self.support_refund_limits | {self.currency: amount}
         self.support_refund_limits = {code: limit for code, limit in limits.items() if limit}
 
+    def excludes(self, livemode: bool | None) -> bool:
+        """Whether money of this mode stays out of its totals, stock, mandates and store."""
+        return livemode is False and self.is_live
+
     @property
     def confirms_at_once(self) -> bool:
         """Whether an order is confirmed as soon as its payment is captured."""

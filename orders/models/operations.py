@@ -476,6 +476,11 @@ class Operation(ConcurrentTransitionMixin, models.Model):
         return self.checkout
 
     @property
+    def is_excluded(self) -> bool:
+        """Whether it is a live merchant's test operation."""
+        return self.merchant.excludes(self.livemode)
+
+    @property
     def has_reservation(self) -> bool:
         return self.mandate_id is not None and self.amount > 0
 

@@ -26,6 +26,7 @@ from orders.pages.key_step import RequireMandate, RevokeKey, WaiveMandate
 from orders.pages.permissions import for_viewers
 from orders.pages.setup import checklist
 from orders.pages.setup.provider_step import connect_provider
+from orders.pages.setup.provider_switch import DisableProvider, EnableProvider, connected_provider
 from orders.pages.setup.store_step import connect_store
 from orders.pages.sign_in import SetUpSecondFactor, ShowCode, SignIn, SignOut
 from orders.pages.store.urls import STORE
@@ -115,6 +116,16 @@ urlpatterns = [
     path("what-happened", asked, name="what-happened"),
     path("setup", checklist.checklist, name="setup"),
     path("setup/providers/<slug:handler>", for_viewers(connect_provider), name="connect-provider"),
+    path(
+        "setup/providers/<slug:handler>/disable",
+        for_viewers(StepView(DisableProvider, connected_provider)),
+        name="disable-provider",
+    ),
+    path(
+        "setup/providers/<slug:handler>/enable",
+        for_viewers(StepView(EnableProvider, connected_provider)),
+        name="enable-provider",
+    ),
     path("setup/store/<slug:kind>", for_viewers(connect_store), name="connect-store"),
     path("setup/test-purchase", checklist.purchase, name="test-purchase"),
     path("keys", api_keys.keys, name="keys"),

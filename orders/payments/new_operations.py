@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
+from copy import copy
 from datetime import datetime
 
 from audit.record import new_mutation_id
 from idempotency.rows import Rows
 from orders.core import audit_lines, events
+from orders.core.rules.provider_rules import refuse_unoffered_provider
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.handlers.base import Handler
+from orders.handlers.modes import livemode_of
 from orders.handlers.registry import handler_for
-from orders.models import Operation
+from orders.models import Operation, ProviderCredential, StockHold
 from orders.models.operations import Subject, handler_key
 from orders.models.orders import request_digits
 from orders.payments import exclusive_tokens
@@ -25,17 +28,24 @@ def plan_operation(
     """Return the operation, its handler and every row to write.
 
     Raises:
-        ClosedAfterRestore, MandateError, AskFirst
+        ClosedAfterRestore, Invalid, MandateError, AskFirst
     """
     if not (plan.spend and plan.spend.is_unapproved):  # unapproved spending sends no request
         refuse_after_restore(plan.target.merchant)
-    handler = handler_for(plan.handler, plan.target.merchant)
+    merchant = copy(plan.target.merchant)
+    credential = ProviderCredential.of(merchant, plan.handler)
+    credential.pin_to(merchant)
+    handler = handler_for(plan.handler, merchant)
     operation = _build_operation(turn, plan, plan.target, handler, now=now)
+    refuse_unoffered_provider(operation, credential)
     reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.told_at)
     if not (respond_async or plan.queued):
         begin_sending(operation, handler, at=turn.key.told_at, is_inbound=plan.inbound)
     entry = audit_lines.attempted(operation, plan.preconditions)
-    rows = [*plan.changed, operation, *reserved, entry, events.order_intent(operation)]
+    changed = plan.changed
+    if operation.is_excluded:
+        changed = [row for row in changed if not isinstance(row, StockHold)]
+    rows = [*changed, operation, *reserved, entry, events.order_intent(operation)]
     return operation, handler, rows
 
 
@@ -67,6 +77,7 @@ def _build_operation(
             longest=handler.longest_key,
         ),
         handler_request={**plan.handler_request, "metadata": metadata},
+        livemode=plan.order.livemode if plan.order else livemode_of(handler),
         mandate=plan.mandate,
         order=plan.order,
         planned_order_id=plan.planned_order_id,

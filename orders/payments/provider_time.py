@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from orders.handlers.base import Handler
+from orders.handlers.modes import livemode_of
 from orders.models import Operation, ProviderCredential
 from orders.payments.plans import AskFirst
 
@@ -37,6 +38,8 @@ def begin_sending(
         raise TimeNotAsked(handler)
     operation.begin()
     operation.submitted_at, operation.credentials = at, handler.credentials
+    if operation.order_id is None:  # the credentials may have changed since it was queued
+        operation.livemode = livemode_of(handler)
     credential = ProviderCredential.of(operation.merchant, operation.handler)
     operation.provider_credential_id = credential.pk
     operation.provider_sent_at = handler.clock.now()

@@ -142,6 +142,8 @@ def settle_locked(
     # A decline of another payment must not replace the one that is still to be refunded.
     if not (outcome.result is Result.DECLINED and is_owed_to_buyer(operation)):
         operation.reference = outcome.reference or operation.reference
+    if outcome.livemode is not None and operation.order_id is None:
+        operation.livemode = outcome.livemode
     operation.payment_method = outcome.payment_method or operation.payment_method
     operation.trace_reference = outcome.trace_reference or operation.trace_reference
     operation.provider_missed_at = operation.provider_missed_at or outcome.absent_at

@@ -74,7 +74,10 @@ class Mcp(EntryPoint):
         return self._call("cancel_checkout", checkout_id=checkout_id)
 
     def _complete(self, checkout_id, token, key, headers, fields):
-        fields |= {"payment": {"handler": "stripe", "token": token}, "idempotency_key": key}
+        fields |= {
+            "payment": {"handler": self.shop.handler, "token": token},
+            "idempotency_key": key,
+        }
         return self._call("complete_checkout", headers, checkout_id=checkout_id, **fields)
 
     def _call(self, tool, headers=None, **arguments):
@@ -120,7 +123,10 @@ class Ucp(EntryPoint):
         return session_result(self.client.cancel(checkout_id))
 
     def _complete(self, checkout_id, token, key, headers, fields):
-        path, body = f"/checkout-sessions/{checkout_id}/complete", ucp.payment(token) | fields
+        path, body = (
+            f"/checkout-sessions/{checkout_id}/complete",
+            ucp.payment(token, self.shop.handler) | fields,
+        )
         return session_result(self.client.call("POST", path, body, key=key, headers=headers))
 
 

@@ -12,13 +12,14 @@ from django.http import HttpRequest
 from django.http.request import split_domain_port
 
 from orders.api.protocols.caches import ExpiringCache
+from orders.handlers.modes import offered_handlers
 from orders.models import AgentSettings, Merchant, MerchantHost
 from orders.platforms.payment_settings import PaymentSettings, payment_settings_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Shop:
-    """`links` has any of `terms`, `privacy` and `returns`; `handlers` has the configured ones."""
+    """`links` has any of `terms`, `privacy` and `returns`; `handlers` has the offered ones."""
 
     id: str
     name: str
@@ -58,12 +59,13 @@ def merchant_of_public_url() -> str | None:
 
 def _read_shop(merchant_id: str) -> Shop:
     merchant, stored = Merchant.objects.get(id=merchant_id), AgentSettings.of(merchant_id)
+    configured, offered = payment_settings_of(merchant, stored.payment), offered_handlers(merchant)
     return Shop(
         id=merchant.id,
         name=merchant.name,
         hosts=tuple(merchant.hosts.order_by("id").values_list("host", flat=True)),
         links=stored.links,
-        handlers=payment_settings_of(merchant, stored.payment),
+        handlers={name: values for name, values in configured.items() if name in offered},
     )
 
 

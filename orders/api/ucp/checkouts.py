@@ -35,6 +35,7 @@ def render_checkout(
     checkout, quote, version = session.checkout, session.quote, agreement.version
     shipping = shipping_of(checkout)
     line_items = amounts.line_items(checkout, quote)
+    kept = amounts.remembered(checkout) if session.status == Status.COMPLETED else {}
     document: dict[str, Any] = {
         "ucp": {
             "version": version,
@@ -42,7 +43,7 @@ def render_checkout(
             "capabilities": {
                 name: [{"version": version}] for name in agreement.capabilities if name != ORDER
             },
-            "payment_handlers": payment_handlers(shop),
+            "payment_handlers": kept.get("handlers") or payment_handlers(shop),
         },
         "id": checkout.id,
         "status": _status(session, is_incomplete=is_incomplete),

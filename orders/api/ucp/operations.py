@@ -24,12 +24,12 @@ from orders.api.public_url import public_url
 from orders.api.ucp import messages, webhooks
 from orders.api.ucp.callers import Caller
 from orders.api.ucp.capabilities import CHECKOUT, ORDER
-from orders.api.ucp.carts import read_cart
+from orders.api.ucp.carts import CartRequest, read_cart
 from orders.api.ucp.checkouts import render_checkout
 from orders.api.ucp.errors import ProtocolError, invalid_field
 from orders.api.ucp.fulfillment import Shipping
 from orders.api.ucp.orders import render_order
-from orders.api.ucp.payments import UnknownHandler, read_payment
+from orders.api.ucp.payments import UnknownHandler, payment_handlers, read_payment
 from orders.api.ucp.profile import business_profile_url
 from orders.core import access
 from orders.core.responses import done
@@ -92,7 +92,7 @@ def create(caller: Caller, checkout: Any, *, key: str, content: str) -> Answer:
     call = replace(call, render=partial(_render_unless_sold_out, call.render))
     fields = cart.fields | {"expires_in": CHECKOUT_LIFETIME}
     try:
-        return checkouts.create(call, fields, client_data=cart.client_data)
+        return checkouts.create(call, fields, client_data=_client_data(caller, cart))
     except ValidationError as error:
         raise _invalid(error, cart.shipping) from error
 
@@ -109,7 +109,9 @@ def update(caller: Caller, checkout_id: str, checkout: Any, *, key: str, content
         current = access.checkout(caller.principal, _resource_id(checkout_id))
     cart = read_cart(checkout, merchant_id=caller.shop.id, current=current)
     try:
-        return checkouts.update(call, checkout_id, cart.fields, client_data=cart.client_data)
+        return checkouts.update(
+            call, checkout_id, cart.fields, client_data=_client_data(caller, cart)
+        )
     except ValidationError as error:
         raise _invalid(error, cart.shipping) from error
     except Refusal as error:
@@ -159,6 +161,11 @@ def get_order(caller: Caller, order_id: str) -> Answer:
         order = access.order(caller.principal, _resource_id(order_id))
     version, base_url = caller.agreement.version, public_url(caller.request)
     return done(render_order(order, version=version, base_url=base_url))
+
+
+def _client_data(caller: Caller, cart: CartRequest) -> dict[str, Any]:
+    """Keep the offered handlers, so that a completion's replay does not change with them."""
+    return {"ucp": cart.client_data["ucp"] | {"handlers": payment_handlers(caller.shop)}}
 
 
 def _call(caller: Caller, operation: str = "", key: str = "", content: str = "") -> Call:

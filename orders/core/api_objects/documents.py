@@ -40,6 +40,11 @@ SentKey = Annotated[
     str, "The key as the agent sent it. Present if the request is stored under another key."
 ]
 Platform = Annotated[str, "The agent's protocol and platform. Present for agent protocols."]
+Livemode = Annotated[
+    bool | None,
+    "True for real money, false for the provider's test mode, null if unknown. Absent from"
+    " responses that earlier releases stored.",
+]
 Metadata = dict[str, str]
 # These have the shapes that `orders.api.validation.inputs` accepts.
 LineItem = Annotated[dict[str, Any], Component("LineItem")]
@@ -89,6 +94,7 @@ class OrderDocument(Document):
     metadata: Metadata
     created_at: datetime
     updated_at: datetime
+    livemode: Livemode = OPTIONAL
     fraud_warning: Annotated[
         str, "Not returned to agents. Check before shipping. Values: review, early_fraud_warning."
     ] = OPTIONAL
@@ -113,7 +119,7 @@ def order_document(order: Order, **given: Any) -> dict[str, Any]:
         given["mandate_id"] = order.mandate_id
     if order.amount_refunded_offline:
         given["amount_refunded_offline"] = order.amount_refunded_offline
-    return OrderDocument.of(order, **given)
+    return OrderDocument.of(order, livemode=order.livemode, **given)
 
 
 class OperationErrorDocument(Document):
@@ -162,6 +168,7 @@ class OperationDocument(Document):
     created_at: datetime
     submitted_at: datetime | None
     settled_at: datetime | None
+    livemode: Livemode = OPTIONAL
     # Always rendered, but absent from responses that earlier releases stored.
     waiting_for: Annotated[
         str | None,
@@ -202,6 +209,7 @@ def operation_document(
     waiting_for = operation.waiting_for if operation.is_waiting else None
     has_link = waiting_for == Operation.WaitingFor.BUYER and operation.hand_off_url
     given = {
+        "livemode": operation.livemode,
         "waiting_for": waiting_for,
         "next_action": NextActionDocument.of(operation) if has_link else None,
         **given,

@@ -124,6 +124,7 @@ def outcome_of(receipt: Receipt, *, capture: bool) -> Outcome:
         reference=receipt.token,
         amount=receipt.amount,
         currency=receipt.currency,
+        livemode=order.livemode if order else None,
         payment_method={"type": "shop_pay"},
         response={"state": receipt.state, "status": receipt.status, "order": order and order.id},
     )

@@ -21,7 +21,7 @@ fragment OrderLink on Order {
 }"""
 _ORDER = f"""
 fragment Order on Order {{
-  ...OrderLink displayFinancialStatus transactions {{ ...Transaction }}
+  ...OrderLink test displayFinancialStatus transactions {{ ...Transaction }}
 }}{_ORDER_LINK}{_TRANSACTION}"""
 _RECEIPT = f"""
 fragment Receipt on ShopPayPaymentRequestReceipt {{

@@ -118,6 +118,7 @@ class Order:
     transactions: tuple[Transaction, ...]
     refunds: tuple[Refund, ...] = ()
     disputes: tuple[str, ...] = ()
+    livemode: bool | None = None
 
     @classmethod
     def parse(cls, node: Any, *, with_reversals: bool = False) -> Self:
@@ -127,6 +128,7 @@ class Order:
             metadata=labels.read_order(node["name"], metafield),
             source_identifier=node["sourceIdentifier"] or "",
             created_at=timestamp(node["createdAt"]),
+            livemode=not node["test"] if isinstance(node.get("test"), bool) else None,
             financial_status=node.get("displayFinancialStatus") or "",
             transactions=tuple(map(Transaction.parse, node.get("transactions", ()))),
             refunds=tuple(map(Refund.parse, node["refunds"])) if with_reversals else (),

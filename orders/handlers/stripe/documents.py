@@ -143,6 +143,8 @@ def charge_outcome(intent: dict[str, Any]) -> Outcome:
     status = intent.get("status")
     details = member(member(intent, "latest_charge"), "payment_method_details")
     facts = {**facts_of(intent), "payment_method": payment_method_of(details)}
+    if isinstance(intent.get("livemode"), bool):
+        facts["livemode"] = intent["livemode"]
     facts["under_review"] = bool(intent.get("review"))
     if status == "succeeded":
         captured = int(intent.get("amount_received") or 0)

@@ -16,6 +16,7 @@ from django.core.management.base import (
 )
 from django.utils import timezone
 
+from orders.errors import NotFound
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.credentials import CredentialField
 from orders.handlers.registry import label_of
@@ -25,7 +26,13 @@ from orders.merchants.credentials import schemas
 from orders.merchants.credentials_file import MAX_BYTES, UnreadableCredentials, parse_credentials
 from orders.merchants.lookup import NoSuchMerchant
 from orders.merchants.providers import webhook_url
-from orders.merchants.set_provider import CannotRemove, remove_provider, set_provider, warnings_of
+from orders.merchants.set_provider import (
+    CannotRemove,
+    remove_provider,
+    set_provider,
+    set_provider_disabled,
+    warnings_of,
+)
 
 ACTOR = "system:command"
 ERRORS = (
@@ -33,6 +40,7 @@ ERRORS = (
     CredentialsRefused,
     KeyReplacedMeanwhile,
     NoSuchMerchant,
+    NotFound,
     UnreadableCredentials,
 )
 
@@ -68,6 +76,12 @@ class Command(BaseCommand):
             help="change only the given fields; null removes an optional field",
         )
         mode.add_argument("--remove", action="store_true", help="remove the stored credentials")
+        mode.add_argument(
+            "--disable",
+            action="store_true",
+            help="reject new payments; earlier ones can still be refunded and reconciled",
+        )
+        mode.add_argument("--enable", action="store_true", help="accept new payments again")
         parser.add_argument(
             "--skip-key-check", action="store_true", help="do not contact the provider"
         )
@@ -88,6 +102,8 @@ class Command(BaseCommand):
         try:
             if options["remove"]:
                 self._remove(options["merchant_id"], handler, confirmed=options["yes"])
+            elif options["disable"] or options["enable"]:
+                self._switch(options["merchant_id"], handler, disabled=options["disable"])
             else:
                 self._set(options["merchant_id"], handler, options)
         except ValidationError as error:
@@ -119,6 +135,17 @@ class Command(BaseCommand):
                 self.stderr.write(f"warning: {accounts.spending_warning}")
         for problem in accounts.key_check.problems:
             self.stderr.write(f"warning: {problem}")
+
+    def _switch(self, merchant_id: str, handler: str, *, disabled: bool) -> None:
+        set_provider_disabled(
+            merchant_id=merchant_id,
+            handler=handler,
+            disabled=disabled,
+            actor=ACTOR,
+            now=timezone.now(),
+        )
+        state = "disabled" if disabled else "enabled"
+        self.stdout.write(f"{label_of(handler)} is {state} for {merchant_id}")
 
     def _remove(self, merchant_id: str, handler: str, *, confirmed: bool) -> None:
         remove_provider(

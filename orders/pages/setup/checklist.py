@@ -30,7 +30,7 @@ SECTION = "setup"
 @require_safe
 @for_members
 def checklist(request: HttpRequest, member: Member) -> HttpResponse:
-    progress, modes = setup_progress(member.merchant), modes_of(member.merchant)
+    progress, modes = setup_progress(member.merchant), modes_of(member.merchant, only_enabled=True)
     context = {
         "progress": progress,
         "modes": modes,

@@ -18,7 +18,7 @@ PROMPT_PAGES = ("purchases", "store", "products", "keys")
 def notices_context(merchant: Merchant) -> dict[str, Any]:
     """Return the context of `pages/setup_notices.html`. Only rendering it runs queries."""
     return {
-        "modes": SimpleLazyObject(partial(modes_of, merchant)),
+        "modes": SimpleLazyObject(partial(modes_of, merchant, only_enabled=True)),
         "unfinished_setup": partial(unfinished_setup, merchant),
         "setup_prompt_pages": PROMPT_PAGES,
     }

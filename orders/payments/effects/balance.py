@@ -42,6 +42,7 @@ def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Row
     order.amount_captured, order.captured_at = amount, origin.now
     order.tell_payment_status()
     steps: Rows = []
+    confirm = confirm and not order.merchant.excludes(order.livemode)
     if confirm and is_in_stock(order) and not all_money_is_back(order):
         steps.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=origin))
     receipt = mail_events.payment_captured(order, traceparent=origin.traceparent)
@@ -116,7 +117,7 @@ def voided(order: Order, *, has_expired: bool = False, origin: Origin) -> Rows:
     charge.reversal_reason = Operation.EXPIRED if has_expired else ""
     charge.save(update_fields=["released_at", "reversal_reason"])
     if order.checkout.pricing is not None:
-        stock.release(order.checkout)
+        stock.release(order.checkout, is_test=order.livemode is False)
     if order.mandate_id:
         follow_order(order)
     return [entry, *order_updated(order, origin=origin)]

@@ -87,7 +87,8 @@ def _may_have_money(checkout: CheckoutSession, changed: Order | None = None) -> 
     if checkout.status == CheckoutSession.Status.COMPLETING:
         return True
     orders = [changed if order == changed else order for order in checkout.orders.all()]
-    if any(_is_money_left(order) for order in orders):
+    counted = (order for order in orders if not checkout.merchant.excludes(order.livemode))
+    if any(map(_is_money_left, counted)):
         return True
     contradicted = checkout.operations.filter(
         type=Operation.Type.CHARGE, contradiction_ended_at=None

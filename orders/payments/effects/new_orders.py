@@ -35,6 +35,7 @@ def create_order(
         line_items=checkout.line_items,
         shipping_address=checkout.shipping_address,
         metadata=checkout.metadata,
+        livemode=charge.livemode if charge else None,
         event_sequence=1,
         created_at=origin.now,
         updated_at=origin.now,
@@ -44,15 +45,21 @@ def create_order(
     order.payment_status = Order.Payment.CAPTURED if is_paid else Order.Payment.AUTHORIZED
     checkout.complete()
     rows: Rows = [order, checkout]
-    if checkout.pricing is not None:
-        order.stock_available = stock.deduct(checkout, is_captured=is_paid)
+    is_excluded, store_id = order.merchant.excludes(order.livemode), None
+    if is_excluded:
+        checkout.pays_merchant_order = None
+        if checkout.pricing is not None:
+            stock.release(checkout)
+    elif checkout.pricing is not None:
+        is_test = order.livemode is False
+        order.stock_available = stock.deduct(checkout, is_captured=is_paid, is_test=is_test)
         store_id = checkout.pricing_store_id
     else:  # A merchant that names its own order number has that order in its shop already.
         store_id = None if order.merchant_order_id else order.merchant.store_id
     if store_id is not None:
         since = _may_have_had_order_since(charge, now=origin.now) if charge else None
         rows.append(StoreOrder(order=order, store_id=store_id, may_exist_since=since))
-    if is_paid and order.stock_available and order.merchant.confirms_at_once:
+    if is_paid and order.stock_available and order.merchant.confirms_at_once and not is_excluded:
         system = replace(origin, actor="system:auto-confirm")
         rows.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=system))
     rows.append(events.order_event(events.ORDER_CREATED, order, traceparent=origin.traceparent))

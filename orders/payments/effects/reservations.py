@@ -46,7 +46,7 @@ def reserve(
         mandate_id=operation.mandate.id,
         day=day_of(now),
         amount=operation.amount,
-        held=operation.amount,
+        held=0 if operation.is_excluded else operation.amount,
         is_purchase=not spend.increases,
         is_unapproved=is_unapproved,
         created_at=now,
@@ -87,6 +87,8 @@ def follow_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
 def follow_order(order: Order) -> None:
     """Save a locked order's capture, void or refund in its charge's reservation."""
     assert order.mandate is not None, "only an order under a mandate has a reservation"
+    if order.merchant.excludes(order.livemode):
+        return
     charge = order.operations.filter(type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED)
     is_authorised = order.payment_status == Order.Payment.AUTHORIZED
     restored = order.amount_refunded if order.mandate.refunds_restore else 0
@@ -105,6 +107,8 @@ def _change(operation: Operation, **amounts: int) -> Rows:
     """
     if not operation.has_reservation:
         return []
+    if operation.is_excluded:
+        amounts = dict.fromkeys(amounts, 0)
     row: Any = vars(operation).get("_reservation")
     if row is None:
         row = vars(operation)["_reservation"] = Reservation(

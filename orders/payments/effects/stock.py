@@ -12,7 +12,7 @@ from datetime import datetime
 
 from django.db import connection
 from django.db.models import F
-from django.db.models.functions import Now
+from django.db.models.functions import Greatest, Now
 
 from idempotency.rows import Rows
 from orders.models import CheckoutSession, Product, StockHold
@@ -60,7 +60,7 @@ def holds(checkout: CheckoutSession, tracked: Mapping[str, int]) -> Rows:
     ]
 
 
-def deduct(checkout: CheckoutSession, *, is_captured: bool) -> bool:
+def deduct(checkout: CheckoutSession, *, is_captured: bool, is_test: bool = False) -> bool:
     """Take a paid checkout's items from the catalogue, and return whether there were enough.
 
     A late charge has no hold, and is deducted all the same. A remote store deducts its own stock.
@@ -69,7 +69,7 @@ def deduct(checkout: CheckoutSession, *, is_captured: bool) -> bool:
         return True
     counts, wanted = _lock_products(checkout), quantities(checkout)
     for sku in counts:
-        _add(checkout, sku, -wanted[sku])
+        _add(checkout, sku, -wanted[sku], is_test=is_test)
     checkout.stock_holds.all().delete()
     if not is_captured:  # record the quantities for a void to restock
         StockHold.objects.bulk_create(holds(checkout, counts))  # type: ignore[arg-type]
@@ -77,11 +77,11 @@ def deduct(checkout: CheckoutSession, *, is_captured: bool) -> bool:
     return all(count >= wanted[sku] for sku, count in counts.items())
 
 
-def release(checkout: CheckoutSession) -> None:
+def release(checkout: CheckoutSession, *, is_test: bool = False) -> None:
     """Delete an unpaid checkout's holds, and restock the items deducted from the catalogue."""
     deducted = checkout.stock_holds.filter(store=None, taken_at__isnull=False)
     for sku, quantity in sorted(deducted.values_list("sku", "quantity")):
-        _add(checkout, sku, quantity)
+        _add(checkout, sku, quantity, is_test=is_test)
     checkout.stock_holds.all().delete()
 
 
@@ -93,6 +93,7 @@ def _lock_products(checkout: CheckoutSession) -> dict[str, int]:
     return {sku: count for sku, count in counts if count is not None}
 
 
-def _add(checkout: CheckoutSession, sku: str, quantity: int) -> None:
+def _add(checkout: CheckoutSession, sku: str, quantity: int, *, is_test: bool) -> None:
     product = Product.objects.filter(merchant_id=checkout.merchant_id, sku=sku)
-    product.update(stock=F("stock") + quantity)
+    test_sold = {"test_sold": Greatest(F("test_sold") - quantity, 0)} if is_test else {}
+    product.update(stock=F("stock") + quantity, **test_sold)

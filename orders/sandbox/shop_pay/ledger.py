@@ -62,6 +62,7 @@ def create_order(account: Account, receipt: Record) -> Record:
         **{name: receipt[name] for name in ("source", "amount", "currency", "behaviour")},
         "created": account.clock.now(),
         "updated": account.clock.now(),
+        "test": account.options.get("test_mode", True),
         "expired": False,
         "metafields": {},
         "transactions": [],

@@ -50,6 +50,7 @@ def order_node(order: Record) -> Record:
         "sourceIdentifier": order["source"],
         "createdAt": iso(order["created"]),
         "updatedAt": iso(order["updated"]),
+        "test": order.get("test", True),
         "displayFinancialStatus": ledger.financial_status(order),
         "metafields": lambda arguments: {
             "nodes": [{"value": metafields[key]} for key in arguments["keys"] if key in metafields]

@@ -65,6 +65,7 @@ class ShopPaySimulator(Simulator):
     methods = ("card",)
     options: ClassVar[Mapping[str, Any]] = {
         "keeps_order_names": True,
+        "test_mode": True,  # the Shopify Payments setting, which new orders report as `test`
         "capture_mode": "automatic",  # the shop's setting; `credentials` reports it
         "search_lags": False,  # searches miss new receipts until `settle`
         "transaction_status": "SUCCESS",  # of captures, voids and whatever `settle` ends

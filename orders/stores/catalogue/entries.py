@@ -76,6 +76,9 @@ def update_entry(
             for name in changed:
                 setattr(current, name, values[name])
             derived = ["search"] if isinstance(current, Product) else []
+            if isinstance(current, Product) and "stock" in changed:
+                current.test_sold = 0
+                derived.append("test_sold")
             current.save(update_fields=[*changed, *derived])
             facts = {"before": before, "after": _facts(current, changed)}
             _audit("update", current, facts, actor, now, claim)
@@ -87,7 +90,7 @@ def delete_entry(entry: Entry, *, actor: str, now: datetime) -> None:
     with transaction.atomic():
         current = _locked(entry)
         fields = [field.name for field in current._meta.fields]
-        names = [name for name in fields if name not in {"id", "merchant", "search"}]
+        names = [name for name in fields if name not in {"id", "merchant", "search", "test_sold"}]
         _audit("delete", current, {"before": _facts(current, names)}, actor, now, None)
         current.delete()
 

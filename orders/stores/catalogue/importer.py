@@ -38,6 +38,8 @@ _INSERT = """
 _CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
 _REPLACE = f"""{_INSERT} DO UPDATE SET
     name = excluded.name, unit_amount = excluded.unit_amount, stock = excluded.stock,
+    test_sold = CASE excluded.stock WHEN orders_product.stock
+        THEN orders_product.test_sold ELSE 0 END,
     description = excluded.description, image_url = excluded.image_url,
     is_active = excluded.is_active, search = coalesce(excluded.search, orders_product.search)
     RETURNING sku

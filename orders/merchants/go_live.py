@@ -1,0 +1,72 @@
+"""Keep `Merchant.is_live` current, and release what test orders hold when a merchant goes live."""
+
+from __future__ import annotations
+
+from django.db import transaction
+from django.db.models import F
+from django.db.models.functions import Now
+
+from orders.handlers.modes import provider_mode, with_credentials
+from orders.handlers.registry import schema_of
+from orders.merchants.lookup import find_merchant
+from orders.models import CheckoutSession, Merchant, Order, Reservation, StockHold, StoreOrder
+from orders.models.secrets import SecretUnreadable
+
+
+def update_mode(merchant_id: str, *, changed_handler: str = "") -> None:
+    """Derive the merchant's mode from its credentials, in the transaction that changed them."""
+    with transaction.atomic(savepoint=False):
+        merchant = find_merchant(merchant_id, lock=True)
+        is_live = _has_live_provider(merchant)
+        if is_live == merchant.is_live:
+            return
+        Merchant.objects.filter(id=merchant_id).update(is_live=is_live)
+        if is_live:
+            _release_test_orders(merchant)
+        elif Order.objects.filter(merchant=merchant, livemode=True).exists():
+            _disable_test_providers(merchant, keep=changed_handler)
+
+
+def update_modes() -> None:
+    """Catch up with credentials that were written directly, as earlier releases do."""
+    for merchant in Merchant.objects.all():
+        if _has_live_provider(merchant) != merchant.is_live:
+            update_mode(merchant.id)
+
+
+def _has_live_provider(merchant: Merchant) -> bool:
+    """A disabled provider counts. Unreadable credentials do not prove that it has none."""
+    merchant = with_credentials(merchant)
+    for name, row in merchant.pinned_credentials.items():
+        try:
+            if schema_of(name) and row.values() and provider_mode(name, merchant):
+                return True
+        except SecretUnreadable:
+            if merchant.is_live:
+                return True
+    return False
+
+
+def _release_test_orders(merchant: Merchant) -> None:
+    """Free their order numbers, stock and budgets, and drop their unsent copies for the store.
+
+    The rows are locked in the order in which payments and store syncs lock them.
+    """
+    orders = Order.objects.filter(merchant=merchant, livemode=False)
+    # A cancelled order holds nothing, and its checkout may have been paid again.
+    checkouts = orders.exclude(status=Order.Status.CANCELLED).values("checkout")
+    CheckoutSession.objects.filter(id__in=checkouts).update(pays_merchant_order=None)
+    StoreOrder.objects.filter(order__in=orders, stored_id="").delete()
+    sold = merchant.products.filter(test_sold__gt=0)
+    locked = list(sold.select_for_update(no_key=True).order_by("sku").values_list("id", flat=True))
+    sold.filter(id__in=locked).update(stock=F("stock") + F("test_sold"), test_sold=0)
+    StockHold.objects.filter(checkout__in=checkouts).delete()
+    reservations = Reservation.objects.filter(mandate__merchant=merchant, operation__livemode=False)
+    reservations.update(held=0, spent=0, late=0, updated_at=Now())
+
+
+def _disable_test_providers(merchant: Merchant, *, keep: str) -> None:
+    """Keep a forgotten test provider out of use when a real shop loses its last live one."""
+    rows = merchant.provider_credentials.exclude(handler=keep).exclude(sealed={})
+    names = [row.handler for row in rows if provider_mode(row.handler, merchant) is False]
+    rows.filter(handler__in=names).update(is_disabled=True)
