@@ -30,6 +30,11 @@ def change_mandate(shop, mandate_id, action, *, key="", role="merchant", headers
     return shop.call("POST", path, {}, role=role, key=key or new_key(), headers=headers)
 
 
+def set_limits(shop, mandate_id, *, key="", headers=None, **limits):
+    path = f"/merchants/{shop.id}/mandates/{mandate_id}"
+    return shop.call("POST", path, limits, role="merchant", key=key or new_key(), headers=headers)
+
+
 def purchase(shop, mandate_id, *, pm="pm_card_visa", key="", headers=None, **basket):
     """Complete a new checkout, by default of 35.00 USD, under a mandate."""
     checkout = shop.checkout(**basket)

@@ -7,15 +7,17 @@ from datetime import date
 from typing import NamedTuple
 
 from django.db import connection
-from django.db.models import BigIntegerField, F, Max, OuterRef, Subquery
+from django.db.models import BigIntegerField, F, OuterRef, Subquery
 from django.db.models.functions import Coalesce, Greatest
 
 from orders.anomalies.anomaly_kinds import MANDATE_OVER_LIMIT, MOST_OTHERS, Anomaly, Page
+from orders.core.limit_history import exceeded_limit, limit_at
 from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, TOTAL
 from orders.currencies import format_amount
 from orders.models import Finding, Mandate, Reservation
 from orders.models.reservations import UNCHECKED
 
+# The periods above the lowest limit that their mandate ever had.
 _EXCESSES = """
 SELECT m.id, used.type, used.start, sum(used.amount)::bigint
 FROM orders_mandate m JOIN orders_mandateday d ON d.mandate_id = m.id,
@@ -27,8 +29,11 @@ LATERAL (VALUES
     ('max_total', m.max_total, NULL, d.held + d.spent),
     ('max_purchases', m.max_purchases, NULL, d.purchases)
 ) AS used (type, maximum, start, amount)
-WHERE used.maximum IS NOT NULL AND (%(all)s OR m.id = ANY(%(ids)s))
-GROUP BY m.id, used.type, used.start, used.maximum HAVING sum(used.amount) > used.maximum
+WHERE %(all)s OR m.id = ANY(%(ids)s)
+GROUP BY m.id, used.type, used.start, used.maximum
+HAVING sum(used.amount) > least(used.maximum, (
+    SELECT min(before) FROM orders_limitchange c WHERE c.mandate_id = m.id AND c.type = used.type
+))
 ORDER BY used.start DESC, used.type
 """
 PERIODS = {
@@ -47,10 +52,11 @@ class Excess(NamedTuple):
     type: str
     start: date | None
     used: int
+    limit: int = 0
 
 
 def overspent_mandates(page: Page) -> list[Anomaly]:
-    """Return the mandates whose held and spent money exceeds a limit.
+    """Return the mandates whose held and spent money exceeds the limit that applied to it.
 
     A request checks those with unchecked money or a finding. The periodic run checks all, because
     released money can also come back, as when a refund fails.
@@ -86,20 +92,29 @@ def _excesses(page: Page) -> dict[str, list[Excess]]:
     if page.merchant_id is not None:
         unchecked = unchecked.filter(mandate__merchant=page.merchant_id)
         findings = findings.filter(merchant=page.merchant_id)
-    largest = unchecked.values_list("mandate", "mandate__max_per_purchase").annotate(
-        largest=Max(Greatest(F("held") + F("spent"), "late", output_field=BigIntegerField()))
+    payments = (
+        unchecked.annotate(
+            used=Greatest(F("held") + F("spent"), "late", output_field=BigIntegerField())
+        )
+        .values_list("mandate", "created_at", "used")
+        .order_by("-used")
     )
-    candidates = set(findings.values_list("subject", flat=True))
-    excesses = defaultdict(list)
-    for mandate_id, maximum, amount in largest:
-        candidates.add(mandate_id)
-        if maximum is not None and amount > maximum:
-            excesses[mandate_id].append(Excess(PER_PURCHASE, None, amount))
-    if candidates or page.anew:
-        with connection.cursor() as cursor:
-            cursor.execute(_EXCESSES, {"all": page.anew, "ids": sorted(candidates)})
-            for mandate_id, *values in cursor.fetchall():
-                excesses[mandate_id].append(Excess(*values))
+    candidates = {*findings.values_list("subject", flat=True), *(row[0] for row in payments)}
+    if not candidates and not page.anew:
+        return {}
+    with connection.cursor() as cursor:
+        cursor.execute(_EXCESSES, {"all": page.anew, "ids": sorted(candidates)})
+        sums = cursor.fetchall()
+    ids = candidates | {row[0] for row in sums}
+    mandates = Mandate.objects.prefetch_related("limit_changes").in_bulk(ids)
+    excesses: dict[str, list[Excess]] = defaultdict(list)
+    for mandate_id, created_at, used in payments:
+        limit = limit_at(mandates[mandate_id], PER_PURCHASE, created_at)
+        if limit is not None and used > limit:  # only the largest is reported
+            excesses.setdefault(mandate_id, [Excess(PER_PURCHASE, None, used, limit)])
+    for mandate_id, limit_type, start, used in sums:
+        if limit := exceeded_limit(mandates[mandate_id], limit_type, used=used, start=start):
+            excesses[mandate_id].append(Excess(limit_type, start, used, limit))
     return excesses
 
 
@@ -111,8 +126,9 @@ def _describe(mandate: Mandate, excesses: list[Excess]) -> str:
 
 
 def _describe_excess(mandate: Mandate, excess: Excess) -> str:
-    maximum = getattr(mandate, excess.type)
     if excess.type == PURCHASES:
-        return f"{excess.used} payments (limit {maximum})"
-    used, limit = (format_amount(amount, mandate.currency) for amount in (excess.used, maximum))
+        return f"{excess.used} payments (limit {excess.limit})"
+    used, limit = (
+        format_amount(amount, mandate.currency) for amount in (excess.used, excess.limit)
+    )
     return f"{used} {PERIODS[excess.type].format(start=excess.start)} (limit {limit})"

@@ -18,6 +18,7 @@ from orders.checkouts.unlocked_checkout import read_unlocked_checkout
 from orders.core import access, locks
 from orders.core.charge_details import Payment, describe
 from orders.core.checkouts import read_checkout
+from orders.core.mandate_requirement import is_enforced
 from orders.core.rules.checkout_rules import (
     PASSED,
     CheckoutSeen,
@@ -171,7 +172,8 @@ class Charge:
         )
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
-        refuse_without_mandate(self.mandate_id, seen.mandate, is_required=self.requires_mandate)
+        is_required = self.requires_mandate or is_enforced(checkout.merchant, seen.actor)
+        refuse_without_mandate(self.mandate_id, seen.mandate, is_required=is_required)
         if seen.earlier is None:
             refuse_after_declines(checkout, agent_wait=self.agent_wait, now=self.now)
         holds = take_offer(checkout, seen.offer) if seen.offer else []

@@ -14,10 +14,11 @@ from orders.checkouts import charge
 from orders.checkouts.complete_free_checkout import complete_free_checkout
 from orders.checkouts.recover_charge import recover_charge
 from orders.checkouts.seen_totals import Seen
-from orders.checkouts.terms import Terms, fill_terms
+from orders.checkouts.terms import Terms, default_mandate, fill_terms
 from orders.core.access import Principal
 from orders.core.charge_details import Payment as Payment
 from orders.core.rules.decline_limits import agent_wait
+from orders.core.rules.mandate_rules import MandateRequired
 from orders.models import CheckoutSession
 from orders.payments.accept import move_money
 from orders.payments.retries.keyless import complete_without_key
@@ -41,18 +42,28 @@ def complete_for_caller(
     merchant's key pays the current total.
     """
     terms = fill_terms(requested, defaults_from, principal, now=now) if defaults_from else requested
-    return complete_checkout(
+    complete = partial(
+        complete_checkout,
         claim=claim,
         payment=payment,
         expected_amount_total=terms.expected_amount_total,
         last_seen=terms.last_seen,
         buyer=terms.buyer,
         base_url=base_url,
-        mandate_id=terms.mandate_id,
         requires_mandate=principal.requires_mandate,
         respond_async=respond_async,
         now=now,
     )
+    try:
+        return complete(mandate_id=terms.mandate_id)
+    except MandateRequired:
+        if defaults_from is None or principal.requires_mandate:
+            raise
+        # The requirement is newer than the cached API key. Nothing was begun.
+        principal = replace(principal, requires_mandate=True)
+        if not (mandate_id := default_mandate(defaults_from, principal, now=now)):
+            raise
+    return complete(mandate_id=mandate_id)
 
 
 def complete_checkout(

@@ -18,6 +18,7 @@ from orders.checkouts.terms import refuse_other_total
 from orders.core import access, audit_lines, locks
 from orders.core.api_objects.documents import order_document
 from orders.core.checkouts import read_checkout
+from orders.core.mandate_requirement import is_enforced
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import (
     PASSED,
@@ -75,7 +76,8 @@ def complete_free_checkout(
         if paid_by := paid_by_another(checkout):
             refuse_second_payment(checkout, read_checkout(paid_by), actor=claim.actor)
         mandate = locks.mandate(merchant_id=claim.merchant, mandate_id=mandate_id)
-        refuse_without_mandate(mandate_id, mandate, is_required=requires_mandate)
+        is_required = requires_mandate or is_enforced(checkout.merchant, claim.actor)
+        refuse_without_mandate(mandate_id, mandate, is_required=is_required)
         if mandate:
             usable_mandate(mandate, actor=claim.actor, now=key.told_at)
             spend = Spend(skus=checkout.skus)

@@ -41,7 +41,7 @@ class Confirmation:
     body: Any
     subject: str = ""
     intent_id: str = ""
-    approved_after: datetime | None = None  # when the subject was suspended or frozen
+    approved_after: datetime | None = None  # when the subject was suspended, frozen or changed
 
     def fingerprint_for(self, actor: str) -> str:
         """Return the digest that an intent must have to cover this request."""
@@ -89,7 +89,8 @@ def use_confirmation(
     stopped_at = confirmation.approved_after
     if stopped_at and intent.decided_at and intent.decided_at < stopped_at:
         raise ConfirmationInvalid(
-            "The approval is older than the latest suspension or freeze. Create a new intent."
+            "The approval is older than the latest suspension, freeze or change of limits."
+            " Create a new intent."
         )
     attempts = merchant.operations.filter(idempotency_key=claim.key)
     if intent.status == Status.USED and intent.idempotency_key == claim.key and attempts.exists():

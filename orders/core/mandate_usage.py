@@ -1,6 +1,6 @@
 """Mandate usage and remaining limits.
 
-Periods are calendar days, weeks (from Monday) and months in UTC.
+Periods are calendar days, weeks (from Monday) and months in the mandate's time zone.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta
 from typing import NamedTuple
+from zoneinfo import ZoneInfo
 
 from django.db import connection
 
@@ -19,17 +20,14 @@ PER_PURCHASE, TOTAL, PURCHASES = "max_per_purchase", "max_total", "max_purchases
 # Statuses that are derived, not stored.
 SCHEDULED, EXPIRED, EXHAUSTED = "scheduled", "expired", "exhausted"
 STATUSES = (*Mandate.Status.values, SCHEDULED, EXPIRED, EXHAUSTED)
+DAY = timedelta(days=1)
 
-# Periods have no upper bound in this query, so setting the clock back frees no budget.
+# One row for each recent day, and one for all days up to `earlier`.
 _USAGE = """
-SELECT mandate_id, sum(held), sum(spent), sum(purchases),
-    sum(held) FILTER (WHERE day >= %(max_per_day)s),
-    sum(spent) FILTER (WHERE day >= %(max_per_day)s),
-    sum(held) FILTER (WHERE day >= %(max_per_week)s),
-    sum(spent) FILTER (WHERE day >= %(max_per_week)s),
-    sum(held) FILTER (WHERE day >= %(max_per_month)s),
-    sum(spent) FILTER (WHERE day >= %(max_per_month)s)
-FROM orders_mandateday WHERE mandate_id = {} GROUP BY mandate_id
+SELECT mandate_id, time_zone, greatest(day, %(earlier)s),
+    sum(held)::bigint, sum(spent)::bigint, sum(purchases)::bigint
+FROM orders_mandateday JOIN orders_mandate m ON m.id = mandate_id
+WHERE mandate_id = {} GROUP BY 1, 2, 3
 """
 # Every spend reads one mandate. That case has its own statement because PostgreSQL would replan the
 # `ANY` form for each array.
@@ -44,6 +42,13 @@ class Sums(NamedTuple):
 
 
 NOTHING = Sums()
+
+
+class _Day(NamedTuple):
+    day: date
+    held: int
+    spent: int
+    purchases: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -73,17 +78,17 @@ class Limit:
         return max(self.limit - self.held - self.spent, 0)
 
 
-def day_of(moment: datetime) -> date:
+def day_of(moment: datetime, time_zone: str = "UTC") -> date:
     """Return the day that a reservation made at this moment counts towards."""
-    return moment.astimezone(UTC).date()
+    return moment.astimezone(ZoneInfo(time_zone)).date()
 
 
-def periods(moment: datetime) -> dict[str, tuple[date, date]]:
+def periods(moment: datetime, time_zone: str = "UTC") -> dict[str, tuple[date, date]]:
     """Return, for each periodic limit, the first day of this period and of the next."""
-    day = day_of(moment)
+    day = day_of(moment, time_zone)
     monday, first = day - timedelta(days=day.weekday()), day.replace(day=1)
     return {
-        "max_per_day": (day, day + timedelta(days=1)),
+        "max_per_day": (day, day + DAY),
         "max_per_week": (monday, monday + timedelta(weeks=1)),
         "max_per_month": (first, (first + timedelta(days=31)).replace(day=1)),
     }
@@ -96,25 +101,35 @@ def read_usages(mandate_ids: Iterable[str], *, now: datetime) -> dict[str, Usage
     would miss the reservations that the previous lock holder committed.
     """
     ids = list(mandate_ids)
-    starts = {name: start for name, (start, _) in periods(now).items()}
+    # A day before the current periods of every time zone.
+    earlier = min(start for start, _ in periods(now - DAY).values()) - DAY
     with connection.cursor() as cursor:
         if len(ids) == 1:
-            cursor.execute(_USAGE_OF_ONE, {"ids": ids[0], **starts})
+            cursor.execute(_USAGE_OF_ONE, {"ids": ids[0], "earlier": earlier})
         else:
-            cursor.execute(_USAGE_OF_MANY, {"ids": ids, **starts})
+            cursor.execute(_USAGE_OF_MANY, {"ids": ids, "earlier": earlier})
         rows = cursor.fetchall()
+    days = defaultdict(list)
+    for mandate_id, time_zone, *values in rows:
+        days[mandate_id, time_zone].append(_Day(*values))
     usages: dict[str, Usage] = defaultdict(lambda: Usage(at=now))
-    for mandate_id, *values in rows:
-        sums = [int(value or 0) for value in values]
+    for (mandate_id, time_zone), own in days.items():
+        current = periods(now, time_zone)
         usages[mandate_id] = Usage(
             at=now,
-            total=Sums(*sums[:2]),
-            purchases=sums[2],
-            day=Sums(*sums[3:5]),
-            week=Sums(*sums[5:7]),
-            month=Sums(*sums[7:]),
+            total=_sum_since(date.min, own),
+            purchases=sum(row.purchases for row in own),
+            day=_sum_since(current["max_per_day"][0], own),
+            week=_sum_since(current["max_per_week"][0], own),
+            month=_sum_since(current["max_per_month"][0], own),
         )
     return usages
+
+
+def _sum_since(start: date, days: list[_Day]) -> Sums:
+    """Sum a period and all later days, so that setting the clock back frees no budget."""
+    included = [row for row in days if row.day >= start]
+    return Sums(sum(row.held for row in included), sum(row.spent for row in included))
 
 
 def read_usage(mandate_id: str, *, now: datetime) -> Usage:
@@ -133,7 +148,8 @@ def limits_of(mandate: Mandate, usage: Usage) -> list[Limit]:
         PER_PURCHASE: NOTHING,
     }
     ends = {
-        name: datetime.combine(end, time(), UTC) for name, (_, end) in periods(usage.at).items()
+        name: datetime.combine(end, time(), ZoneInfo(mandate.time_zone)).astimezone(UTC)
+        for name, (_, end) in periods(usage.at, mandate.time_zone).items()
     }
     return [
         Limit(type=name, limit=limit, held=held, spent=spent, resets_at=ends.get(name))

@@ -1,1 +1,1 @@
-"""Create, suspend, resume and revoke mandates, and confirm changes that widen them."""
+"""Create, change, suspend, resume and revoke mandates, and confirm changes that widen them."""

@@ -63,9 +63,8 @@ def change_limits(
         if reason := why_ended(mandate, now=usage.at):
             raise CannotChange(f"{reason} Create a new one.", violations=[reason])
         changed = {name: value for name, value in limits.items() if value != before[name]}
-        if seen is not None and any(seen[name] != before[name] for name in changed):
-            reason = "The limits were changed while this form was open."
-            raise CannotChange(reason, violations=[reason])
+        if seen is not None:
+            refuse_if_stale(mandate, {name: seen[name] for name in changed})
         is_widened = any(is_wider(value, than=before[name]) for name, value in changed.items())
         if is_widened or (confirmation and confirmation.intent_id):
             write(_confirm(mandate, claim, confirmation, now=now))
@@ -79,6 +78,13 @@ def change_limits(
 
 def current_limits(mandate: Mandate) -> dict[str, int | None]:
     return {name: getattr(mandate, name) for name in CHANGEABLE}
+
+
+def refuse_if_stale(mandate: Mandate, seen: Limits) -> None:
+    """Raise `CannotChange` unless the locked mandate has these limits."""
+    if any(getattr(mandate, name) != value for name, value in seen.items()):
+        reason = "The limits were changed while this form was open."
+        raise CannotChange(f"{reason} Check them and try again.", violations=[reason])
 
 
 def is_wider(limit: int | None, *, than: int | None) -> bool:

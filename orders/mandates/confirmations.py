@@ -21,6 +21,7 @@ from orders.payments.retries import keys
 Action, Status = ConfirmationIntent.Action, ConfirmationIntent.Status
 # The actions on an existing object. The others create theirs.
 SUBJECTS: dict[str, type[Mandate | Card | Beneficiary]] = {
+    Action.CHANGE_MANDATE: Mandate,
     Action.RESUME_MANDATE: Mandate,
     Action.UNFREEZE_CARD: Card,
     Action.CREATE_ONBOARDING_LINK: Beneficiary,

@@ -15,10 +15,12 @@ from orders.base.actor_names import is_one_line
 from orders.core import audit_lines, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.confirmations import Confirmation, use_confirmation
+from orders.core.mandate_requirement import apply_requirement
 from orders.core.mandate_usage import Usage
 from orders.core.responses import created
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
+from orders.mandates.change_limits import Limits, refuse_if_stale
 from orders.mandates.change_mandate import REVOKE, apply_change
 from orders.models import Beneficiary, Mandate, Merchant
 from orders.models.mandates import new_mandate_id
@@ -51,20 +53,32 @@ class Terms:
 
 
 def create_mandate(
-    *, claim: Claim, terms: Terms, confirmation: Confirmation | None = None, now: datetime
+    *,
+    claim: Claim,
+    terms: Terms,
+    seen: Limits | None = None,
+    confirmation: Confirmation | None = None,
+    now: datetime,
 ) -> Answer:
     """Create a mandate at most once for the claim's key; 201 with the mandate.
 
+    With `seen`, the mandate to replace must still have those limits.
+
     Raises:
-        Invalid, KeyReused, and the errors of `use_confirmation`.
+        Invalid, CannotChange, KeyReused, and the errors of `use_confirmation`.
     """
 
     def create(key: ClaimedKey | None) -> keys.Change:
         replaced = locks.mandate(merchant_id=claim.merchant, mandate_id=terms.replaces_id or "")
         check_terms(terms, merchant_id=claim.merchant, now=now)
+        if replaced is not None and seen is not None:
+            refuse_if_stale(replaced, seen)
+        merchants = Merchant.objects.all()
+        if terms.enforce:
+            merchants = merchants.select_for_update(no_key=True)
         mandate = Mandate(
             id=new_mandate_id(),
-            merchant=Merchant.objects.get(id=claim.merchant),
+            merchant=merchants.get(id=claim.merchant),
             created_by=claim.actor,
             created_at=now,
             updated_at=now,
@@ -82,6 +96,10 @@ def create_mandate(
             events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent
         )
         write([mandate, *rows, entry, event])
+        if terms.enforce:
+            apply_requirement(
+                mandate.merchant, terms.agent, required=True, actor=claim.actor, now=now
+            )
         if replaced is not None:
             apply_change(replaced, REVOKE, claim, now=now)
         response = created(document, location=f"/merchants/{claim.merchant}/mandates/{mandate.id}")

@@ -6,10 +6,10 @@ from datetime import datetime
 
 from django.db import transaction
 
-from audit.record import record
-from orders.core.audit_lines import noted
+from orders.core.mandate_requirement import apply_requirement as apply_requirement
+from orders.core.mandate_requirement import is_required as is_required
 from orders.merchants.lookup import find_merchant
-from orders.models import ApiKey, Merchant
+from orders.models import ApiKey, Mandate, Platform
 
 
 class NotAnAgent(Exception):
@@ -20,34 +20,20 @@ class NotAnAgent(Exception):
 def set_mandate_requirement(
     *, merchant_id: str, name: str, required: bool, actor: str, now: datetime
 ) -> None:
-    """Set whether the agent keys with this name need a mandate. It applies within five seconds.
+    """Require a mandate of the agent with this name at once, or lift that within five seconds.
 
     Raises:
         NoSuchMerchant, NotAnAgent
     """
+    if not required:  # mandates are locked before their merchant
+        Mandate.objects.filter(merchant=merchant_id, agent=name, enforce=True).update(enforce=False)
     merchant = find_merchant(merchant_id, lock=True)
-    if not merchant.api_keys.filter(role=ApiKey.Role.AGENT, name=name, revoked_at=None).exists():
+    if name not in (*agent_names(merchant_id), *(merchant.enforced_agents or ())):
         raise NotAnAgent(f"{merchant_id} has no active agent key named {name!r}")
     apply_requirement(merchant, name, required=required, actor=actor, now=now)
 
 
-def is_required(merchant: Merchant, name: str) -> bool:
-    """Whether a new agent key with this name needs a mandate.
-
-    Revoked keys count too, because a leaked key is revoked before it is replaced.
-    """
-    keys = merchant.api_keys.filter(role=ApiKey.Role.AGENT, name=name)
-    return keys.filter(requires_mandate=True).exists()
-
-
-def apply_requirement(
-    merchant: Merchant, name: str, *, required: bool, actor: str, now: datetime
-) -> None:
-    """Update a locked merchant's agent keys with this name, and audit a change."""
-    keys = merchant.api_keys.filter(role=ApiKey.Role.AGENT, name=name)
-    if keys.exclude(requires_mandate=required).update(requires_mandate=required):
-        facts = {"name": name, "before": not required, "after": required}
-        entry = noted(
-            "set_requires_mandate", actor=actor, now=now, facts=facts, merchant_id=merchant.id
-        )
-        record([entry])
+def agent_names(merchant_id: str) -> list[str]:
+    """Return the sorted names of the merchant's platforms and valid agent keys."""
+    platforms = Platform.objects.filter(merchant=merchant_id).values_list("name", flat=True)
+    return sorted({*ApiKey.agent_names(merchant_id), *platforms})

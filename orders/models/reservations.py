@@ -34,7 +34,7 @@ class Reservation(models.Model):
         db_index=False,
         db_constraint=False,
     )
-    # The UTC date on which it was accepted. Later changes count towards the same day.
+    # The date of acceptance in the mandate's time zone. Later changes count towards the same day.
     day = models.DateField()
     amount = models.BigIntegerField()
     held = models.BigIntegerField()

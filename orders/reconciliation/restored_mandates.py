@@ -37,7 +37,7 @@ def review_mandates(merchant: Merchant, *, suspend: bool, actor: str) -> list[Di
         )
         detail = (
             f"Agent {mandate.agent} has spent {spent} and holds {held}. Later spending, or a"
-            " suspension or revocation, may be lost."
+            " lowered limit, suspension or revocation, may be lost."
         )
         lines.append(
             Difference(kind=SUSPENDED if suspend else ACTIVE, reference=mandate.id, detail=detail)

@@ -11,7 +11,7 @@ from tests.mandates import new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import ASYNC, priced
 from tests.payouts import connect, execute
 from tests.people import member_of, staff_of
-from tests.shop import open_shop
+from tests.shop import new_key, open_shop
 
 pytestmark = pytest.mark.parametrize("size", WIDTHS)
 
@@ -65,7 +65,8 @@ class TestEveryPage:
         browser.fill("In total", "1000")
         browser.page.get_by_role("button", name="Create the mandate").scroll_into_view_if_needed()
         browser.press_twice("Create the mandate")
-        browser.see("can still pay for checkouts")
+        browser.see("midnight in Europe/Stockholm")
+        assert shop.complete(shop.checkout(), new_key()).json()["code"] == "mandate_required"
         mandate = shown_id(browser)
         assert [each["id"] for each in shop.get("{m}/mandates").json()["data"]] == [mandate]
 
@@ -88,6 +89,11 @@ class TestEveryPage:
         execute(shop, mandate, beneficiary, reference="INV-2041")
         purchase(shop, mandate, headers=ASYNC, **priced(1800, "Toner"))
         browser.follow("Office supplies")
+        browser.follow("Change limits")
+        browser.fill("Per day", "120")
+        inspect(browser, "limits-form", "apply at once")
+        browser.press("Save the mandate")
+        browser.see("Per day: 150.00 USD → 120.00 USD")
         inspect(browser, "mandate", "Printer paper")
         browser.follow("Payout to Northwind Printing: INV-2041")
         inspect(browser, "payout", "Attempts")

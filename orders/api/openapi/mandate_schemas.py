@@ -10,7 +10,7 @@ from drf_spectacular.utils import OpenApiParameter
 from orders.api.openapi import examples
 from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
 from orders.api.openapi.schemas import EMPTY_OBJECT, PAGE, key_parameter, query, sent
-from orders.api.validation.mandate_inputs import MandateInput
+from orders.api.validation.mandate_inputs import LimitsInput, MandateInput
 from orders.core.api_objects.mandate_documents import (
     MandateChangeDocument,
     MandateDocument,
@@ -96,6 +96,17 @@ READ_MANDATE: dict[str, Any] = {
     "operation_id": "readMandate",
     "summary": "Retrieve a mandate",
     "responses": answers(ok("The mandate.", MandateDocument, _mandate("active"))),
+}
+CHANGE_LIMITS: dict[str, Any] = {
+    "operation_id": "changeMandate",
+    "summary": "Change a mandate's limits",
+    "parameters": [key_parameter(required=True), CONFIRMATION],
+    "request": LimitsInput,
+    "examples": sent({"max_per_month": 20000, "max_total": None}),
+    "responses": answers(
+        ok("The mandate.", MandateDocument, _mandate("active")),
+        codes=(*KEYED_POST, "invalid_transition", *WITH_A_CONFIRMATION),
+    ),
 }
 _CHARGE = examples.INDETERMINATE
 LIST_RESERVATIONS: dict[str, Any] = {

@@ -18,12 +18,13 @@ from orders.api.openapi import mandate_schemas as schemas
 from orders.api.path_ids import M
 from orders.api.rest.endpoints import Endpoint
 from orders.api.validation.inputs import NothingInput, validated
-from orders.api.validation.mandate_inputs import terms_from
+from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.clock import database_now
 from orders.core import access
 from orders.core.api_objects.mandate_documents import mandate_document, reservation_document
 from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
+from orders.mandates.change_limits import CHANGE_MANDATE, change_limits
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate
 from orders.mandates.create_mandate import create_mandate
 
@@ -52,7 +53,7 @@ class Mandates(Endpoint):
 
     @extend_schema(**schemas.CREATE_MANDATE)
     def post(self, request: Request, merchant_id: str) -> HttpResponse:
-        """Creates a mandate. Its terms cannot change; to change them, replace it."""
+        """Creates a mandate. Its limits can change later; to change other terms, replace it."""
         body, key, action = self.body, required_key(request._request), "create_mandate"
         terms = terms_from(body)
         claim = claim_from(
@@ -66,15 +67,40 @@ class Mandates(Endpoint):
 
 
 class ReadMandate(Endpoint):
-    """Read a mandate."""
+    """Read a mandate, or change its limits."""
 
-    roles = {"GET": EVERYONE}
+    roles = {"GET": EVERYONE, "POST": frozenset({MERCHANT})}
 
     @extend_schema(**schemas.READ_MANDATE)
     def get(self, request: Request, merchant_id: str, mandate_id: str) -> Response:
         """Returns a mandate with how much is spent, held and left."""
         mandate = access.mandate(self.principal, mandate_id)
         return Response(mandate_document(mandate, read_usage(mandate.id, now=database_now())))
+
+    @extend_schema(**schemas.CHANGE_LIMITS)
+    def post(self, request: Request, merchant_id: str, mandate_id: str) -> HttpResponse:
+        """Changes the given limits, keeping the mandate's id, usage and cards.
+
+        Raising or removing a limit needs a confirmation if the merchant requires them.
+        """
+        body, key = self.body, required_key(request._request)
+        limits = limits_from(body)
+        claim = claim_from(
+            request._request,
+            self.principal,
+            key=key,
+            route=CHANGE_MANDATE,
+            subject=mandate_id,
+            path={"mandate_id": mandate_id},
+            body=body,
+        )
+        confirmation = confirmation_from(
+            request._request, action=CHANGE_MANDATE, subject=mandate_id, body=body
+        )
+        response = change_limits(
+            claim=claim, limits=limits, confirmation=confirmation, now=timezone.now()
+        )
+        return reply(response, key=key)
 
 
 class ListReservations(Endpoint):

@@ -12,7 +12,7 @@ from rest_framework import serializers
 from orders.api.problems import first_errors, flat_errors
 from orders.api.validation.card_inputs import CardInput
 from orders.api.validation.inputs import Choice, Members, Messages, NothingInput, Text, validated
-from orders.api.validation.mandate_inputs import terms_from
+from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.api.validation.payout_inputs import OnboardingLinkInput, beneficiary_details
 from orders.core.confirmations import Confirmation
 from orders.core.rules.mandate_rules import MandateError, Spend, refuse_out_of_scope, usable_mandate
@@ -46,6 +46,8 @@ def check_body(request: Confirmation, *, merchant_id: str, now: datetime) -> Non
     try:
         if request.action == Action.CREATE_MANDATE:
             check_terms(terms_from(request.body), merchant_id=merchant_id, now=now)
+        elif request.action == Action.CHANGE_MANDATE:
+            limits_from(request.body)
         elif request.action == Action.CREATE_BENEFICIARY:
             beneficiary_details(request.body)
         elif request.action == Action.CREATE_CARD:

@@ -28,7 +28,7 @@ EVENT_TYPES = {
     REFUND_UPDATED: "A refund that succeeded or failed",
     OPERATION_INDETERMINATE: "A payment or refund whose outcome is not known yet",
     OPERATION_UPDATED: "A failed payment, capture or void, or a pending payment or refund",
-    MANDATE_UPDATED: "A mandate that was created, suspended, resumed or revoked",
+    MANDATE_UPDATED: "A mandate that was created, changed, suspended, resumed or revoked",
     CARD_UPDATED: "A new card, or a change of its status",
     BENEFICIARY_UPDATED: "A new beneficiary, or a change of its status",
     PAYOUT_UPDATED: "A new payout, a change of its status, or returned money",

@@ -36,6 +36,7 @@ LIMIT_NAMES = {
     "max_total": "In total",
     "max_purchases": "Number of purchases",
 }
+CHANGEABLE_NAMES = LIMIT_NAMES | {"approval_above": "Approval needed above"}
 
 
 def state_of(status: str) -> State:

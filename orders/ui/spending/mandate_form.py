@@ -1,4 +1,4 @@
-"""The form for a new mandate's terms."""
+"""The forms for a mandate's limits and for a new mandate's terms."""
 
 from __future__ import annotations
 
@@ -12,27 +12,33 @@ from django.utils import timezone
 from orders.core.mandate_usage import PURCHASES
 from orders.currencies import MAX_AMOUNT, TABLE, decimal_text, format_amount
 from orders.handlers.registry import configured_handlers, label_of
-from orders.models import ApiKey, Beneficiary, Mandate
+from orders.mandates.change_limits import current_limits
+from orders.merchants.mandate_requirement import agent_names
+from orders.models import Beneficiary, Mandate
+from orders.models.mandates import APPROVAL_ABOVE, CHANGEABLE
 from orders.ui.forms.fields import AmountField
 from orders.ui.forms.step_forms import StepForm
-from orders.ui.spending.labels import LIMIT_NAMES
+from orders.ui.forms.time_zones import time_zone_choices
+from orders.ui.spending.labels import CHANGEABLE_NAMES, LIMIT_NAMES
 from orders.ui.viewer import Viewer
 
 AMOUNT_LIMITS = [name for name in LIMIT_NAMES if name != PURCHASES]
+AMOUNTS = [*AMOUNT_LIMITS, APPROVAL_ABOVE]
 # The API's bounds.
 MAX_PURCHASES, MAX_SKUS, MAX_SKU_LENGTH = 1_000_000_000, 1000, 100
 TIME_FORMAT = "%Y-%m-%dT%H:%M"
 
 
 class LimitField(AmountField):
-    """An optional positive amount."""
+    """An optional amount."""
 
-    def __init__(self, name: str) -> None:
-        super().__init__(label=LIMIT_NAMES[name], required=False)
+    def __init__(self, name: str, *, allows_zero: bool = False, help_text: str = "") -> None:
+        super().__init__(label=CHANGEABLE_NAMES[name], required=False, help_text=help_text)
+        self.allows_zero = allows_zero
 
     def clean(self, value: Any) -> Any:
         amount = super().clean(value)
-        if amount == 0:
+        if amount == 0 and not self.allows_zero:
             raise ValidationError("Enter more than zero, or leave it empty for no limit.")
         if amount and amount > MAX_AMOUNT:
             raise ValidationError(f"Enter at most {format_amount(MAX_AMOUNT, self.currency)}.")
@@ -58,12 +64,24 @@ class TimeField(forms.DateTimeField):
             raise ValidationError(self.error_messages["invalid"]) from None
 
 
-class MandateForm(StepForm):
-    """The fields of `Terms`. The step's row is the merchant, or the mandate to replace."""
+class SeenLimits(forms.RegexField):
+    """The limits that the form was opened with, in the order of `CHANGEABLE`."""
 
-    agent = forms.ChoiceField(help_text="The name of the agent's API key.")
-    description = forms.CharField(label="Description (optional)", max_length=200, required=False)
-    currency = forms.ChoiceField(choices=[(code, code.upper()) for code in sorted(TABLE)])
+    def __init__(self, *, required: bool) -> None:
+        pattern = ",".join(["[0-9]{0,15}"] * len(CHANGEABLE))
+        super().__init__(f"^{pattern}$", required=required, widget=forms.HiddenInput)
+
+    def clean(self, value: Any) -> Any:
+        if not (text := super().clean(value)):
+            return None
+        limits = (int(part) if part.strip() else None for part in text.split(","))
+        return dict(zip(CHANGEABLE, limits, strict=True))
+
+
+class LimitsForm(StepForm):
+    """The limits that can change in place."""
+
+    seen = SeenLimits(required=True)
     max_per_purchase = LimitField("max_per_purchase")
     max_per_day = LimitField("max_per_day")
     max_per_week = LimitField("max_per_week")
@@ -71,6 +89,53 @@ class MandateForm(StepForm):
     max_total = LimitField("max_total")
     max_purchases = forms.IntegerField(
         label=LIMIT_NAMES[PURCHASES], required=False, min_value=1, max_value=MAX_PURCHASES
+    )
+    approval_above = LimitField(
+        APPROVAL_ABOVE,
+        allows_zero=True,
+        help_text="A larger purchase or payout waits for a manager's approval. Empty never asks.",
+    )
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        fields: dict[str, Any] = self.fields
+        chosen = self.data.get("currency", "") if "currency" in fields else ""
+        self.currency_code: str = chosen if chosen in TABLE else self.step.row.currency
+        for name in AMOUNTS:
+            fields[name].currency = self.currency_code
+
+    def limits(self) -> list[forms.BoundField]:
+        return [self[name] for name in LIMIT_NAMES]
+
+    def typed(self) -> dict[str, Any]:
+        """Include cleared checkboxes. Leave out unedited limits, which may have changed since."""
+        if not self.data:
+            return {}
+        seen = (self.cleaned_data["seen"] or {}) if self.is_valid() else {}
+        unedited = {name for name, limit in seen.items() if limit == self.cleaned_data[name]}
+        return {
+            field.name: field.data for field in self.visible_fields() if field.name not in unedited
+        }
+
+
+class MandateForm(LimitsForm):
+    """The fields of `Terms`. The step's row is the merchant, or the mandate to replace."""
+
+    agent = forms.ChoiceField(help_text="The name of the agent's API key or platform.")
+    description = forms.CharField(label="Description (optional)", max_length=200, required=False)
+    currency = forms.ChoiceField(choices=[(code, code.upper()) for code in sorted(TABLE)])
+    seen = SeenLimits(required=False)
+    enforce = forms.BooleanField(
+        label="The agent can pay only under a mandate",
+        required=False,
+        initial=True,
+        help_text="Without this, the agent can ignore these limits. The requirement stays after the"
+        " mandate ends, until you lift it on the API keys page.",
+    )
+    time_zone = forms.ChoiceField(
+        required=False,
+        help_text="Days, weeks (from Monday) and months begin at midnight here. You cannot change"
+        " it later.",
     )
     refunds_restore = forms.BooleanField(label="Refunded money can be spent again", required=False)
     not_before = TimeField(label="Starts", help_text="Empty starts it now.")
@@ -99,7 +164,7 @@ class MandateForm(StepForm):
         fields: dict[str, Any] = self.fields
         merchant_id, row = self.step.merchant_id, self.step.row
         replaced = row if isinstance(row, Mandate) else None
-        agents = [replaced.agent] if replaced else ApiKey.agent_names(merchant_id)
+        agents = [replaced.agent] if replaced else agent_names(merchant_id)
         prompt = [("", "Choose")] if len(agents) > 1 else []
         fields["agent"].choices = prompt + [(name, name) for name in agents]
         # Dropping a restriction of the replaced mandate from the choices would widen the new one.
@@ -110,17 +175,17 @@ class MandateForm(StepForm):
             (each.id, f"{each.name} ({each.destination or label_of(each.handler)})")
             for each in saved.exclude(status=Beneficiary.Status.FAILED)
         ]
-        currency = self.data.get("currency")
-        for name in AMOUNT_LIMITS:
-            fields[name].currency = currency if currency in TABLE else row.currency
-
-    def limits(self) -> list[forms.BoundField]:
-        return [self[name] for name in LIMIT_NAMES]
+        # The default can be an alias that the choices leave out.
+        zones = dict(time_zone_choices()) | {row.time_zone: row.time_zone}
+        fields["time_zone"].choices = list(zones.items())
 
     def full_clean(self) -> None:
         """Read times in the viewer's time zone."""
         with timezone.override(self.step.viewer.clock.zone):
             super().full_clean()
+
+    def clean_time_zone(self) -> str:
+        return str(self.cleaned_data["time_zone"] or self.step.row.time_zone)
 
     def clean_skus(self) -> list[str]:
         lines = (line.strip() for line in self.cleaned_data["skus"].splitlines())
@@ -132,21 +197,30 @@ class MandateForm(StepForm):
         return skus
 
     def body(self) -> dict[str, Any]:
+        """Leave out newer fields that were not sent, so that a form from 0.3.0 still replays."""
         return {
             name: value.isoformat() if isinstance(value, datetime) else value
             for name, value in super().body().items()
+            if name in self.data or name not in ("seen", APPROVAL_ABOVE, "time_zone", "enforce")
         }
 
-    def typed(self) -> dict[str, Any]:
-        """Include cleared checkboxes, so that the replaced mandate's values do not return."""
-        return {field.name: field.data for field in self.visible_fields()} if self.data else {}
+
+def limit_values(mandate: Mandate) -> dict[str, Any]:
+    """Return a mandate's limits as the forms show them."""
+    limits = current_limits(mandate)
+    amounts = {
+        name: decimal_text(limit, mandate.currency)
+        for name in AMOUNTS
+        if (limit := limits[name]) is not None
+    }
+    seen = ",".join("" if limit is None else str(limit) for limit in limits.values())
+    return {**limits, **amounts, "seen": seen}
 
 
 def form_values(mandate: Mandate, viewer: Viewer) -> dict[str, Any]:
     """Return a mandate's terms as the form shows them. A start that has passed is left out."""
-    values = {name: getattr(mandate, name) for name in MandateForm.base_fields if name != "intent"}
-    for name in AMOUNT_LIMITS:
-        values[name] = values[name] and decimal_text(values[name], mandate.currency)
+    names = set(MandateForm.base_fields) - {"intent", "seen", "enforce"}
+    values = {name: getattr(mandate, name) for name in names} | limit_values(mandate)
     if mandate.not_before and mandate.not_before <= timezone.now():
         values["not_before"] = None
     for name in ("not_before", "expires_at"):

@@ -6,10 +6,12 @@ from django.db.models import QuerySet
 
 from audit.models import ABOUT_A_MANDATE, MANDATE_ID, MutationAttempt
 from orders.models import Mandate
+from orders.ui.spending.mandate_terms import Facts, change_facts
 
 MAX_DENIALS, MAX_CHANGES = 10, 50
 CHANGES = {
     "create_mandate": "Created",
+    "change_mandate": "Limits changed",
     "suspend_mandate": "Suspended",
     "resume_mandate": "Resumed",
     "revoke_mandate": "Revoked",
@@ -31,16 +33,24 @@ def recent_denials(mandate: Mandate) -> list[MutationAttempt]:
 
 
 def recent_changes(mandate: Mandate) -> list[dict[str, object]]:
-    """Return the latest status changes. A suspension or revocation has a report."""
+    """Return the latest changes of status and limits. A suspension or revocation has a report."""
     changes = _entries(mandate, "succeeded").filter(mutation_type__in=CHANGES)
     return [
         {
             "title": CHANGES[entry.mutation_type],
             "entry": entry,
+            "limits": _limits_set_by(entry, mandate.currency),
             "has_report": entry.mutation_type in STOPS,
         }
         for entry in changes[:MAX_CHANGES]
     ]
+
+
+def _limits_set_by(entry: MutationAttempt, currency: str) -> Facts:
+    facts = entry.handler_response
+    before, after = facts.get("before", {}), facts.get("after", facts)  # creating lists the terms
+    changed = {name: value for name, value in after.items() if value != before.get(name)}
+    return change_facts(before, changed, currency)
 
 
 def stops_of(mandate: Mandate) -> QuerySet[MutationAttempt]:

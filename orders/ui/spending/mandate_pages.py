@@ -45,7 +45,8 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
     mandate = find_mandate(viewer, mandate_id)
     usage = read_usage(mandate.id, now=database_now())
     page = paginate(request, reservations_of(mandate), order="-operation_id")
-    status, keys = status_of(mandate, usage), mandate_terms.agent_keys(mandate)
+    status = status_of(mandate, usage)
+    has_agent = mandate_terms.agent_keys(mandate) or mandate_terms.needs_no_key(mandate)
     return render(
         request,
         viewer,
@@ -58,8 +59,8 @@ def mandate_page(request: HttpRequest, viewer: Viewer, mandate_id: str) -> HttpR
         offers=offers(viewer, mandate, MANDATE_STEPS),
         limits=mandate_terms.limit_facts(mandate),
         scope=mandate_terms.scope_facts(mandate, viewer),
-        lacks_key=not keys and status not in (Mandate.Status.REVOKED, EXPIRED),
-        unrestricted_keys=[key for key in keys if not key.requires_mandate],
+        lacks_key=not has_agent and status not in (Mandate.Status.REVOKED, EXPIRED),
+        **mandate_terms.enforcement_gaps(mandate),
         page=page,
         rows=[reservation_row(reservation) for reservation in page.rows],
         denials=mandate_history.recent_denials(mandate),
@@ -84,7 +85,6 @@ def stop_report(
         lists[name] = [reservation_row(row) for row in reservations.order_by("-operation_id")]
     cancelled = mandate.operations.filter(id__in=entry.handler_response["cancelled"])
     cancelled = cancelled.select_related("checkout", "card", "payout__beneficiary").order_by("-id")
-    keys = mandate_terms.agent_keys(mandate)
     return render(
         request,
         viewer,
@@ -93,7 +93,7 @@ def stop_report(
         mandate=mandate,
         entry=entry,
         cancelled=[operation_row(operation, is_linked=True) for operation in cancelled],
-        unrestricted_keys=[key for key in keys if not key.requires_mandate],
+        **mandate_terms.enforcement_gaps(mandate),
         cards=paginate(request, mandate.cards.all(), parameter="older_cards"),
         **lists,
     )

@@ -1,4 +1,4 @@
-"""Action forms that create, replace, suspend, resume and revoke a mandate."""
+"""Action forms that create, change, replace, suspend, resume and revoke a mandate."""
 
 from __future__ import annotations
 
@@ -10,16 +10,25 @@ from idempotency.responses import Answer, Claim
 from orders.clock import database_now
 from orders.core.mandate_usage import read_usage
 from orders.errors import Invalid
+from orders.mandates.change_limits import CHANGE_MANDATE, change_limits, why_ended
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate
 from orders.mandates.create_mandate import Terms, create_mandate
-from orders.models import ApiKey, Mandate
+from orders.merchants.mandate_requirement import agent_names
+from orders.models import Mandate
 from orders.ui.forms.claims import earlier_request
 from orders.ui.forms.fields import amount_on_button
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.steps import Button
 from orders.ui.spending.bars import main_bar
 from orders.ui.spending.labels import LIMIT_NAMES, mandate_name
-from orders.ui.spending.mandate_form import AMOUNT_LIMITS, MandateForm, form_values
+from orders.ui.spending.mandate_form import (
+    AMOUNT_LIMITS,
+    AMOUNTS,
+    LimitsForm,
+    MandateForm,
+    form_values,
+    limit_values,
+)
 from orders.ui.spending.mandate_history import stops_of
 from orders.ui.spending.mandate_terms import limit_facts
 from orders.ui.spending.steps import WIDEN, CreateStep, SpendingStep
@@ -36,15 +45,18 @@ def _button(label: str, form: StepForm) -> Button:
     """Ask again if no amount is limited, or if one can be read in two ways, such as 1.000."""
     if not form.is_valid():
         return Button(words=label)
-    currency = form.cleaned_data["currency"]
-    typed = {name: form.data[name].strip() for name in AMOUNT_LIMITS if form.cleaned_data[name]}
-    if not typed:
+    assert isinstance(form, LimitsForm)
+    currency = form.currency_code
+    typed = {name: form.data[name].strip() for name in AMOUNTS if form.cleaned_data[name]}
+    if typed.keys().isdisjoint(AMOUNT_LIMITS):
         return Button(
             words=f"{label} without an amount limit",
             explanation="With these terms, the agent can spend any amount.",
         )
     unclear = [
         f"{amount} {LIMIT_NAMES[name].lower()}"
+        if name in LIMIT_NAMES
+        else f"approval above {amount}"
         for name, text in typed.items()
         if (amount := amount_on_button(text, currency)) != f"{text} {currency.upper()}"
     ]
@@ -56,9 +68,9 @@ def _button(label: str, form: StepForm) -> Button:
 
 
 def _create(form_data: dict[str, Any], claim: Claim, *, replaces_id: str | None = None) -> Answer:
-    fields = {name: value for name, value in form_data.items() if name != "intent"}
+    fields = {name: value for name, value in form_data.items() if name not in ("intent", "seen")}
     terms = Terms(**fields, replaces_id=replaces_id)
-    return create_mandate(claim=claim, terms=terms, now=timezone.now())
+    return create_mandate(claim=claim, terms=terms, seen=form_data.get("seen"), now=timezone.now())
 
 
 class CreateMandate(CreateStep):
@@ -67,12 +79,12 @@ class CreateMandate(CreateStep):
     form_class, template = MandateForm, "people/spending/mandate_form.html"
 
     def obstacles(self) -> list[str]:
-        if ApiKey.agent_names(self.row.id):
+        if agent_names(self.row.id):
             return []
         return ["A mandate belongs to an agent. Create an agent key on the API keys page first."]
 
     def initial(self) -> dict[str, Any]:
-        return {"currency": self.row.currency}
+        return {"currency": self.row.currency, "time_zone": self.row.time_zone}
 
     def button(self, form: StepForm) -> Button:
         return _button(self.button_words, form)
@@ -103,6 +115,43 @@ class MandateStep(SpendingStep[Mandate]):
         return [REVOKED] if self.row.status == Status.REVOKED else []
 
 
+class ChangeLimits(MandateStep):
+    """Change the limits that the user edited, and leave the others as they now are."""
+
+    name, route, permission = "change-mandate", CHANGE_MANDATE, WIDEN
+    title, button_words = "Change limits", "Save the mandate"
+    form_class, template = LimitsForm, "people/spending/limits_form.html"
+
+    def obstacles(self) -> list[str]:
+        reason = why_ended(self.row, now=timezone.now())
+        return [reason] if reason else []
+
+    def facts(self) -> list[tuple[str, Any]]:
+        return [*super().facts(), *limit_facts(self.row)]
+
+    def sentences(self) -> list[str]:
+        return [
+            (
+                "The new limits apply at once, and money that is already spent or held counts"
+                " towards them. The mandate keeps its ID and its cards."
+            )
+        ]
+
+    def initial(self) -> dict[str, Any]:
+        return limit_values(self.row)
+
+    def button(self, form: StepForm) -> Button:
+        return _button(self.button_words, form)
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        seen = form_data["seen"]
+        edited = {name: form_data[name] for name in seen if form_data[name] != seen[name]}
+        return change_limits(claim=claim, limits=edited, seen=seen, now=timezone.now())
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The limits are saved."
+
+
 class ReportedStep(MandateStep):
     """An action that stops the mandate and then shows what still went through."""
 
@@ -127,9 +176,9 @@ class ReplaceMandate(ReportedStep):
     def sentences(self) -> list[str]:
         return [
             (
-                "A mandate's terms cannot change, so this creates a new mandate and revokes the old"
-                " one, which closes its cards. The new mandate has a new ID, and nothing spent or"
-                " held so far counts towards its limits."
+                "This is a fresh start. It creates a new mandate with a new ID, and nothing spent"
+                " or held so far counts towards its limits. The old mandate is revoked, which"
+                " closes its cards. To keep the usage and the cards, choose Change limits."
             )
         ]
 
@@ -215,6 +264,7 @@ class ResumeMandate(MandateStep):
 
 
 MANDATE_STEPS: list[type[MandateStep]] = [
+    ChangeLimits,
     SuspendMandate,
     ResumeMandate,
     ReplaceMandate,

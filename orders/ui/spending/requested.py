@@ -5,20 +5,23 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 from django.utils.html import format_html
 
+from orders.core.limit_history import limit_at
 from orders.handlers.registry import label_of
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
-from orders.models.mandates import LIMITS
+from orders.models.mandates import CHANGEABLE
 from orders.ui.spending.labels import card_name, mandate_name
 from orders.ui.spending.links import url_of
-from orders.ui.spending.mandate_terms import Facts, limit_facts, scope_facts
+from orders.ui.spending.mandate_terms import Facts, change_facts, limit_facts, scope_facts
 from orders.ui.viewer import Viewer
 
 Action = ConfirmationIntent.Action
 TITLES: dict[str, str] = {
     Action.CREATE_MANDATE: "Create a mandate",
+    Action.CHANGE_MANDATE: "Change a mandate's limits",
     Action.RESUME_MANDATE: "Resume a mandate",
     Action.CREATE_BENEFICIARY: "Save a beneficiary",
     Action.CREATE_CARD: "Create a card",
@@ -26,7 +29,8 @@ TITLES: dict[str, str] = {
     Action.CREATE_ONBOARDING_LINK: "Create an onboarding link",
 }
 TERMS = (
-    *LIMITS,
+    *CHANGEABLE,
+    "time_zone",
     *("agent", "currency", "description", "skus", "handlers", "beneficiaries", "refunds_restore"),
 )
 TIMES = ("not_before", "expires_at")
@@ -48,6 +52,8 @@ def request_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
     match intent.action:
         case Action.CREATE_MANDATE:
             facts = _new_mandate(intent, body, viewer)
+        case Action.CHANGE_MANDATE:
+            facts = _changed_limits(intent, body, viewer)
         case Action.RESUME_MANDATE:
             facts = _stored_mandate(intent, intent.subject, viewer)
         case Action.CREATE_BENEFICIARY:
@@ -80,10 +86,26 @@ def _new_mandate(intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewe
         fields[name] = text and parse_datetime(text.upper())
     mandate = Mandate(merchant_id=intent.merchant_id, **fields)
     facts = [("Description", mandate.description or "None"), *_terms(mandate, viewer)]
+    if body.pop("enforce", False):
+        facts.append(("Enforced", "The agent can then pay only under a mandate"))
     if replaces := body.pop("replaces", None):
         old = Mandate.objects.get(merchant=intent.merchant_id, id=replaces)
         facts.append(("Revokes and replaces", _link(viewer, old.id, mandate_name(old))))
     return facts
+
+
+def _changed_limits(intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewer) -> Facts:
+    """Compare the request with the current limits, or with those at the time of the decision."""
+    mandates = Mandate.objects.prefetch_related("limit_changes")
+    mandate = mandates.get(merchant=intent.merchant_id, id=intent.subject)
+    moment = intent.decided_at or timezone.now()
+    before = {name: limit_at(mandate, name, moment) for name in CHANGEABLE}
+    after = {name: body.pop(name, limit) for name, limit in before.items()}
+    return [
+        ("Mandate", _link(viewer, mandate.id, mandate_name(mandate))),
+        ("Agent", mandate.agent),
+        *change_facts(before, after, mandate.currency),
+    ]
 
 
 def _stored_mandate(intent: ConfirmationIntent, mandate_id: str, viewer: Viewer) -> Facts:

@@ -10,7 +10,7 @@ from orders.handlers.base import Outcome, Result
 from orders.models import Finding, MandateDay
 from orders.payments.settle import settle
 from tests.cards import new_card, run_outbox, run_periodic_sync
-from tests.mandates import new_mandate, purchase
+from tests.mandates import new_mandate, purchase, set_limits
 from tests.orders.api.late_money import deliver
 from tests.orders.mandates.test_reservations import late_charge
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
@@ -132,6 +132,35 @@ class TestAnEarlierPeriod:
         assert [f"1.20 USD {excess}" in text for text in details(acme).values()] == (
             [True] if excess else []
         )
+
+
+class TestAChangedLimit:
+    def test_is_exceeded_only_by_later_spending(self, acme):
+        card = new_card(acme, max_per_month=10000, time_zone="America/Los_Angeles")
+        earlier = {"day": date(2026, 3, 1), "held": 0, "spent": 9900, "purchases": 1}
+        MandateDay.objects.create(mandate_id=card.mandate, **earlier)
+        force_capture(card, 9000)
+
+        limits = {"max_per_month": 5000, "max_per_purchase": 1000, "max_purchases": 1}
+        assert set_limits(acme, card.mandate, **limits).status == 200
+
+        assert "mandate_over_limit" not in open_findings(acme)
+        force_capture(card, 100)
+        detail = details(acme)["mandate_over_limit"]
+        assert "91.00 USD in the month" in detail
+        assert ("99.00" in detail, "in one payment" in detail) == (False, False)
+
+    def test_does_not_hide_earlier_overspending(self, acme):
+        mandate = new_mandate(acme, max_per_day=100, max_total=100)
+        earlier = {"day": date(2026, 3, 1), "held": 0, "spent": 120, "purchases": 1}
+        MandateDay.objects.create(mandate_id=mandate, **earlier)
+
+        assert set_limits(acme, mandate, max_per_day=None, max_total=50).status == 200
+
+        assert open_findings(acme) == ["mandate_over_limit"]
+        detail = details(acme)["mandate_over_limit"]
+        assert "1.20 USD on 2026-03-01 (limit 1.00 USD)" in detail
+        assert "1.20 USD in total (limit 0.50 USD)" in detail
 
 
 class TestACardWrite:

@@ -14,7 +14,7 @@ from orders.webhooks.publish import publish_events
 from tests import described
 from tests.cards import issuing_of, new_card, post_card
 from tests.confirmations import post_intent
-from tests.mandates import change_mandate
+from tests.mandates import change_mandate, set_limits
 from tests.orders.api.rest.test_catalogue import ask_catalogue
 from tests.orders.payouts.test_beneficiaries import post_link
 from tests.payouts import new_payee, post_beneficiary
@@ -99,6 +99,7 @@ def ask_spending(shop: Shop) -> None:
         lost()
     for action in ("freeze", "close"):
         other.post(action)
+    set_limits(shop, payee.mandate, max_purchases=100)
     for action in ("suspend", "resume", "revoke"):
         change_mandate(shop, payee.mandate, action)
     intent = post_intent(shop, "resume_mandate", subject=payee.mandate).json()["id"]

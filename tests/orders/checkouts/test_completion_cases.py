@@ -5,7 +5,7 @@ from unittest.mock import patch
 
 import pytest
 
-from orders.api import capacity
+from orders.api import authentication, capacity
 from orders.models import ApiKey, CheckoutSession, DiscountCode, Order
 from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.protocols.entry_points import ENTRY_POINTS
@@ -158,6 +158,24 @@ class TestNamedMandate:
 
         assert (result.code, charges(acme)) == ("invalid_request", [])
         assert agent.complete(checkout_id, header=first, mandate=first).code == "paid"
+
+
+class TestEnforcedMandate:
+    def test_binds_a_cached_key_at_once_and_after_a_stop(self, acme, agent, monkeypatch):
+        monkeypatch.setattr(authentication, "REMEMBERED_FOR", 600)
+        first, second = agent.open(), agent.open()
+        mandate = new_mandate(acme, max_total=1500, enforce=True)
+
+        codes = [agent.complete(first).code, agent.complete(second).code]
+        for action in ("suspend", "revoke"):
+            change_mandate(acme, mandate, action)
+            codes.append(agent.complete(agent.open()).code)
+
+        assert (codes, charges(acme)) == (
+            (["paid", "mandate_limit_exceeded", "mandate_suspended", "mandate_required"], [1500])
+            if agent.fills_terms
+            else (["mandate_required"] * 4, [])
+        )
 
 
 class TestRequiredMandate:

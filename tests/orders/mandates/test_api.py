@@ -52,6 +52,7 @@ class TestCreate:
             ("expires_at", "2099-01-01T00:00:00"),
             ("expires_at", "2099-02-30T00:00:00Z"),
             ("expires_at", "2001-01-01T00:00:00Z"),
+            ("time_zone", "Los Angeles"),
             ("not_before", "0001-01-01T00:00:00+01:00"),
         ],
     )

@@ -116,16 +116,19 @@ class TestLimits:
 
 class TestPeriods:
     @pytest.mark.parametrize(
-        ("limit", "start", "end"),
+        ("limit", "zone", "start", "end"),
         [
-            ("max_per_day", "2027-03-28", "2027-03-29"),
-            ("max_per_week", "2026-12-28", "2027-01-04"),
-            ("max_per_month", "2028-02-01", "2028-03-01"),
-            ("max_per_month", "2026-12-01", "2027-01-01"),
+            ("max_per_day", "", "2027-03-28", "2027-03-29"),
+            ("max_per_week", "", "2026-12-28", "2027-01-04"),
+            ("max_per_month", "", "2028-02-01", "2028-03-01"),
+            ("max_per_month", "America/Los_Angeles", "2026-12-01T08", "2027-01-01T08"),
+            ("max_per_day", "America/Los_Angeles", "2027-11-07T07", "2027-11-08T08"),  # 25 hours
+            ("max_per_day", "America/Santiago", "2024-09-07T04", "2024-09-08T04"),  # no midnight
+            ("max_per_week", "Pacific/Auckland", "2026-12-27T11", "2027-01-03T11"),
         ],
     )
-    def test_run_from_midnight_to_midnight_utc(self, acme, set_clock, limit, start, end):
-        mandate = new_mandate(acme, **{limit: 3500})
+    def test_run_from_midnight_to_midnight(self, acme, set_clock, limit, zone, start, end):
+        mandate = new_mandate(acme, **{limit: 3500}, **({"time_zone": zone} if zone else {}))
         start, end = (datetime.fromisoformat(day).replace(tzinfo=UTC) for day in (start, end))
         instant, responses = timedelta(microseconds=1), []
 

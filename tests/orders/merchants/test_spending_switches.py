@@ -8,8 +8,11 @@ from django.core.exceptions import ValidationError
 from django.core.management import CommandError, call_command
 
 from orders.api.authentication import forget
+from orders.api.protocols.platforms import principal_of_platform
+from orders.models import Platform
 from tests.confirmations import require_confirmations
-from tests.mandates import post_mandate
+from tests.mandates import new_mandate, post_mandate, read_mandate
+from tests.orders.mandates.test_limits import FREE
 from tests.shop import new_key
 
 
@@ -72,6 +75,26 @@ class TestMandateRequirement:
             {"name": "default", "before": False, "after": True},
             {"name": "default", "before": True, "after": False},
         ]
+
+    def test_is_enforced_for_plain_and_free_checkouts_at_once(self, acme):
+        assert not needs_mandate(acme, acme.keys["agent"])
+
+        post_mandate(acme, enforce=True)
+
+        assert needs_mandate(acme, acme.keys["agent"])
+        assert acme.complete(acme.checkout(**FREE), new_key()).json()["code"] == "mandate_required"
+        assert not needs_mandate(acme, acme.keys["merchant"])
+
+    def test_is_enforced_without_a_key_until_it_is_lifted(self, acme):
+        platform = Platform.objects.create(merchant_id=acme.id, name="kept")
+        kept, lifted = (new_mandate(acme, agent=name, enforce=True) for name in ("kept", "lifted"))
+        assert principal_of_platform(platform).requires_mandate
+
+        run("set_agent", acme.id, "lifted", "--mandate=optional")
+
+        assert agent_key(acme, "kept")["requires_mandate"]
+        assert not needs_mandate(acme, agent_key(acme, "lifted")["api_key"])
+        assert [read_mandate(acme, each)["enforce"] for each in (kept, lifted)] == [True, False]
 
     def test_is_only_for_existing_agents(self, acme):
         with pytest.raises(CommandError, match="only an agent key"):

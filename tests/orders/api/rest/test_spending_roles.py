@@ -17,7 +17,7 @@ WIDEN, STOP = {"POST": ("merchant",)}, {"POST": ("operator", "merchant")}
 # In the order in which they are called: closing and revoking come last.
 SPENDING_ROUTES = {
     f"{M}/mandates": READ | WIDEN,
-    MANDATE: READ,
+    MANDATE: READ | WIDEN,
     f"{MANDATE}/reservations": READ,
     f"{MANDATE}/executions": {"POST": ("agent", "merchant")},
     f"{M}/confirmation-intents": {"GET": ("operator", "merchant")} | WIDEN,

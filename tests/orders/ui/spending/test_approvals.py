@@ -44,14 +44,19 @@ class TestRequest:
             "not_before": "2097-01-01t02:00:00+02:00",
             "expires_at": "2097-02-01T00:00:00z",
             "replaces": old,
+            "approval_above": 500,
+            "time_zone": "Asia/Kuwait",
+            "enforce": True,
         }
 
         assert re.fullmatch(
             "Description Ink Agent default Per purchase 1.000 KWD Per day 1.001 KWD Per week 1.002"
-            " KWD Per month 1.003 KWD In total 1.004 KWD Number of purchases 1,005 Currency KWD"
+            " KWD Per month 1.003 KWD In total 1.004 KWD Number of purchases 1,005"
+            " Approval needed above 0.500 KWD Currency KWD"
             r" SKUs A B Providers PayPal Payouts to Northwind Printing acct_\w+ Refunds Can be"
-            " spent again Starts 1 Jan 2097, 00:00:00 UTC Expires 1 Feb 2097, 00:00:00 UTC"
-            f" Revokes and replaces Old {old}",
+            " spent again Time zone Asia/Kuwait"
+            " Starts 1 Jan 2097, 00:00:00 UTC Expires 1 Feb 2097, 00:00:00 UTC"
+            f" Enforced The agent can then pay only under a mandate Revokes and replaces Old {old}",
             described(manager, acme, "create_mandate", body=body),
         )
 

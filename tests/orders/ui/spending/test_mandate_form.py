@@ -5,7 +5,7 @@ from html import unescape
 
 import pytest
 
-from orders.models import ApiKey, Mandate
+from orders.models import ApiKey, Mandate, Platform
 from tests.confirmations import require_confirmations
 from tests.mandates import new_mandate, purchase, read_mandate
 from tests.orders.ui.spending.pages import BASE, MARKUP, text
@@ -29,6 +29,19 @@ def button(page):
 
 
 class TestCreate:
+    def test_enforces_in_the_merchants_time_zone_by_default(self, stripe):
+        shop = open_shop("west", time_zone="America/Los_Angeles")
+        manager = member_of(shop, "manager")
+        Platform.objects.create(merchant_id=shop.id, name="keyless")
+        shown = manager.see(CREATE)
+        assert re.search(r'name="enforce"[^>]* checked', shown)
+        assert 'value="America/Los_Angeles" selected' in shown
+
+        form_of(manager, agent="keyless", enforce="on", approval_above="20").send()
+
+        expected = {"enforce": True, "time_zone": "America/Los_Angeles", "approval_above": 2000}
+        assert mandates(shop)[0].items() >= expected.items()
+
     def test_stores_every_term_once_without_an_approval(self, stripe):
         shop = open_shop("nord", time_zone="Europe/Stockholm")
         manager, beneficiary = member_of(shop, "manager"), new_beneficiary(shop)

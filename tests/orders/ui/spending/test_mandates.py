@@ -91,7 +91,7 @@ class TestPage:
 
         page = member_of(shop, "viewer").see(f"{BASE}/mandates/{mandate}")
 
-        assert re.search(r"Resets \d+ \w+ \d+, 09:00 .* midnight UTC", section(page, "usage"))
+        assert re.search(r"Resets \d+ \w+ \d+, 09:00 .* midnight in UTC", section(page, "usage"))
         assert re.search(r"resets at \d+ \w+ \d+, 09:00", section(page, "denials"))
 
     def test_keeps_a_denied_sku_as_text(self, acme, manager):
