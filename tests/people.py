@@ -21,6 +21,9 @@ if TYPE_CHECKING:  # Playwright is slow to import
 
 FILLED_IN = re.compile(r'<input type="(?:hidden|text)" name="(\w+)" value="([^"]*)"')
 TOKEN = "csrfmiddlewaretoken"
+PASSWORD = "quince-lantern-58"
+PASSWORD_FIELD = "current_password"
+CONFIRMED = {PASSWORD_FIELD: PASSWORD}  # for forms that a test builds itself
 TIMEOUT = 60  # seconds
 
 
@@ -68,6 +71,7 @@ class Person:
         visitor.page.context.add_cookies(
             [{"name": settings.SESSION_COOKIE_NAME, "value": self.session_id, "url": visitor.url}]
         )
+        visitor.password = self.password
         visitor.go(self.home)
         visitor.page.get_by_role("button", name="Sign out", exact=True).wait_for()
 
@@ -87,8 +91,14 @@ class Person:
         return page.text
 
     def form(self, path: str, **typed: str) -> dict[str, str]:
-        """Return the fields of a page's form, with what the person types into them."""
-        return {**filled_in(self.see(path)), **typed}
+        """Return the fields of a page's form, with the typed values and any password it needs."""
+        page = self.see(path)
+        password = {PASSWORD_FIELD: self.password} if f'name="{PASSWORD_FIELD}"' in page else {}
+        return {**filled_in(page), **password, **typed}
+
+    def confirm(self, path: str, form: dict[str, str]) -> Page:
+        """Send a form together with the person's password."""
+        return self.send(path, {**form, PASSWORD_FIELD: self.password})
 
     def send(self, path: str, form: dict[str, str]) -> Page:
         """Send a form and return the page that it leads to."""
@@ -133,14 +143,14 @@ class Form:
 def staff_of(group: str) -> Person:
     """Create a person for a group of the back office."""
     username = f"{group}-{secrets.token_hex(4)}"
-    password = create_staff(username=username, password="", group=group)
+    password = create_staff(username=username, password=PASSWORD, group=group)
     return Person(username, password, f"staff:{username}", "/admin/")
 
 
 def member_of(shop: Shop, role: str) -> Person:
-    """Create a viewer or a manager of a shop."""
+    """Create a member of a shop's team."""
     username = f"{role}-{secrets.token_hex(4)}"
-    password = create_member(merchant_id=shop.id, username=username, password="", role=role)
+    password = create_member(merchant_id=shop.id, username=username, password=PASSWORD, role=role)
     return Person(username, password, f"merchant:{username}@pages", "/orders/")
 
 

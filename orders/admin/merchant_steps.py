@@ -44,6 +44,7 @@ class SetRefundLimit(RowStep[Merchant]):
     route, permission = "set_refund_limit", "orders.set_refund_limit"
     title, button_words = "Set refund limit", "Save"
     form_class = LimitForm
+    needs_password = True
 
     def facts(self) -> list[tuple[str, Any]]:
         """Return how it stands."""
@@ -94,6 +95,7 @@ class EndAccess(RowStep[Member]):
     route, permission = "end_access", "orders.end_access"
     title, button_words, is_grave = "Remove member", "Remove member", True
     form_class = EndAccessForm
+    needs_password = True
 
     def facts(self) -> list[tuple[str, Any]]:
         return [("Username", self.row.user.get_username()), ("Merchant", self.row.merchant_id)]

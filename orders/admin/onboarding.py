@@ -30,6 +30,7 @@ from orders.ui.invitations import (
     pending_invitations,
     update_invitation,
 )
+from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.viewer import Viewer
 
 CREATE, INVITE = "orders.add_merchant", "orders.add_invitation"
@@ -118,7 +119,7 @@ def _viewer(request: HttpRequest, admin: Looking, permission: str) -> Viewer:
 def _create(request: HttpRequest, admin: Looking) -> HttpResponse:
     viewer = _viewer(request, admin, CREATE)
     form = MerchantForm(request.POST if request.method == "POST" else None)
-    if form.is_valid():
+    if is_confirmed(request, form):
         merchant = form.merchant()
         try:
             issued = onboard_merchant(
@@ -142,7 +143,7 @@ def _invite(request: HttpRequest, admin: Looking, object_id: str) -> HttpRespons
     viewer = _viewer(request, admin, _permission_for(merchant))
     form = InviteForm(request.POST if request.method == "POST" else None)
     back = page_of(merchant)
-    if form.is_valid():
+    if is_confirmed(request, form):
         try:
             issued = invite(
                 merchant_id=merchant.id,

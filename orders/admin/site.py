@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from functools import wraps
+from functools import partial, wraps
 from typing import Any
 
 from django.contrib import messages
 from django.contrib.admin import AdminSite
+from django.contrib.auth.views import PasswordChangeView
 from django.core.exceptions import PermissionDenied
 from django.db import transaction
 from django.http import Http404, HttpRequest, HttpResponseBase, HttpResponseRedirect
@@ -28,7 +29,7 @@ from orders.errors import NotFound
 from orders.merchants.users import hold_account, password_changed
 from orders.ui.email import own_email
 from orders.ui.menu import Menu, MenuItem
-from orders.ui.sign_in.password import SIGNED_OUT
+from orders.ui.sign_in.password import SIGNED_OUT, ChangePasswordForm
 from orders.ui.snapshots import from_one_snapshot
 from orders.ui.urls import shared_paths
 from orders.ui.viewer import SharedView
@@ -116,7 +117,11 @@ class BackOffice(AdminSite):
         with transaction.atomic():
             if request.method == "POST":
                 hold_account(request.user)  # type: ignore[arg-type]  # staff only come here
-            told = super().password_change(request, extra_context)
+            told = PasswordChangeView.as_view(
+                form_class=partial(ChangePasswordForm, request=request),
+                success_url=reverse("admin:password_change_done"),
+                extra_context=self.each_context(request) | (extra_context or {}),
+            )(request)
             if isinstance(told, HttpResponseRedirect):
                 password_changed(f"staff:{request.user.get_username()}", now=timezone.now())
         return told

@@ -20,6 +20,7 @@ from orders.models import ApiKey, Member
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
 from orders.ui.forms.claims import new_intent
+from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
 
 # A form that is sent twice shows its key twice, within this time: a double click, no more.
@@ -96,7 +97,7 @@ def _listed(
 def create(request: HttpRequest, member: Member) -> HttpResponse:
     """Create a key and show it, this once."""
     form, now = KeyForm(request.POST), timezone.now()
-    if not form.is_valid():
+    if not is_confirmed(request, form):
         return _listed(request, member, form, status=400)
     said = form.cleaned_data
     try:

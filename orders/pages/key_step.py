@@ -87,6 +87,7 @@ class WaiveMandate(RequireMandate):
     route, is_required = "waive_mandate", False
     title, button_words = "Stop requiring a mandate", "Allow payments without a mandate"
     is_grave = True
+    needs_password = True
 
     def sentences(self) -> list[str]:
         return [f"Every agent key named {self.row.name} can then pay any amount for any checkout."]

@@ -17,6 +17,7 @@ from orders.payouts.execute_mandate import BeneficiaryNotReady
 from orders.payouts.onboarding_links import ROUTE, create_onboarding_link, default_return_url
 from orders.payouts.recipients import ProviderUnavailable, refresh_beneficiary
 from orders.ui.forms.claims import claim_of
+from orders.ui.sign_in.confirm_password import password_prompt
 from orders.ui.spending.lists import render
 from orders.ui.spending.payout_pages import find_beneficiary
 
@@ -27,6 +28,14 @@ def create_link(request: HttpRequest, member: Member, beneficiary_id: str) -> Ht
     """Render the link directly: a redirect would have to store it. A repeat gets a new link."""
     viewer = viewer_of(member)
     beneficiary = find_beneficiary(viewer, beneficiary_id)
+    if prompt := password_prompt(
+        request,
+        viewer,
+        title="Create an onboarding link",
+        effect=f"Anyone with the link can set the bank account of {beneficiary.name}.",
+        back=viewer.address("beneficiary", beneficiary_id=beneficiary.id),
+    ):
+        return prompt
     claim = claim_of(
         request, viewer, merchant_id=member.merchant_id, route=ROUTE, subject=beneficiary.id
     )

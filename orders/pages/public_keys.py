@@ -14,7 +14,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
 from idempotency.responses import Claim
-from orders.base.public_keys import InvalidKey
+from orders.base.public_keys import InvalidKey, parse_public_key
 from orders.errors import NotFound
 from orders.merchants.public_keys import (
     InvalidKeyId,
@@ -28,6 +28,7 @@ from orders.models.client_keys import public_keys_of
 from orders.pages.permissions import actor_of, for_managers, for_members
 from orders.pages.rendering import page
 from orders.ui.forms.steps import Step
+from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
 from orders.ui.viewer import Viewer
 
@@ -44,6 +45,15 @@ class PublicKeyForm(forms.Form):
         " JWK's kid or the key's thumbprint.",
     )
 
+    def clean_public_key(self) -> str:
+        """Reject a private key here, because a wrong password shows valid fields again."""
+        text: str = self.cleaned_data["public_key"]
+        try:
+            parse_public_key(text)
+        except InvalidKey as error:
+            raise forms.ValidationError(str(error)) from None
+        return text
+
 
 @require_safe
 @for_members
@@ -55,7 +65,7 @@ def public_keys(request: HttpRequest, member: Member, prefix: str) -> HttpRespon
 @for_managers
 def add(request: HttpRequest, member: Member, prefix: str) -> HttpResponse:
     api_key, form = _api_key(member, prefix), PublicKeyForm(request.POST.copy())
-    if form.is_valid():
+    if is_confirmed(request, form):
         try:
             key = add_public_key(
                 api_key,
@@ -66,7 +76,7 @@ def add(request: HttpRequest, member: Member, prefix: str) -> HttpResponse:
             )
         except InvalidKeyId as error:
             form.add_error("key_id", str(error))
-        except (InvalidKey, TooManyKeys) as error:
+        except TooManyKeys as error:
             form.add_error("public_key", str(error))
         else:
             messages.success(
@@ -151,6 +161,7 @@ class AllowUnsigned(Step[ApiKey]):
     route, permission, section = "allow_unsigned_requests", "orders.change_apikey", "keys"
     title, button_words, is_grave = "Stop requiring signatures", "Allow unsigned requests", True
     about = "Request signing"
+    needs_password = True
 
     @property
     def back(self) -> str:

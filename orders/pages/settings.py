@@ -8,11 +8,11 @@ from django import forms
 from django.conf import settings as django_settings
 from django.contrib import messages
 from django.contrib.auth import update_session_auth_hash
-from django.contrib.auth.forms import PasswordChangeForm
 from django.core.exceptions import BadRequest
 from django.db import transaction
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
+from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST, require_safe
 
@@ -20,10 +20,12 @@ from orders.handlers.registry import configured_handlers, label_of
 from orders.merchants.set_merchant import set_merchant
 from orders.merchants.users import hold_account, password_changed
 from orders.models import Member
-from orders.pages.permissions import actor_of, for_managers, for_members
+from orders.pages.permissions import actor_of, for_managers, for_members, viewer_of
 from orders.pages.rendering import page
 from orders.ui.forms.email_field import EmailField
 from orders.ui.forms.time_zones import time_zone_choices
+from orders.ui.sign_in.confirm_password import password_prompt
+from orders.ui.sign_in.password import ChangePasswordForm
 
 
 class TimeZoneForm(forms.Form):
@@ -112,6 +114,16 @@ def change_confirmations(request: HttpRequest, member: Member) -> HttpResponse:
     choice = request.POST.get("confirmations")
     if choice not in ("required", "optional"):
         raise BadRequest("not a choice of this form")
+    if choice == "optional" and (
+        prompt := password_prompt(
+            request,
+            viewer_of(member),
+            title="Stop requiring approvals",
+            effect="A merchant API key can then allow more spending without a manager's approval.",
+            back=reverse("pages:settings"),
+        )
+    ):
+        return prompt
     set_merchant(
         merchant_id=member.merchant_id,
         changes={"confirmations": choice},
@@ -127,7 +139,7 @@ def change_confirmations(request: HttpRequest, member: Member) -> HttpResponse:
 def password(request: HttpRequest, member: Member) -> HttpResponse:
     """Change one's own password; every other sign-in of the same person ends with it."""
     given: Any = request.POST if request.method == "POST" else None
-    form = PasswordChangeForm(member.user, given)
+    form = ChangePasswordForm(member.user, given, request=request)
     form.fields["old_password"].widget.attrs.pop("autofocus", None)
     if form.is_bound and form.is_valid():
         with transaction.atomic():

@@ -32,6 +32,7 @@ from orders.ui.invitations import (
     pending_invitations,
     update_invitation,
 )
+from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.viewer import Viewer
 
 
@@ -58,7 +59,7 @@ def team(request: HttpRequest, member: Member) -> HttpResponse:
 @for_managers
 def invite_member(request: HttpRequest, member: Member) -> HttpResponse:
     form = InviteMemberForm(request.POST)
-    if form.is_valid():
+    if is_confirmed(request, form):
         try:
             issued = invite(
                 merchant_id=member.merchant_id,
@@ -70,7 +71,7 @@ def invite_member(request: HttpRequest, member: Member) -> HttpResponse:
             form.add_error("email", error.detail)
         else:
             return issued_response(request, viewer_of(member), issued, back=reverse("pages:team"))
-    form.fields["email"].widget.attrs["autofocus"] = True
+    form.fields["email"].widget.attrs["autofocus"] = form.has_error("email")
     return _team_page(request, member, form, status=422)
 
 
@@ -114,6 +115,7 @@ class MemberStep(Step[Member]):
     """An action on a current member who is not the last manager."""
 
     permission, section = "orders.change_member", "team"
+    needs_password = True
 
     @property
     def back(self) -> str:

@@ -1,18 +1,21 @@
-"""What a manager does with an endpoint without being asked first, and a new secret."""
+"""Test, enable and disable a webhook endpoint, resend an event, and rotate the secret."""
 
 from __future__ import annotations
 
+from django import forms
 from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
+from django.urls import reverse
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST
 
 from orders.errors import Invalid
 from orders.models import Member, WebhookDelivery, WebhookEndpoint
-from orders.pages.permissions import actor_of, for_managers
+from orders.pages.permissions import actor_of, for_managers, viewer_of
 from orders.pages.rendering import page
 from orders.pages.webhooks import SHOWN_AGAIN_FOR, endpoint_of, secret_page
+from orders.ui.sign_in.confirm_password import is_confirmed, password_prompt
 from orders.ui.times import Clock
 from orders.webhooks.send_now import send_now
 from orders.webhooks.send_webhook import (
@@ -67,6 +70,14 @@ def _answer_to(delivery: WebhookDelivery) -> HttpResponse:
 @for_managers
 def enable(request: HttpRequest, member: Member, endpoint_id: str) -> HttpResponse:
     """Send to an endpoint again, first of all what it has missed."""
+    if prompt := password_prompt(
+        request,
+        viewer_of(member),
+        title="Enable the endpoint",
+        effect=f"Sarvex will send missed and new events to {endpoint_of(member, endpoint_id).url}.",
+        back=reverse("pages:webhook", args=[endpoint_id]),
+    ):
+        return prompt
     enable_endpoint(
         merchant_id=member.merchant_id,
         endpoint_id=endpoint_id,
@@ -99,14 +110,19 @@ def rotate(request: HttpRequest, member: Member, endpoint_id: str) -> HttpRespon
     if endpoint.platform:
         messages.info(request, CANNOT_ROTATE)
         return redirect("pages:webhook", endpoint_id=endpoint_id)
-    if request.method != "POST":
+    form = forms.Form(request.POST if request.method == "POST" else None)
+    if not is_confirmed(request, form):
         clock = Clock.of(member.merchant.time_zone)
         context = {
+            "form": form,
             "endpoint": endpoint,
             "replaces": digest_of_secret(endpoint),
             "both_until": clock.exact(now + BOTH_SIGN),
         }
-        return page(request, member, "webhook_rotate.html", context, section="webhooks")
+        status = 422 if form.is_bound else 200
+        return page(
+            request, member, "webhook_rotate.html", context, section="webhooks", status=status
+        )
     endpoint, secret = rotate_secret(
         merchant_id=member.merchant_id,
         endpoint_id=endpoint_id,

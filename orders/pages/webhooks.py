@@ -28,6 +28,7 @@ from orders.ui.forms.webhook_states import (
     audience_of,
     of_endpoint,
 )
+from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.times import Clock
 from orders.webhooks.platform_endpoints import register
 from orders.webhooks.webhook_endpoints import create_endpoint
@@ -96,7 +97,7 @@ def _listed(
 def create(request: HttpRequest, member: Member) -> HttpResponse:
     """Create an endpoint and show its secret, this once."""
     form, now = EndpointForm(request.POST), timezone.now()
-    if not form.is_valid():
+    if not is_confirmed(request, form):
         return _listed(request, member, form, status=400)
     chosen = form.cleaned_data["events"]
     try:
@@ -124,7 +125,7 @@ def create(request: HttpRequest, member: Member) -> HttpResponse:
 def register_platform(request: HttpRequest, member: Member) -> HttpResponse:
     """Create or update the endpoint of an agent's platform."""
     form = PlatformEndpointForm(member.merchant_id, request.POST)
-    if form.is_valid():
+    if is_confirmed(request, form):
         try:
             endpoint = register(
                 merchant_id=member.merchant_id,

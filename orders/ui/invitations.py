@@ -22,6 +22,7 @@ from orders.merchants.invitations import (
 from orders.models import Invitation, Mail, Member, Merchant
 from orders.ui.forms.claims import IS_INTENT, is_intent, new_intent
 from orders.ui.forms.email_field import EmailField
+from orders.ui.sign_in.confirm_password import password_prompt
 from orders.ui.times import Clock
 from orders.ui.viewer import Viewer
 
@@ -104,6 +105,11 @@ def update_invitation(
     now = timezone.now()
     try:
         if action == "resend":
+            effect = f"{invitation.email} gets a new link to join as a {invitation.role}."
+            if prompt := password_prompt(
+                request, viewer, title="Resend the invitation", effect=effect, back=back
+            ):
+                return prompt
             issued = resend_invitation(invitation, intent=intent, actor=viewer.actor, now=now)
             return issued_response(request, viewer, issued, back=back)
         revoke_invitation(invitation, actor=viewer.actor, now=now)

@@ -73,6 +73,7 @@ class Visitor:
     url: str
     complaints: list[str] = field(default_factory=list)
     clicks: int = 0  # on buttons and links, and searches that were sent
+    password: str = ""  # typed into each form that asks for it
 
     def go(self, path: str) -> int:
         """Open an address of the service, and return the status that it answered with."""
@@ -105,14 +106,26 @@ class Visitor:
     def press(self, name: str | re.Pattern[str]) -> None:
         """Press the button of that name, once."""
         self.clicks += 1
-        self.page.get_by_role("button", name=name, exact=True).first.click()
+        button = self.page.get_by_role("button", name=name, exact=True).first
+        self._type_password(button)
+        button.click()
+
+    def _type_password(self, button: Locator) -> None:
+        """Fill in the password if the button's form asks for it and the test has typed none."""
+        button.wait_for()
+        password = button.locator("xpath=ancestor::form//input[@name='current_password']")
+        if password.count() and not password.input_value():
+            password.fill(self.password)
+            button.scroll_into_view_if_needed()
 
     def press_twice(self, name: str, *, between: Callable[[], object] = lambda: None) -> None:
         """Press the button as an impatient hand does: twice, a tenth of a second apart.
 
         Playwright's own double click is so fast that Chromium sends a form only once.
         """
-        box = self.page.get_by_role("button", name=name, exact=True).bounding_box()
+        button = self.page.get_by_role("button", name=name, exact=True)
+        self._type_password(button)
+        box = button.bounding_box()
         assert box is not None
         at = (box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
         self.page.mouse.click(*at)
@@ -140,6 +153,7 @@ class Visitor:
         self.go(path)
         self.fill("Email or username", username)
         self.fill("Password", password)
+        self.password = password
         self.press("Sign in")
 
     def examine(self) -> None:

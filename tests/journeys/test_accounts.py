@@ -25,6 +25,7 @@ def shared_link(visitor):
 
 
 def accept(visitor):
+    visitor.password = PASSWORD
     visitor.fill("Password", PASSWORD)
     visitor.fill("Confirm password", PASSWORD)
     visitor.press("Accept invitation")

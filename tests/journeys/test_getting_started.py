@@ -64,7 +64,7 @@ def test_an_invited_manager_refunds_a_first_order(visit, size, stripe, woo, mail
     deliver_due(at_most=timedelta(minutes=5), apart=True)  # the worker's part
     [invitation] = [mail for mail in mails.received if mail["To"] == email]
     manager.go(re.search(rf"{PUBLIC_URL}(/\S+)", text_of(invitation))[1])
-    password = secrets.token_urlsafe()
+    manager.password = password = secrets.token_urlsafe()
     manager.fill("Password", password)
     manager.fill("Confirm password", password)
     manager.press("Accept invitation")

@@ -43,6 +43,7 @@ class TestEveryPage:
         inspect(browser, "beneficiary", "could not receive payouts")
         beneficiary = shown_id(browser)
         browser.press("Create an onboarding link")
+        browser.press("Confirm")
         inspect(browser, "onboarding-link", "It works once")
         browser.follow("Done")
         connect(shop).finish_onboarding(connect(shop).accounts()[0]["id"])
@@ -147,6 +148,7 @@ class TestEveryPage:
         browser.see("The request was rejected")
         browser.follow("Settings")
         browser.press("Stop requiring approvals")
+        browser.press("Confirm")
         browser.see("Approvals are now optional")
 
         purchase(acme, new_mandate(acme, description="Gifts", max_per_purchase=5000))

@@ -20,7 +20,7 @@ from orders.admin.office import back_office
 from orders.models import ProviderEvent
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_roles import M
-from tests.people import Person, filled_in, member_of, staff_of
+from tests.people import CONFIRMED, Person, member_of, staff_of
 from tests.proof import times
 from tests.shop import Shop
 
@@ -106,7 +106,7 @@ class TestOddText:
             (finance, f"/admin/purchases/{order_id}/refund/"),
             (manager, f"/orders/{acme.bought()}/refund"),
         ):
-            fields = filled_in(person.see(path)) | {"reason": "odd"}
+            fields = person.form(path, reason="odd")
             assert "intent" in fields
             assert without_errors(sent(patient(person), path, fields))
         passwords = {"old_password": "a", "new_password1": "b"}
@@ -120,7 +120,7 @@ class TestOddText:
         client = patient(member_of(acme, "manager"))
 
         for path, fields in {
-            "/orders/keys/new": {"role": "agent", "name": "odd", "intent": "c" * 32},
+            "/orders/keys/new": {"role": "agent", "name": "odd", "intent": "c" * 32, **CONFIRMED},
             "/orders/settings/time-zone": {"time_zone": "UTC"},
             "/orders/settings/password": {"old_password": "a", "new_password1": "b"},
             "/orders/second-factor": {"step": "begin", "password": "a", "code": "1"},

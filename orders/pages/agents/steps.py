@@ -85,6 +85,8 @@ class SetLinks(SettingsStep):
 
 
 class SetPaymentSettings(SettingsStep):
+    needs_password = True
+
     def __init__(self, viewer: Viewer, handler: str) -> None:
         super().__init__(viewer)
         self.handler = handler
@@ -108,6 +110,8 @@ class SavePlatform(AgentsStep):
 
     route, permission, form_class = "set_platform", "orders.change_apikey", PlatformForm
     template = "pages/platform_form.html"
+    needs_password = True
+    exemption_help = "You do not need it to disable an existing platform."
 
     def __init__(self, viewer: Viewer, platform: Platform | None) -> None:
         super().__init__(viewer)
@@ -126,6 +130,13 @@ class SavePlatform(AgentsStep):
             "status": "enabled" if platform.is_enabled else "disabled",
         }
 
+    def only_restricts(self, form_data: dict[str, Any]) -> bool:
+        current = self.initial()
+        is_same = all(
+            form_data[name] == current[name] for name in ("profile_url", "authentication")
+        )
+        return self.platform is not None and is_same and form_data["status"] == "disabled"
+
     def write(self, values: dict[str, Any], **context: Any) -> None:
         name = self.platform.name if self.platform else values["name"]
         platforms = find_merchant(self.row.id, lock=True).platforms
@@ -139,6 +150,7 @@ class SavePlatform(AgentsStep):
 class RemovePlatform(AgentsStep):
     route, permission = "remove_platform", "orders.change_apikey"
     button_words, is_grave = "Remove the platform", True
+    needs_password = True
 
     def __init__(self, viewer: Viewer, platform: Platform) -> None:
         super().__init__(viewer)

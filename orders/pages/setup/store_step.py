@@ -77,6 +77,7 @@ class ConnectStore(Step[Merchant]):
 
     route, permission, section, about = "set_store", PERMISSION, SECTION, "Store"
     form_class = StoreForm
+    needs_password = True
 
     def __init__(self, viewer: Viewer, row: Merchant, kind: str) -> None:
         super().__init__(viewer, row)

@@ -101,6 +101,7 @@ class CredentialsStep(Step[Merchant]):
     button_words = "Check and save"
     form_class = CredentialsForm
     template = "people/credentials.html"
+    needs_password = True
 
     def __init__(self, viewer: Viewer, row: Merchant, handler: str) -> None:
         super().__init__(viewer, row)

@@ -31,6 +31,7 @@ from orders.ui.forms.step_results import (
     was_not_sent,
     why_not_sent,
 )
+from orders.ui.sign_in.confirm_password import is_confirmed
 from orders.ui.viewer import Viewer
 
 SEE_OTHER, UNPROCESSABLE, UNAVAILABLE = 303, 422, 503
@@ -76,6 +77,9 @@ class Step(Generic[Row]):
     form_class: ClassVar[type[StepForm]] = StepForm
     section: ClassVar[str] = ""  # the part of the menu that it belongs to
     template: ClassVar[str] = "people/step.html"
+    # Set it if the step redirects money or grants access. Its action must call `notify_managers`.
+    needs_password: ClassVar[bool] = False
+    exemption_help: ClassVar[str] = ""  # tells the user when `only_restricts` applies
 
     def __init__(self, viewer: Viewer, row: Row) -> None:
         self.viewer = viewer
@@ -114,6 +118,10 @@ class Step(Generic[Row]):
     def may(self) -> bool:
         """Whether the viewer may do this to the row."""
         return self.viewer.may(self.permission)
+
+    def only_restricts(self, form_data: dict[str, Any]) -> bool:
+        """Whether these values only reduce access or spending, and so need no password."""
+        return False
 
     def obstacles(self) -> list[str]:
         """Return what stands in the way now, in words; then nothing is offered."""
@@ -210,6 +218,9 @@ def _do(request: HttpRequest, step: Step[Any]) -> HttpResponse:
     says_otherwise = not step.button(form).is_described_by(request.POST.get("says", ""))
     if says_otherwise and earlier_request(step.viewer, step.merchant_id, intent) is None:
         return _ask(request, step, form=form, is_changed=True)
+    needs_password = step.needs_password and not step.only_restricts(form.cleaned_data)
+    if needs_password and not is_confirmed(request, form):
+        return _ask(request, step, form=form, status=UNPROCESSABLE)
     claim = claim_of(
         request,
         step.viewer,

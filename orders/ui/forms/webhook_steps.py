@@ -80,6 +80,7 @@ class Enable(EndpointStep):
 
     route, permission = "enable_webhook_endpoint", "orders.disable_webhookendpoint"
     title, button_words = "Enable", "Enable the endpoint"
+    needs_password = True
 
     def obstacles(self) -> list[str]:
         return super().obstacles() or ([] if self.row.disabled_at else ["It is enabled."])

@@ -9,9 +9,7 @@ from typing import Any
 import segno
 import structlog
 from django import forms
-from django.contrib.auth import authenticate
 from django.contrib.auth.models import User
-from django.core.exceptions import ValidationError
 from django.db import transaction
 from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect, render
@@ -24,7 +22,7 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 
 from orders.merchants.users import second_factor_changed
 from orders.ui.sign_in import second_factor
-from orders.ui.sign_in.lockout import is_locked_out
+from orders.ui.sign_in.confirm_password import check_password, is_confirmed
 from orders.ui.sign_in.second_factor import WRONG, CodeForm, fitting_device, seconds_to_wait
 
 log = structlog.get_logger(__name__)
@@ -48,13 +46,8 @@ class PasswordForm(forms.Form):
 
     def clean_password(self) -> str:
         """Demand the password of who is signed in; wrong ones are counted as at the sign-in."""
-        password: str = self.cleaned_data["password"]
-        name = self.request.user.get_username()
-        if authenticate(self.request, username=name, password=password) is None:
-            if is_locked_out(self.request):
-                raise ValidationError("Too many failed attempts. Try again later.")
-            raise ValidationError("Incorrect password.")
-        return password
+        check_password(self.request, "password")
+        return str(self.cleaned_data["password"])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -168,10 +161,10 @@ class Enrolment(View):
         return self.shown(request, codes=new_recovery_codes(_user(request)))
 
     def give_up(self, request: HttpRequest) -> HttpResponse:
-        """Take the second factor away, for who shows a code of it."""
+        """Turn the second factor off. This needs the password and a code."""
         user, form = _user(request), CodeForm(request.POST)
         wait = seconds_to_wait(user, now=timezone.now())
-        if not form.is_valid():
+        if not is_confirmed(request, form):
             return self.shown(request, code_form=form)
         if wait or fitting_device(user, form.cleaned_data["code"]) is None:
             form.add_error("code", f"Wait {wait} s, then try again." if wait else WRONG)

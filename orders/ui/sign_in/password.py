@@ -1,4 +1,4 @@
-"""The first step of signing in: email or username, and password."""
+"""Sign in with a password, or change it."""
 
 from __future__ import annotations
 
@@ -6,16 +6,17 @@ from threading import BoundedSemaphore
 from typing import Any
 
 from django.conf import settings
-from django.contrib.auth.forms import AuthenticationForm
+from django.contrib.auth.forms import AuthenticationForm, PasswordChangeForm
 from django.contrib.auth.models import User
 from django.contrib.auth.views import LoginView
 from django.core.exceptions import ValidationError
-from django.http import HttpResponse
+from django.http import HttpRequest, HttpResponse
 from django.shortcuts import resolve_url
 from django.utils import timezone
 
 from orders.merchants.accounts import username_for
 from orders.ui.sign_in import second_factor
+from orders.ui.sign_in.confirm_password import check_password
 from orders.ui.sign_in.lockout import is_locked_out
 
 LONGEST_NAME = User._meta.get_field("username").max_length or 0
@@ -73,6 +74,18 @@ class SignInForm(AuthenticationForm):
                 code="locked_out",
             )
         return super().get_invalid_login_error()
+
+
+class ChangePasswordForm(PasswordChangeForm):
+    """Counts a wrong old password, or an open session could guess it here without a limit."""
+
+    def __init__(self, *args: Any, request: HttpRequest, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self.request = request
+
+    def clean_old_password(self) -> str:
+        check_password(self.request, "old_password")
+        return str(self.cleaned_data["old_password"])
 
 
 class SignInView(LoginView):

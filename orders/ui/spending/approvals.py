@@ -56,6 +56,7 @@ class Decision(SpendingStep[ConfirmationIntent]):
 class Approve(Decision):
     name, route, sources = "approve-request", "approve_confirmation", (Status.PENDING,)
     title, button_words = "Approve", "Approve this request"
+    needs_password = True
 
     def sentences(self) -> list[str]:
         return ["The API key can then send exactly this request, once, within ten minutes."]

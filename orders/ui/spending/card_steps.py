@@ -133,6 +133,7 @@ class FreezeCard(CardStep):
 class UnfreezeCard(CardStep):
     name, route, permission = "unfreeze-card", "unfreeze_card", WIDEN
     title, button_words = "Unfreeze", "Unfreeze the card"
+    needs_password = True
 
     def obstacles(self) -> list[str]:
         if error := why_unusable(self.row.mandate, now=timezone.now()):

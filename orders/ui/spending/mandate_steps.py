@@ -172,6 +172,7 @@ class ReplaceMandate(ReportedStep):
     name, route, permission = "replace-mandate", "replace_mandate", WIDEN
     title, button_words = "Replace", "Replace the mandate"
     form_class, template = MandateForm, CreateMandate.template
+    needs_password = True
 
     def sentences(self) -> list[str]:
         return [
@@ -243,6 +244,7 @@ class RevokeMandate(StopMandate):
 class ResumeMandate(MandateStep):
     name, route, permission = "resume-mandate", "resume_mandate", WIDEN
     title, button_words = "Resume", "Resume the mandate"
+    needs_password = True
 
     def obstacles(self) -> list[str]:
         if self.row.expires_at and self.row.expires_at <= timezone.now():

@@ -49,6 +49,7 @@ class CreateStep(SpendingStep[Merchant]):
 
     permission = WIDEN
     list_name: ClassVar[str]
+    needs_password = True
 
     @property
     def url(self) -> str:

@@ -42,7 +42,9 @@ class TestTheTrail:
         client.post("/admin/second-factor/", {"step": "confirm", "code": code})
         TOTPDevice.objects.filter(user=user).update(last_t=-1)
 
-        client.post("/admin/second-factor/", {"step": "give-up", "code": code})
+        turn_off = {"step": "give-up", "code": code}
+        assert "Enter your password" in finance.send("/admin/second-factor/", turn_off).text
+        finance.confirm("/admin/second-factor/", turn_off)
 
         assert lines(finance.actor, "change_second_factor") == [
             {"second_factor": "set up"},

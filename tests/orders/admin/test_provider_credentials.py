@@ -11,7 +11,7 @@ from django.views.debug import ExceptionReporter
 
 from orders.handlers.registry import configured_handlers
 from tests.orders.merchants.test_set_provider import row, shop_without_provider
-from tests.people import Person, member_of, staff_of
+from tests.people import PASSWORD, Person, member_of, staff_of
 from tests.shop import new_key
 
 pytestmark = pytest.mark.usefixtures("stripe")
@@ -19,8 +19,15 @@ pytestmark = pytest.mark.usefixtures("stripe")
 
 def provider_admin():
     name = new_key("treasurer")
-    call_command("create_staff", name, "--group=finance", "--may-set-provider", stdout=StringIO())
-    return Person(name, "", f"staff:{name}", "/admin/")
+    call_command(
+        "create_staff",
+        name,
+        "--group=finance",
+        "--may-set-provider",
+        password=PASSWORD,
+        stdout=StringIO(),
+    )
+    return Person(name, PASSWORD, f"staff:{name}", "/admin/")
 
 
 def form_path(shop, handler="stripe"):

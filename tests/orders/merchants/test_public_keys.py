@@ -116,7 +116,7 @@ def test_a_manager_adds_and_revokes(acme, rival):
     rejected = manager.send(f"{page}/add", {"public_key": PRIVATE, "key_id": "<k1>"})
     assert (rejected.status_code, "This is a private key" in rejected.text) == (400, True)
     assert SECRET not in rejected.text
-    added = manager.send(f"{page}/add", {"public_key": PEM, "key_id": "<k1>"})
+    added = manager.confirm(f"{page}/add", {"public_key": PEM, "key_id": "<k1>"})
     assert "<code>&lt;k1&gt;</code>" in added.text
 
     revoke = f"/orders/keys/public/{public_keys_of(api_key).get().id}/revoke"

@@ -24,7 +24,7 @@ from orders.sandbox.client import SandboxControl
 from sarvex.dev.servers import CHECKOUT
 from tests.audit.lines import a_written_line, days_ago
 from tests.orders.models.webhooks import an_endpoint
-from tests.people import member_of
+from tests.people import CONFIRMED, member_of
 from tests.shop import Shop, new_key
 
 pytestmark = pytest.mark.usefixtures("alone")
@@ -63,7 +63,7 @@ class TestANewSecretKey:
             order_id = acme.bought()
             person = member_of(acme, "manager")
             manager, refund = person.client, person.opens(f"/orders/{order_id}/refund")
-            form = {"role": "agent", "name": "bot", "intent": "a" * 32}
+            form = {"role": "agent", "name": "bot", "intent": "a" * 32, **CONFIRMED}
             [shown] = WHOLE.findall(manager.post("/orders/keys/new", form).content.decode())
 
         assert "35.00 USD refunded." in refund.send().text

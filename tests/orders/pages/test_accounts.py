@@ -26,7 +26,7 @@ from orders.merchants.team_lock import active_managers
 from orders.models import ApiKey, Invitation, Mail, Member, Merchant
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_notices import received, with_address
-from tests.people import member_of, staff_of
+from tests.people import CONFIRMED, member_of, staff_of
 from tests.threads import at_once
 
 LINK = re.compile(r"/orders/[\w/-]+\?token=[\w-]+")
@@ -51,6 +51,7 @@ def merchant_form(**fields):
         "time_zone": "Europe/Berlin",
         "email": an_email(),
         "intent": intent(),
+        **CONFIRMED,
     } | fields
 
 
@@ -62,7 +63,7 @@ def link_in(text):
 def invite(manager, email, role="viewer"):
     """Invite someone where no mail is configured, and return their link."""
     form = {"email": email, "role": role, "intent": intent()}
-    return link_in(manager.send("/orders/team/invite", form).text)
+    return link_in(manager.confirm("/orders/team/invite", form).text)
 
 
 def row_form(email, action):
@@ -190,7 +191,7 @@ class TestANewMerchant:
 
         def status(person, merchant_id):
             form = {"email": an_email(), "intent": intent()}
-            return person.send(f"/admin/orders/merchant/{merchant_id}/invite/", form).status_code
+            return person.confirm(f"/admin/orders/merchant/{merchant_id}/invite/", form).status_code
 
         assert auditor.send(NEW_MERCHANT, merchant_form()).status_code == 403
         assert [status(person, first["id"]) for person in (auditor, support)] == [403, 200]
@@ -215,7 +216,7 @@ class TestAnInvitation:
         Invitation.objects.filter(email=expired).update(expires_at=timezone.now())
         revoke, resend = row_form(revoked, "revoke"), row_form(resent, "resend")
         for form in (revoke, revoke, resend, resend):
-            page = manager.send("/orders/team/invitations", form)
+            page = manager.confirm("/orders/team/invitations", form)
 
         for reason, link in links.items():
             assert reason in Client().get(link).text
@@ -245,7 +246,7 @@ class TestAnInvitation:
         invite(manager, an_email())
         for email, error in [(with_address(manager).upper(), "already a"), (an_email(), "a day")]:
             form = {"email": email, "role": "viewer", "intent": intent()}
-            assert error in manager.send("/orders/team/invite", form).text
+            assert error in manager.confirm("/orders/team/invite", form).text
 
     def test_works_for_an_address_that_is_no_username(self, manager):
         local = f"o'{secrets.token_hex(4)}"
@@ -263,7 +264,7 @@ class TestATeam:
     def test_removes_a_member_and_can_invite_them_again(self, acme, manager):
         leaver = member_of(acme, "manager")
         email, their_link = with_address(leaver), invite(leaver, an_email(), "manager")
-        leaver.send("/orders/keys/new", {"role": "merchant", "intent": intent()})
+        leaver.confirm("/orders/keys/new", {"role": "merchant", "intent": intent()})
         form = manager.opens(f"/orders/team/{membership(leaver).id}/remove")
 
         assert "Revoked API keys" in form.send().text
@@ -295,7 +296,9 @@ class TestATeam:
     def test_keeps_its_last_manager(self, acme, manager):
         for action, fields in [("remove", {}), ("role", {"role": "viewer"})]:
             path = f"/orders/team/{membership(manager).id}/{action}"
-            assert "at least one manager" in manager.send(path, fields | {"intent": intent()}).text
+            assert (
+                "at least one manager" in manager.confirm(path, fields | {"intent": intent()}).text
+            )
         assert active_managers(acme.id).count() == 1
 
     @pytest.mark.parametrize("each_other", [True, False])

@@ -13,7 +13,7 @@ from django.test import Client
 from django.utils import timezone
 
 from orders.models import ApiKey
-from tests.people import member_of
+from tests.people import CONFIRMED, member_of
 from tests.shop import Shop
 
 WHOLE = re.compile(r"svx_(?:agent|merchant|operator)_[0-9a-f]{8}_[\w-]{43}")
@@ -21,7 +21,13 @@ WHOLE = re.compile(r"svx_(?:agent|merchant|operator)_[0-9a-f]{8}_[\w-]{43}")
 
 def form(**changes: str) -> dict[str, str]:
     """Return the form for a new key, filled in."""
-    return {"role": "agent", "name": "bot-7", "intent": secrets.token_hex(16), **changes}
+    return {
+        "role": "agent",
+        "name": "bot-7",
+        "intent": secrets.token_hex(16),
+        **CONFIRMED,
+        **changes,
+    }
 
 
 class TestANewKey:

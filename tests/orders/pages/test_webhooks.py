@@ -19,7 +19,7 @@ from tests.orders.models.webhooks import an_endpoint
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import send_due
 from tests.orders.webhooks.test_send import tell
-from tests.people import filled_in, member_of
+from tests.people import CONFIRMED, filled_in, member_of
 from tests.shop import Shop
 
 pytestmark = pytest.mark.usefixtures("alone")
@@ -31,7 +31,7 @@ ALL += [f"sync.{name}.updated" for name in ("mandate", "card", "beneficiary", "p
 
 def post(client: Client, path: str, **fields: Any) -> str:
     """Send a form, and return the text of the page that it leads to."""
-    return client.post(f"/orders/webhooks{path}", fields, follow=True).content.decode()
+    return client.post(f"/orders/webhooks{path}", fields | CONFIRMED, follow=True).content.decode()
 
 
 def secret_in(page: str) -> str:

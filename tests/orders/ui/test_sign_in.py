@@ -74,7 +74,7 @@ class TestRevokePerson:
     def test_revokes_the_api_keys_that_the_person_created(self, acme: Shop) -> None:
         manager = member_of(acme, "manager")
         form = {"role": "merchant", "name": "own", "intent": secrets.token_hex(16)}
-        assert manager.client.post("/orders/keys/new", form).status_code == 200
+        assert manager.confirm("/orders/keys/new", form).status_code == 200
         key = ApiKey.objects.get(merchant_id=acme.id, name="own")
 
         valid = ApiKey.objects.filter(pk=key.pk, revoked_at=None)

@@ -117,12 +117,12 @@ class TestProvider:
         settings.PAYMENT_HANDLERS = settings.PAYMENT_HANDLERS | {"stripe": f"{__name__}.SelfHosted"}
         manager, url = member_of(acme, "manager"), settings.STRIPE_API_BASE
         form = {"intent": "a" * 32, "api_url": f"{url}/other", "webhook_secret": "whsec_next"}
-        assert "only staff can set API URL" in manager.send(STRIPE, form).text
+        assert "only staff can set API URL" in manager.confirm(STRIPE, form).text
         assert "api_url" not in row(acme).sealed
         values = {"secret_key": acme.account, "api_url": url}
         save_credentials(merchant_id=acme.id, handler="stripe", values=values)
 
-        page = manager.send(STRIPE, form).text
+        page = manager.confirm(STRIPE, form).text
 
         assert row(acme).values() == values | {"webhook_secret": "whsec_next"}
         assert banner(page) == ""

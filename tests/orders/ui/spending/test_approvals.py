@@ -120,7 +120,7 @@ class TestDecision:
         assert len(acme.mutations(mutation_type="approve_confirmation")) == 1
         mandate = post_mandate(acme, headers={"Confirmation-Intent-ID": intent}).json()["id"]
         assert f'href="{BASE}/mandates/{mandate}"' in manager.see(url)
-        manager.send("/orders/settings/confirmations", {"confirmations": "optional"})
+        manager.confirm("/orders/settings/confirmations", {"confirmations": "optional"})
         assert post_mandate(acme).status == 201
 
     def test_rejects_and_then_cannot_approve(self, acme, manager):
@@ -174,6 +174,6 @@ class TestMandateRequirement:
         fields = {"intent": "a" * 32, "name": "bot", "requires_mandate": "on"}
 
         assert manager.send(self.path(acme, "merchant", "require"), fields).status_code == 422
-        assert manager.send("/orders/keys/new", fields | {"role": "merchant"}).status_code == 400
-        assert manager.send("/orders/keys/new", fields | {"role": "agent"}).status_code == 200
+        assert manager.confirm("/orders/keys/new", fields | {"role": "merchant"}).status_code == 400
+        assert manager.confirm("/orders/keys/new", fields | {"role": "agent"}).status_code == 200
         assert self.required(acme) == ["agent:bot"]

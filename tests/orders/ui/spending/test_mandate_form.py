@@ -139,7 +139,7 @@ class TestCreate:
             ),
         ]:
             fields = {"agent": "default", "currency": "usd", "intent": intent, **kept, **wrong}
-            page = manager.send(CREATE, fields)
+            page = manager.confirm(CREATE, fields)
 
             assert (page.status_code, message in page.text) == (422, True), wrong
             for value in ("&lt;img src=x&gt;", 'value="12,5"', "A-1", intent):

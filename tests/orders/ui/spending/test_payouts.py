@@ -38,7 +38,7 @@ class TestBeneficiary:
         (account,) = connect(acme).accounts()
         assert account["country"] == "GB"
 
-        page = manager.send(f"{path}/onboarding-link", {})
+        page = manager.confirm(f"{path}/onboarding-link", {})
 
         link = re.search(r'data-copy="link">(http[^<]+)', page.text)[1]
         assert "no-store" in page.headers["Cache-Control"]
@@ -52,7 +52,7 @@ class TestBeneficiary:
         connect(acme).fault("drop_before", method="POST", path="/v1/account_links")
         connect(acme).fault("drop_before", method="GET", path="/v1/accounts/*", times=5)
 
-        assert "could not be created" in manager.send(f"{path}/onboarding-link", {}).text
+        assert "could not be created" in manager.confirm(f"{path}/onboarding-link", {}).text
         assert "could not be checked" in manager.send(f"{path}/check", {}).text
 
     def test_says_when_the_outcome_is_unknown(self, acme, manager):
