@@ -10,6 +10,7 @@ from django.http import HttpRequest, HttpResponse
 
 from orders.errors import REFUSALS
 from orders.pages.rendering import error_page
+from orders.pages.roles import SHIPPERS
 
 WHAT_HAPPENED = "/orders/what-happened"
 CUT_SHORT = "If you pasted an ID, check that it is complete"
@@ -61,7 +62,9 @@ def forbidden(request: HttpRequest, exception: Exception) -> HttpResponse:
 def _who_may(request: HttpRequest, *, permission: str) -> str:
     app, _, codename = permission.partition(".")
     if codename and not _is_in_office(request):
-        return "Only managers can do this. You are a viewer."
+        return (
+            f"Only {'shippers and managers' if permission in SHIPPERS else 'managers'} can do this."
+        )
     who = Permission.objects.filter(content_type__app_label=app, codename=codename)
     if groups := Group.objects.filter(permissions__in=who).order_by("name"):
         return f"This is for staff of the group {' or '.join(group.name for group in groups)}."

@@ -16,36 +16,14 @@ from orders.errors import NotFound
 from orders.models import ApiKey, Member
 from orders.pages import errors
 from orders.pages.rendering import frame_context, page
+from orders.pages.roles import EVERY_MEMBER as EVERY_MEMBER
+from orders.pages.roles import MANAGERS as MANAGERS
+from orders.pages.roles import PERMISSIONS
 from orders.ui.sign_in import second_factor
 from orders.ui.snapshots import from_one_snapshot
-from orders.ui.spending.steps import WIDEN
 from orders.ui.viewer import NO_COPY, SharedView, Viewer
 
 View = Callable[..., HttpResponseBase]
-
-EVERY_MEMBER = frozenset({"orders.view_order", "orders.export_lists"})
-MANAGERS = EVERY_MEMBER | {
-    "orders.refund_order",
-    "orders.refund_order_without_limit",
-    "orders.capture_order",
-    "orders.void_order",
-    "orders.confirm_order",
-    "orders.ship_order",
-    "orders.send_receipt",
-    "orders.change_apikey",
-    "orders.change_member",
-    "orders.delete_webhookendpoint",
-    "orders.redeliver_events",
-    "orders.add_comment",
-    "orders.add_intendedrepeat",
-    "orders.stop_mandate",
-    "orders.freeze_card",
-    "orders.retry_store_order",
-    "orders.change_product",
-    "orders.change_store",
-    "orders.set_provider",
-    WIDEN,
-}
 
 
 def for_members(view: View) -> View:
@@ -77,7 +55,7 @@ def for_members(view: View) -> View:
 
 
 def for_managers(view: View) -> View:
-    """Give the view the manager who asks; a viewer is told that looking is what they may do."""
+    """Serve a view to managers, and return 403 to other members."""
 
     @wraps(view)
     def guarded(request: HttpRequest, member: Member, **named: Any) -> HttpResponseBase:
@@ -105,7 +83,7 @@ def viewer_of(member: Member) -> Viewer:
         name=member.user.get_username(),
         face="pages",
         merchant=member.merchant,
-        permissions=MANAGERS if member.role == Member.Role.MANAGER else EVERY_MEMBER,
+        permissions=PERMISSIONS[member.role],
         frame="pages/frame.html",
         frame_context=frame_context(member),
     )

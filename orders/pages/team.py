@@ -39,8 +39,9 @@ from orders.ui.viewer import Viewer
 def _role_field() -> forms.ChoiceField:
     return forms.ChoiceField(
         choices=Member.Role.choices,
-        help_text="Viewers can view and export data. Managers can also refund and ship orders,"
-        " and manage settings, API keys and the team.",
+        help_text="Viewers can view and export data. Shippers can also capture, confirm, ship and"
+        " comment on orders. Only managers can refund orders and manage spending, settings, API"
+        " keys and the team.",
     )
 
 
@@ -156,7 +157,7 @@ class ChangeRole(MemberStep):
             return []
         return [
             (
-                "Changing a manager to a viewer revokes their pending invitations. API keys that"
+                "Giving a manager another role revokes their pending invitations. API keys that"
                 " they created keep working until you revoke them."
             )
         ]

@@ -9,6 +9,7 @@ from django.core.management.base import BaseCommand, CommandError, CommandParser
 
 from orders.merchants.merchants import NoSuchMerchant
 from orders.merchants.users import UsernameTaken, UsernameUnusable, create_member
+from orders.models import Member
 
 
 class Command(BaseCommand):
@@ -24,9 +25,9 @@ class Command(BaseCommand):
         parser.add_argument("--email", default="", help="email address for notifications")
         parser.add_argument(
             "--role",
-            choices=["viewer", "manager"],
+            choices=Member.Role.values,
             default="viewer",
-            help="managers can change orders (default: viewer)",
+            help="shippers can ship orders; managers can change everything (default: viewer)",
         )
 
     def handle(self, *args: Any, **options: Any) -> None:

@@ -131,12 +131,23 @@ class CaptureForm(AmountForm):
         if self.is_bound and "amount" not in self.data:
             del self.fields["amount"]
 
+    def clean_amount(self) -> int:
+        amount = super().clean_amount()
+        if amount < self.step.row.amount_total and not self.step.may_release:
+            raise forms.ValidationError(f"Only a manager can capture less than {self.step.money}.")
+        return amount
+
 
 class Capture(OrderStep):
     """Capture the authorised amount, or a part of it."""
 
     verb, route, permission = "capture", "capture_order", "orders.capture_order"
     title, form_class = "Capture", CaptureForm
+
+    @property
+    def may_release(self) -> bool:
+        """Whether the user may capture a part. That gives up the rest, which shippers may not."""
+        return self.viewer.is_staff or self.viewer.may(Void.permission)
 
     @property
     def money(self) -> str:
@@ -158,7 +169,9 @@ class Capture(OrderStep):
         then = "is confirmed" if self.row.stock_available else "waits until its items are in stock"
         return [
             f"The buyer pays this amount, and the order {then}.",
-            f"If you capture less than {self.money}, the rest is released permanently.",
+            f"If you capture less than {self.money}, the rest is released permanently."
+            if self.may_release
+            else "Only a manager can capture a smaller amount.",
         ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:

@@ -67,6 +67,7 @@ ONLY_POSTED = {
 # What everybody may send for themselves.
 OWN = {"password", "email", "exports", "purchase-views", "purchase-view"}
 STEPS = {"refund", "capture", "void", "confirm", "ship", "shipping"}
+SHIPPERS = (STEPS - {"refund", "void"}) | {"ship-many", "shipment", "comments", "follow-up"}
 # What a viewer may not open, and what changes something.
 MANAGERS = (ONLY_POSTED - {"export"}) | {
     "comments",
@@ -189,10 +190,11 @@ class TestEveryPage:
                 assert response.status_code == 403, name
                 assert b"No merchant account" in response.content
 
-    def test_of_managers_is_closed_to_viewers(
-        self, acme: Shop, stripe: SandboxControl, viewer: Client
-    ) -> None:
-        pages = addresses(acme, acme.bought())
+    @pytest.mark.parametrize("role", ["viewer", "shipper"])
+    def test_of_managers_is_closed_to_other_roles(self, acme, stripe, role):
+        client, pages = member_of(acme, role).client, addresses(acme, acme.bought())
+        for name in SHIPPERS if role == "shipper" else ():
+            assert client.post(pages.pop(name)).status_code != 403, name
         before = state_of(acme)
         for name, address in pages.items():
             if name in OPEN or name == "export":  # which viewers may, and the audit log says so
@@ -201,12 +203,12 @@ class TestEveryPage:
                 continue
             if name in {"retry-sync", *(name for _, name, _ in STORE)}:  # see store/test_access.py
                 continue
-            response = viewer.post(
+            response = client.post(
                 address, {"amount": "35.00", "role": "merchant", "intent": "b" * 32}
             )
             if name in MANAGERS:
                 assert response.status_code == 403, name
-                refusal = b"You may look, and not act|Only managers can do this"
+                refusal = b"Only (shippers and )?managers can do this"
                 assert re.search(refusal, response.content), name
             elif name not in OWN:
                 assert response.status_code == 405, name

@@ -1,0 +1,37 @@
+"""The permissions of each role on a merchant's team."""
+
+from __future__ import annotations
+
+from orders.models import Member
+from orders.ui.spending.steps import WIDEN
+
+EVERY_MEMBER = frozenset({"orders.view_order", "orders.export_lists"})
+SHIPPERS = EVERY_MEMBER | {
+    "orders.capture_order",  # an authorised order cannot ship until it is captured
+    "orders.confirm_order",
+    "orders.ship_order",
+    "orders.add_comment",
+    "orders.retry_store_order",
+}
+MANAGERS = SHIPPERS | {
+    "orders.refund_order",
+    "orders.refund_order_without_limit",
+    "orders.void_order",
+    "orders.send_receipt",
+    "orders.change_apikey",
+    "orders.change_member",
+    "orders.delete_webhookendpoint",
+    "orders.redeliver_events",
+    "orders.add_intendedrepeat",
+    "orders.stop_mandate",
+    "orders.freeze_card",
+    "orders.change_product",
+    "orders.change_store",
+    "orders.set_provider",
+    WIDEN,
+}
+PERMISSIONS: dict[str, frozenset[str]] = {
+    Member.Role.VIEWER: EVERY_MEMBER,
+    Member.Role.SHIPPER: SHIPPERS,
+    Member.Role.MANAGER: MANAGERS,
+}
