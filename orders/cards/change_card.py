@@ -18,6 +18,7 @@ from orders.cards.responses import (
 from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.rules.mandate_rules import usable_mandate
 from orders.errors import NotFound, Refusal
+from orders.mails.security_notices import spending_notice
 from orders.models import Card, Operation
 from orders.payments.accept import move_money
 from orders.payments.movements import card_status
@@ -150,6 +151,9 @@ class _Unfreeze:
         )
         card.target, card.needs_activation = Card.Target.ACTIVE, False
         rows += card_status.updated(card, starting=Operation.Status.SUBMITTING, now=self.now)
+        if not turn.earlier:
+            change = f"asked to unfreeze the card ending in {card.last4}"
+            rows += spending_notice(claim, change, now=self.now)
         return write_plan(card, Type.UNFREEZE, turn, rows)
 
     def decide(self, seen: Plan) -> Plan:

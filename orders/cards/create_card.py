@@ -22,6 +22,7 @@ from orders.cards.system_writes import start_write
 from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.rules.mandate_rules import Spend, refuse_out_of_scope, usable_mandate
 from orders.errors import Invalid, Refusal
+from orders.mails.security_notices import spending_notice
 from orders.models import Card, Mandate, Merchant, Operation
 from orders.models.cards import new_card_id
 from orders.payments.accept import move_money
@@ -111,6 +112,9 @@ class _Issue:
             self.confirmation, claim, merchant=card.merchant, used_for=card.id, now=self.now
         )
         rows += card_status.updated(card, starting=Operation.Status.SUBMITTING, now=self.now)
+        if not turn.earlier:
+            change = f"requested the card {card.id} for the agent “{mandate.agent}”"
+            rows += spending_notice(claim, change, now=self.now)
         return turn, card, rows
 
     def decide(self, seen: tuple[Turn, Card, Rows]) -> Plan:

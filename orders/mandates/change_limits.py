@@ -22,6 +22,7 @@ from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.mandate_usage import Usage, limits_of, read_usage
 from orders.core.responses import done
 from orders.errors import NotFound, Refusal
+from orders.mails.security_notices import spending_notice
 from orders.models import LimitChange, Mandate
 from orders.models.mandates import CHANGEABLE
 from orders.payments.retries import keys
@@ -67,7 +68,9 @@ def change_limits(
             refuse_if_stale(mandate, {name: seen[name] for name in changed})
         is_widened = any(is_wider(value, than=before[name]) for name, value in changed.items())
         if is_widened or (confirmation and confirmation.intent_id):
-            write(_confirm(mandate, claim, confirmation, now=now))
+            rows = _confirm(mandate, claim, confirmation, now=now)
+            summary = f"raised limits of the mandate {mandate.id} of the agent “{mandate.agent}”"
+            write([*rows, *spending_notice(claim, summary, now=now)])
         if changed:
             _apply(mandate, changed, usage, claim, now=now)
         # A request that changes nothing uses its key too, so its retry cannot undo a later change.

@@ -28,6 +28,7 @@ from orders.core.pending import WAITS_FOR_BUYER
 from orders.core.responses import done
 from orders.core.rules.mandate_rules import why_unusable
 from orders.errors import NotFound, Refusal
+from orders.mails.security_notices import spending_notice
 from orders.mandates.change_limits import why_ended
 from orders.models import Mandate, Operation
 from orders.payments.cancel_operation import cancel_for_mandate
@@ -97,9 +98,11 @@ def _allow_resume(
         if confirmation:  # an approval from before this suspension was for an earlier one
             confirmation = replace(confirmation, approved_after=mandate.updated_at)
         merchant = mandate.merchant
-        write(
-            use_confirmation(confirmation, claim, merchant=merchant, used_for=mandate.id, now=now)
+        rows = use_confirmation(
+            confirmation, claim, merchant=merchant, used_for=mandate.id, now=now
         )
+        change = f"resumed the mandate {mandate.id} of the agent “{mandate.agent}”"
+        write([*rows, *spending_notice(claim, change, now=now)])
 
 
 def apply_change(mandate: Mandate, action: str, claim: Claim, *, now: datetime) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from orders.core import audit_lines
 from orders.core.confirmations import Confirmation
 from orders.core.responses import created, done
 from orders.errors import Invalid, NotFound, Refusal
+from orders.mails.security_notices import notify_managers
 from orders.mandates.confirmation_documents import confirmation_document
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
 from orders.models.confirmations import EXPIRED, LIFETIME, new_confirmation_id
@@ -101,6 +102,9 @@ def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
             raise CannotDecide(reason, violations=[reason])
         remembered(intent).approve()
         intent.expires_at = now + LIFETIME
+        if intent.action not in ConfirmationIntent.PAYMENTS:  # managers were already asked by email
+            change = f"approved the request {intent.id} of {intent.actor} ({intent.action})"
+            notify_managers(claim.merchant, change, actor=claim.actor, now=now)
         return _decided(intent, claim, "approve_confirmation", from_status=status, now=now)
 
     return keys.respond_once(claim, approve, now=now)

@@ -20,6 +20,7 @@ from orders.core.mandate_usage import Usage
 from orders.core.responses import created
 from orders.errors import Invalid
 from orders.handlers.registry import known_handlers
+from orders.mails.security_notices import spending_notice
 from orders.mandates.change_limits import Limits, refuse_if_stale
 from orders.mandates.change_mandate import REVOKE, apply_change
 from orders.models import Beneficiary, Mandate, Merchant
@@ -95,6 +96,8 @@ def create_mandate(
         event = events.resource_event(
             events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent
         )
+        change = f"created the mandate {mandate.id} for the agent “{mandate.agent}”"
+        rows += spending_notice(claim, change, now=now)
         write([mandate, *rows, entry, event])
         if terms.enforce:
             apply_requirement(

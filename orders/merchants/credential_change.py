@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from copy import copy
 from dataclasses import dataclass, field
+from datetime import datetime
 
 from orders.handlers.base import Handler, KeyCheck
-from orders.handlers.registry import handler_for
+from orders.handlers.registry import handler_for, label_of
+from orders.mails.security_notices import notify_managers
 from orders.merchants.credentials import readable_values, schemas, seal, write_row
 from orders.merchants.provider_spending import read_spending
 from orders.models import Merchant, Operation, ProviderCredential
@@ -108,6 +110,20 @@ class CredentialChange:
             raise KeyReplacedMeanwhile("the key was changed by another user; try again")
         if self.fields:
             write_row(merchant_id, handler, self._new.sealed)
+
+    def notify(self, accounts: Accounts | None, *, actor: str, now: datetime) -> None:
+        """Tell the managers which fields were stored, and which account now gets the money."""
+        if not self.fields:
+            return
+        handler = self._stored.handler
+        labels = {field.name: field.label for field in schemas()[handler].fields}
+        changed = ", ".join(labels.get(name, name) for name in self.fields)
+        change = f"changed the {label_of(handler)} credentials ({changed})"
+        if accounts:
+            change += f". The account is {accounts.next or 'unknown'}"
+            if accounts.present not in ("", accounts.next):
+                change += f", and was {accounts.present} before"
+        notify_managers(self._merchant.id, change, actor=actor, now=now)
 
     @property
     def _was_configured(self) -> bool:

@@ -13,6 +13,7 @@ from django_otp.plugins.otp_totp.models import TOTPDevice
 from audit.record import record
 from orders.core import locks
 from orders.core.audit_lines import noted
+from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import actor_for
 from orders.merchants.invitations import revoke_pending
 from orders.merchants.merchants import revoke_locked
@@ -58,6 +59,8 @@ def close_account(username: str, *, keep_keys: bool, actor: str, now: datetime) 
     user = User.objects.select_for_update().filter(username=username).first()
     if user is None:
         raise NoSuchPerson(f"user {username} does not exist")
+    if member and user.is_active:  # first, so that a removed manager gets it too
+        notify_managers(merchant_id, f"removed {username} from the team", actor=actor, now=now)
     user.is_active = False
     user.set_unusable_password()
     user.save(update_fields=["is_active", "password"])

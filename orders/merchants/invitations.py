@@ -15,6 +15,7 @@ from audit.record import record
 from orders.core.audit_lines import noted
 from orders.errors import Invalid
 from orders.mails.account_mails import can_mail_links, queue_invitation
+from orders.mails.security_notices import notify_managers
 from orders.mails.write import link
 from orders.merchants.accounts import accounts_using, matches_email, username_of
 from orders.merchants.team_lock import active_managers, lock_team
@@ -118,6 +119,8 @@ def issue(merchant: Merchant, invitee: Invitee, *, actor: str, now: datetime) ->
         invitation.mail_id = queue_invitation(invitation, url=_url(token), inviter=inviter)
     invitation.save()
     audit(invitation, "resend_invitation" if replaced else "invite_member", actor=actor, now=now)
+    change = f"invited {invitee.email} to join as a {invitee.role}"
+    notify_managers(merchant.id, change, actor=actor, now=now)
     return IssuedInvitation(invitation, _url(token))
 
 

@@ -8,6 +8,7 @@ from django.db import transaction
 
 from orders.core.mandate_requirement import apply_requirement as apply_requirement
 from orders.core.mandate_requirement import is_required as is_required
+from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.models import ApiKey, Mandate, Platform
 
@@ -30,6 +31,9 @@ def set_mandate_requirement(
     merchant = find_merchant(merchant_id, lock=True)
     if name not in (*agent_names(merchant_id), *(merchant.enforced_agents or ())):
         raise NotAnAgent(f"{merchant_id} has no active agent key named {name!r}")
+    if not required and is_required(merchant, name):
+        change = f"allowed the agent “{name}” to pay without a mandate"
+        notify_managers(merchant_id, change, actor=actor, now=now)
     apply_requirement(merchant, name, required=required, actor=actor, now=now)
 
 

@@ -12,6 +12,7 @@ from audit.record import record
 from orders.base.actor_names import PEOPLE, has_unseen, is_one_line, reads_as_person
 from orders.core import audit_lines
 from orders.currencies import is_currency
+from orders.mails.security_notices import notify_managers
 from orders.merchants.credentials import seal, write_row
 from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
@@ -135,6 +136,8 @@ def create_api_key(
             return full_key, existing_key
     full_key, key = _new_key(merchant, role, name=name, created_by=actor, intent=intent)
     record([audit_lines.of_api_key(key, "create_api_key", actor=actor, now=now)])
+    change = f"created the {role} API key {key.prefix}, named “{key.name}”"
+    notify_managers(merchant_id, change, actor=actor, now=now)
     if requires_mandate:
         apply_requirement(merchant, key.name, required=True, actor=actor, now=now)
         key.requires_mandate = True

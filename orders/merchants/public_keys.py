@@ -16,6 +16,7 @@ from django.db.models import QuerySet
 from audit.record import record
 from orders.base.public_keys import from_jwk, parse_public_key, thumbprint, to_jwk
 from orders.core.audit_lines import noted
+from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.models import ApiKey, ClientPublicKey
 from orders.models.client_keys import MAX_KEY_ID_LENGTH, public_keys_of
@@ -68,6 +69,8 @@ def add_public_key(
     )
     _keys_of_client(api_key).update(requires_signature=True)
     _audit("add_public_key", api_key, actor=actor, now=now, **_facts(row))
+    change = f"added the public signing key {key_id} for {api_key.actor}"
+    notify_managers(api_key.merchant_id, change, actor=actor, now=now)
     return row
 
 
@@ -94,6 +97,8 @@ def allow_unsigned_requests(api_key: ApiKey, *, actor: str, now: datetime) -> No
         _revoke(row, api_key, actor=actor, now=now)
     if _keys_of_client(api_key).filter(requires_signature=True).update(requires_signature=False):
         _audit("allow_unsigned_requests", api_key, actor=actor, now=now)
+        change = f"stopped requiring signed requests from {api_key.actor}"
+        notify_managers(api_key.merchant_id, change, actor=actor, now=now)
 
 
 def inherits_requirement(api_key: ApiKey) -> bool:

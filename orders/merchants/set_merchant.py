@@ -15,6 +15,7 @@ from orders.core.audit_lines import noted
 from orders.currencies import row_of
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.registry import handler_for
+from orders.mails.security_notices import notify_managers
 from orders.merchants.credential_change import Accounts as Accounts
 from orders.merchants.credential_change import CredentialChange
 from orders.merchants.credential_change import KeyReplacedMeanwhile as KeyReplacedMeanwhile
@@ -25,7 +26,7 @@ from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
 from orders.merchants.merchants import check_settings
 from orders.models import Merchant, ProviderCredential
-from orders.refunds.set_refund_limit import change_limit, check_limit
+from orders.refunds.set_refund_limit import change_limit, check_limit, notify_if_raised
 
 SECRET_KEY, WEBHOOK_SECRET = "stripe_secret_key", "stripe_webhook_secret"
 STRIPE_FIELDS = {SECRET_KEY: "secret_key", WEBHOOK_SECRET: "webhook_secret"}
@@ -91,6 +92,8 @@ def set_merchant(
     with transaction.atomic(durable=True):
         merchant = find_merchant(merchant_id, lock=True)
         facts = _apply(merchant, settings) | {name: {} for name in secrets}
+        for currency, amount in (refund_limits or {}).items():
+            notify_if_raised(merchant, currency, amount, actor=actor, now=now)
         limit_facts = [
             {"before": change_limit(merchant, currency, amount), "after": amount}
             | {"currency": currency}
@@ -101,6 +104,11 @@ def set_merchant(
         merchant.save()
         if change:
             change.store()
+            change.notify(accounts, actor=actor, now=now)
+        if facts.get(CONFIRMATIONS) == {"before": "required", "after": "optional"}:
+            notify_managers(
+                merchant_id, "stopped requiring spending approvals", actor=actor, now=now
+            )
         record(
             noted(f"set_{name}", actor=actor, now=now, facts=fact, merchant_id=merchant_id)
             for name, fact in [*facts.items(), *(("refund_limit", fact) for fact in limit_facts)]

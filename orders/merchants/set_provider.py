@@ -12,6 +12,7 @@ from audit.record import record
 from orders.core.audit_lines import noted
 from orders.errors import NotFound
 from orders.handlers.registry import label_of
+from orders.mails.security_notices import notify_managers
 from orders.merchants.credential_change import (
     Accounts,
     CredentialChange,
@@ -86,6 +87,7 @@ def set_provider(
     with transaction.atomic(durable=True):
         find_merchant(merchant_id, lock=True)
         change.store()
+        change.notify(accounts, actor=actor, now=now)
         _record("set_provider", facts, merchant_id=merchant_id, actor=actor, now=now)
     return accounts
 
@@ -138,6 +140,7 @@ def remove_provider(
         )
     write_row(merchant_id, handler, {})
     facts = {"handler": handler, "unresolved_operations": unresolved, "open_cards": spending.cards}
+    notify_managers(merchant_id, f"removed the {label} credentials", actor=actor, now=now)
     _record("remove_provider", facts, merchant_id=merchant_id, actor=actor, now=now)
 
 
@@ -158,6 +161,8 @@ def set_provider_disabled(
         ProviderCredential.objects.filter(id=row.id).update(is_disabled=disabled)
         name = "disable_provider" if disabled else "enable_provider"
         _record(name, {"handler": handler}, merchant_id=merchant_id, actor=actor, now=now)
+        change = f"{'disabled' if disabled else 'enabled'} payments through {label_of(handler)}"
+        notify_managers(merchant_id, change, actor=actor, now=now)
 
 
 def _record(

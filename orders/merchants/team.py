@@ -9,6 +9,7 @@ from django.db import transaction
 from audit.record import record
 from orders.core.audit_lines import noted
 from orders.errors import Invalid
+from orders.mails.security_notices import notify_managers
 from orders.merchants.accounts import actor_for
 from orders.merchants.end_access import EndedAccess, close_account
 from orders.merchants.invitations import revoke_pending
@@ -39,6 +40,8 @@ def change_role(member: Member, *, role: str, actor: str, now: datetime) -> None
     if is_last_manager(member):
         raise Invalid(LAST_MANAGER)
     facts = {"username": member.user.username, "before": member.role, "after": role}
+    change = f"changed the role of {member.user.username} from {member.role} to {role}"
+    notify_managers(merchant.id, change, actor=actor, now=now, copy_to=member.user.email)
     member.role = role
     member.save(update_fields=["role"])
     record([noted("change_role", actor=actor, now=now, facts=facts, merchant_id=merchant.id)])

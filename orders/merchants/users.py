@@ -15,10 +15,13 @@ from audit.record import record
 from orders.base.actor_names import has_unseen
 from orders.base.emails import validate_email
 from orders.core.audit_lines import noted
+from orders.mails.security_notices import notify_managers
+from orders.merchants.accounts import username_of
 from orders.merchants.merchants import NoSuchMerchant
 from orders.models import Member, Merchant
 
 WHAT_USERNAMES_HAVE = "a username must be 1 to 150 characters: letters, digits and any of @ . + - _"
+COMMAND = "system:command"
 STAFF_GROUPS = ["support", "finance", "auditor"]
 
 
@@ -45,6 +48,8 @@ def create_member(
     user, password = _new_user(username, password, email, is_staff=False)
     with transaction.atomic(durable=True):
         user.save()
+        change = f"added {user.username} to the team as a {role}"
+        notify_managers(merchant_id, change, actor=COMMAND, now=timezone.now())
         Member.objects.create(user=user, merchant=merchant, role=role)
         _note("create_member", {"username": user.username, "role": role}, merchant_id=merchant_id)
     return password
@@ -90,6 +95,7 @@ def hold_account(user: User) -> None:
 def password_changed(actor: str, *, now: datetime, merchant_id: str = "") -> None:
     """Put into the trail that somebody has changed their own password."""
     record([noted("change_password", actor=actor, now=now, facts={}, merchant_id=merchant_id)])
+    _notify_account(username_of(actor), "changed their password", actor=actor, now=now)
 
 
 def set_email(user: User, email: str, *, actor: str, now: datetime, merchant_id: str = "") -> None:
@@ -99,6 +105,9 @@ def set_email(user: User, email: str, *, actor: str, now: datetime, merchant_id:
     if email:
         validate_email(email)
     with transaction.atomic(durable=True):
+        address = f"the email address of {user.username}"
+        change = f"changed {address} to {email}" if email else f"removed {address}"
+        _notify_account(user.username, change, actor=actor, now=now)  # at the old address
         User.objects.filter(pk=user.pk).update(email=email)
         facts = {"email": "set" if email else "removed"}
         record([noted("set_email", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
@@ -107,13 +116,26 @@ def set_email(user: User, email: str, *, actor: str, now: datetime, merchant_id:
 def second_factor_changed(actor: str, *, now: datetime, to: str) -> None:
     """Record that somebody has `set up` or `given up` a second factor of their own."""
     record([noted("change_second_factor", actor=actor, now=now, facts={"second_factor": to})])
+    change = f"turned {'on' if to == 'set up' else 'off'} their two-factor authentication"
+    _notify_account(username_of(actor), change, actor=actor, now=now)
+
+
+def recovery_codes_replaced(actor: str, *, now: datetime) -> None:
+    _notify_account(username_of(actor), "generated new recovery codes", actor=actor, now=now)
+
+
+def _notify_account(username: str, change: str, *, actor: str, now: datetime) -> None:
+    """Email the account's owner and, for a member, the merchant's managers."""
+    accounts = User.objects.filter(username=username)
+    for email, merchant_id in accounts.values_list("email", "membership__merchant"):
+        notify_managers(merchant_id or "", change, actor=actor, now=now, copy_to=email)
 
 
 def _note(mutation_type: str, facts: dict[str, str], *, merchant_id: str = "") -> None:
     """People are made by commands, by whoever may run them on the machine."""
     line = noted(
         mutation_type,
-        actor="system:command",
+        actor=COMMAND,
         now=timezone.now(),
         facts=facts,
         merchant_id=merchant_id,

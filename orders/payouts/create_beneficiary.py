@@ -27,6 +27,7 @@ from orders.handlers.payouts import (
     provider_for,
 )
 from orders.handlers.registry import configured_handlers, handler_for, label_of
+from orders.mails.security_notices import security_notice
 from orders.models import Beneficiary, Merchant, Operation
 from orders.models.payouts import new_beneficiary_id
 from orders.payments.accept import move_money
@@ -69,7 +70,10 @@ class Onboarding:
             )
             if earlier.contradicted_by:
                 return turn, beneficiary, []
-        return turn, beneficiary, _confirm(self.confirmation, claim, beneficiary, now=self.now)
+        rows = _confirm(self.confirmation, claim, beneficiary, now=self.now)
+        if earlier is None:
+            rows += _notice(beneficiary, now=self.now)
+        return turn, beneficiary, rows
 
     def decide(self, seen: tuple[Turn, Beneficiary, Rows]) -> Plan:
         (turn, beneficiary, confirmed), details = seen, self.details
@@ -193,6 +197,7 @@ def _save(
     rows.append(
         audit_lines.decided(claim, ROUTE, to_status=beneficiary.status, facts=facts, now=now)
     )
+    rows += _notice(beneficiary, now=now)
     response = done(beneficiary_document(beneficiary), status=201)
     return keys.Change(answer=response, result_id=beneficiary.id, rows=rows)
 
@@ -217,6 +222,12 @@ def _confirm(
     return use_confirmation(
         confirmation, claim, merchant=merchant, used_for=beneficiary.id, now=now
     )
+
+
+def _notice(beneficiary: Beneficiary, *, now: datetime) -> Rows:
+    account = f"{beneficiary.destination or 'a new account'} at {label_of(beneficiary.handler)}"
+    change = f"added the beneficiary “{beneficiary.name}”, with payouts to {account}"
+    return security_notice(beneficiary.merchant_id, change, actor=beneficiary.created_by, now=now)
 
 
 def _invalid(field: str, message: str) -> Invalid:

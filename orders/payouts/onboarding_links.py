@@ -27,6 +27,7 @@ from orders.errors import Invalid
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.payouts import OnboardingLink, provider_class, provider_for
 from orders.handlers.registry import handler_for, label_of
+from orders.mails.security_notices import security_notice
 from orders.models import Beneficiary, ConfirmationIntent
 from orders.payments.retries import keys
 from orders.payouts.access import lock_beneficiary
@@ -70,6 +71,8 @@ def create_onboarding_link(
             confirmation, claim, merchant=beneficiary.merchant, used_for=beneficiary.id, now=now
         )
         entry = audit_lines.decided(claim, ROUTE, facts={"beneficiary_id": beneficiary.id}, now=now)
+        change = f"requested a link that can set the bank account of “{beneficiary.name}”"
+        rows += security_notice(claim.merchant, change, actor=claim.actor, now=now)
         response = done(beneficiary_document(beneficiary))
         return keys.Change(answer=response, result_id=beneficiary.id, rows=[*rows, entry])
 

@@ -17,6 +17,7 @@ from django.utils.encoding import iri_to_uri, punycode
 from audit.record import record
 from orders.core.audit_lines import noted
 from orders.errors import Invalid
+from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.merchants.providers import modes_of
 from orders.models import AgentSettings, Merchant, MerchantHost
@@ -54,6 +55,13 @@ def set_agent_settings(
         noted(name, actor=actor, now=now, facts=facts, merchant_id=merchant_id)
         for name, facts in changes.items()
     )
+    changed = changes.get("set_agent_settings", {}).get("after", {})
+    if names := [name for name in changed if name not in LINKS]:
+        change = f"changed the public payment settings ({', '.join(names)})"
+        notify_managers(merchant_id, change, actor=actor, now=now)
+    if hosts := changes.get("set_hosts"):
+        change = f"set the hosts that serve agents to: {', '.join(hosts['after']) or 'none'}"
+        notify_managers(merchant_id, change, actor=actor, now=now)
 
 
 def flat_values(stored: AgentSettings) -> dict[str, str]:

@@ -13,6 +13,7 @@ from urllib3.util import parse_url
 
 from audit.record import record
 from orders.core.audit_lines import noted
+from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.models import PlatformProfile
 from orders.models.platforms import MAX_PROFILE_URL_LENGTH
@@ -83,6 +84,8 @@ def enter_profile(
     check_profile_url(url)
     find_merchant(merchant_id, lock=True)
     _write(merchant_id, url, document, expires_at=None, now=now)
+    change = f"entered the profile and signing keys of the platform at {url}"
+    notify_managers(merchant_id, change, actor=actor, now=now)
     facts = {"url": url}
     record(
         [noted("set_platform_profile", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]

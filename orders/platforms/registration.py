@@ -11,6 +11,7 @@ from django.db import transaction
 from audit.record import record
 from orders.core.audit_lines import noted
 from orders.errors import Invalid, NotFound
+from orders.mails.security_notices import notify_managers
 from orders.merchants.lookup import find_merchant
 from orders.merchants.merchants import refusal_of_name
 from orders.models import ApiKey, Merchant, Platform
@@ -45,6 +46,9 @@ def set_platform(
         platform.save()
         facts = {"name": name, "before": before, "after": after}
         record([noted("set_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+        if before is None or after != before | {"is_enabled": False}:
+            change = f"{'changed' if before else 'added'} the agent {summary_of(platform)}"
+            notify_managers(merchant_id, change, actor=actor, now=now)
     return platform
 
 
@@ -60,11 +64,12 @@ def remove_platform(*, merchant_id: str, name: str, actor: str, now: datetime) -
         raise NotFound(f"{merchant_id} has no platform named {name!r}.")
     facts = {"name": name, "before": _settings_of(platform)}
     platform.delete()
+    notify_managers(merchant_id, f"removed the agent platform {name}", actor=actor, now=now)
     record([noted("remove_platform", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
 
 
 def summary_of(platform: Platform) -> str:
-    """Describe a platform in one line, for commands."""
+    """Describe a platform in one line, for commands and emails."""
     state = "enabled" if platform.is_enabled else "disabled"
     profile = f"profile {platform.profile_url}" if platform.profile_url else "no profile URL"
     return f"platform {platform.name}: {state}, authentication {platform.authentication}, {profile}"

@@ -10,6 +10,7 @@ from orders.core import audit_lines, locks
 from orders.core.responses import done
 from orders.currencies import TABLE, format_amount, is_currency
 from orders.errors import Invalid, NotFound
+from orders.mails.security_notices import notify_managers
 from orders.models import Merchant
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
@@ -33,6 +34,7 @@ def set_refund_limit(
             raise NotFound("No such merchant.")
         code = merchant.currency if currency is None else currency
         check_limit(code, amount)
+        notify_if_raised(merchant, code, amount, actor=claim.actor, now=now)
         before = change_limit(merchant, code, amount)
         facts = {"before": before, "after": amount, "currency": code}
         line = audit_lines.decided(claim, "set_refund_limit", facts=facts, now=now)
@@ -58,6 +60,16 @@ def check_limit(currency: str, amount: int) -> None:
         most = format_amount(TABLE[currency].most, currency)
         message = f"The limit must not exceed the maximum checkout total of {most}."
         raise Invalid(message, errors={"amount": [message]})
+
+
+def notify_if_raised(
+    merchant: Merchant, currency: str, amount: int, *, actor: str, now: datetime
+) -> None:
+    """Email the managers if the amount is above the current limit."""
+    if amount > merchant.support_refund_limits.get(currency, 0):
+        limit = format_amount(amount, currency)
+        change = f"allowed support staff to refund up to {limit} per order without approval"
+        notify_managers(merchant.id, change, actor=actor, now=now)
 
 
 def change_limit(merchant: Merchant, currency: str, amount: int) -> int:

@@ -15,8 +15,9 @@ from audit.record import record
 from orders.core import locks
 from orders.core.audit_lines import noted
 from orders.errors import Invalid
+from orders.mails.security_notices import notify_managers
 from orders.models import Merchant, Store, StoreOrder
-from orders.models.secrets import encrypt
+from orders.models.secrets import SecretUnreadable, encrypt
 from orders.outbound.address_guard import AddressRefused, checked_url, host_of, port_of
 from orders.stores.base import StoreError
 from orders.stores.registry import connector_class
@@ -73,12 +74,25 @@ def set_store(
             "checked": check and store is not None,
         }
         record([noted("set_store", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
+        if not _has_settings(previous, kind, url, secrets):
+            source = store.public_url if store else "the built-in catalogue"
+            change = f"set the store connection to {source}"
+            notify_managers(merchant_id, change, actor=actor, now=now)
     # After the commit: this locks the rows of running syncs, which also update their store.
     if store:
         StoreOrder.wake(_unsynced(store))
     if previous and previous != store:
         warnings += _left_behind(previous, kind)
     return warnings
+
+
+def _has_settings(store: Store | None, kind: str, url: str, secrets: Mapping[str, str]) -> bool:
+    if store is None:
+        return kind == CATALOGUE
+    try:
+        return (store.kind, store.url, store.secrets()) == (kind, url, secrets)
+    except SecretUnreadable:
+        return False
 
 
 def _left_behind(previous: Store, kind: str) -> list[str]:

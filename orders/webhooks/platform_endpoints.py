@@ -12,14 +12,15 @@ from django.db.models import QuerySet
 from orders.core import locks
 from orders.errors import Invalid, NotFound
 from orders.models import ApiKey, WebhookEndpoint
-from orders.models.secrets import encrypt
+from orders.models.secrets import SecretUnreadable, decrypt, encrypt
 from orders.models.webhooks import PLATFORM_ORDERS
 from orders.webhooks.platform_formats import shared_secret_platforms
 from orders.webhooks.webhook_endpoints import (
-    enable_endpoint,
     lock_endpoint,
     note_endpoint,
+    notify_endpoint,
     refuse_url,
+    resume_deliveries,
 )
 
 MAX_PER_ACTOR = 32
@@ -47,7 +48,8 @@ def subscribe(
 ) -> WebhookEndpoint:
     """Create the platform's endpoint or update it. Pending deliveries follow a new URL.
 
-    An endpoint that a person disabled stays disabled.
+    An endpoint that a person disabled stays disabled. Managers are notified only of endpoints with
+    a `secret`: the others come from a platform's profile, during its purchases.
 
     Raises:
         Invalid: the URL is refused, or the agent has too many endpoints.
@@ -78,6 +80,8 @@ def subscribe(
             shared_secret_sealed=encrypt(secret),
         )
         endpoint.save(force_insert=True)
+        if secret:
+            notify_endpoint("created", endpoint, actor=actor, now=now)
         note_endpoint("create_webhook_endpoint", endpoint, actor=actor, now=now)
         return endpoint
 
@@ -123,19 +127,27 @@ def _update(
     endpoint = lock_endpoint(merchant_id, endpoint_id)
     if not secret and _is_current(endpoint, subscription):
         return endpoint
+    is_repeat = endpoint.url == subscription.url and _has_secret(endpoint, secret)
     may_work_now = bool(secret) or endpoint.url != subscription.url
     endpoint.url, endpoint.format_options = subscription.url, dict(subscription.options)
     endpoint.shared_secret_sealed = encrypt(secret)
     endpoint.save(update_fields=["url", "format_options", "shared_secret_sealed"])
     if not may_work_now:
         return endpoint
+    if secret and not is_repeat:
+        notify_endpoint("changed", endpoint, actor=actor, now=now)
     note_endpoint("update_webhook_endpoint", endpoint, actor=actor, now=now)
     reasons = WebhookEndpoint.DisabledReason
     if endpoint.failing_since and endpoint.disabled_reason not in (reasons.MERCHANT, reasons.STAFF):
-        return enable_endpoint(
-            merchant_id=merchant_id, endpoint_id=endpoint_id, actor=actor, now=now
-        )
+        return resume_deliveries(endpoint, actor=actor, now=now)
     return endpoint
+
+
+def _has_secret(endpoint: WebhookEndpoint, secret: str) -> bool:
+    try:
+        return decrypt(endpoint.shared_secret_sealed) == secret
+    except SecretUnreadable:
+        return False
 
 
 def _of_actor(subscription: Subscription) -> QuerySet[WebhookEndpoint]:

@@ -11,12 +11,14 @@ from hashlib import sha256
 
 from django.db import transaction
 from django.db.models import QuerySet
+from urllib3.util import parse_url
 
 from audit.record import record
 from orders.base.inline import Inline
 from orders.core import locks
 from orders.core.audit_lines import noted
 from orders.errors import Invalid, NotFound
+from orders.mails.security_notices import notify_managers
 from orders.models import WebhookDelivery, WebhookEndpoint
 from orders.models.secrets import decrypt, encrypt
 from orders.models.webhooks import new_endpoint_id, new_webhook_secret
@@ -66,6 +68,7 @@ def create_endpoint(
         secret_sealed=encrypt(secret),
     )
     endpoint.save(force_insert=True)
+    notify_endpoint("created", endpoint, actor=actor, now=now)
     note_endpoint("create_webhook_endpoint", endpoint, actor=actor, now=now)
     return endpoint, secret
 
@@ -111,6 +114,7 @@ def rotate_secret(
     endpoint.save(
         update_fields=["secret_sealed", "previous_secret_sealed", "previous_secret_until"]
     )
+    notify_endpoint("rotated the secret of", endpoint, actor=actor, now=now)
     note_endpoint("rotate_webhook_secret", endpoint, actor=actor, now=now)
     return endpoint, secret
 
@@ -146,6 +150,13 @@ def enable_endpoint(
 ) -> WebhookEndpoint:
     """Send to an endpoint again, first of all what it has missed. Raises `NotFound`."""
     endpoint = lock_endpoint(merchant_id, endpoint_id)
+    if endpoint.disabled_at:
+        notify_endpoint("enabled", endpoint, actor=actor, now=now)
+    return resume_deliveries(endpoint, actor=actor, now=now)
+
+
+def resume_deliveries(endpoint: WebhookEndpoint, *, actor: str, now: datetime) -> WebhookEndpoint:
+    """Enable a locked endpoint, without a security notice."""
     endpoint.disabled_at = endpoint.failing_since = endpoint.rests_until = None
     endpoint.disabled_reason = ""
     endpoint.save(update_fields=["disabled_at", "disabled_reason", "failing_since", "rests_until"])
@@ -167,6 +178,12 @@ def lock_endpoint(merchant_id: str, endpoint_id: str) -> WebhookEndpoint:
 def _undelivered(endpoint: WebhookEndpoint) -> QuerySet[WebhookDelivery]:
     """Return what the endpoint has not got, by the index that holds only that."""
     return endpoint.deliveries.exclude(status=Inline(WebhookDelivery.Status.DELIVERED))
+
+
+def notify_endpoint(verb: str, endpoint: WebhookEndpoint, *, actor: str, now: datetime) -> None:
+    """Email the managers. Only the host is named, because the rest of a URL can hold a token."""
+    change = f"{verb} the webhook endpoint {endpoint.id} at {parse_url(endpoint.url).host}"
+    notify_managers(endpoint.merchant_id, change, actor=actor, now=now)
 
 
 def note_endpoint(

@@ -63,6 +63,9 @@ def test_a_merchant_gets_a_team(visit, size):
     assert not [referer for referer in referers if "token" in referer]
     manager.go("/orders/team")
     manager.fill("Email", ben)
+    manager.fill("Your password", "mistyped")
+    manager.press("Send invitation")
+    check(manager, "Incorrect password", "wrong-password")
     manager.press("Send invitation")
     colleague.go(shared_link(manager))
     manager.follow("Done")

@@ -24,7 +24,7 @@ class TestAViewer:
     def test_is_refused_by_the_server_too(
         self, acme: Shop, order: Bought, stripe: SandboxControl, viewer: Visitor
     ) -> None:
-        for address in ("refund", "ship"):
+        for address, roles in [("refund", "managers"), ("ship", "shippers and managers")]:
             viewer.go("/orders/settings")
             token = viewer.page.locator("input[name=csrfmiddlewaretoken]").first.input_value()
             response = viewer.page.request.post(
@@ -33,7 +33,7 @@ class TestAViewer:
                 headers={"Referer": viewer.url, "Origin": viewer.url},
             )
             assert response.status == 403
-            assert "Only managers can do this" in response.text()
+            assert f"Only {roles} can do this" in response.text()
             assert viewer.go(f"/orders/{order.id}/{address}") == 403
         assert acme.order(order.id)["status"] == "confirmed"
         assert stripe.summary(acme.account).refunds == 0

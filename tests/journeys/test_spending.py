@@ -43,6 +43,7 @@ class TestEveryPage:
         inspect(browser, "beneficiary", "could not receive payouts")
         beneficiary = shown_id(browser)
         browser.press("Create an onboarding link")
+        inspect(browser, "password", "Your password")
         browser.press("Confirm")
         inspect(browser, "onboarding-link", "It works once")
         browser.follow("Done")

@@ -89,6 +89,7 @@ class DisableProvider(SwitchProvider):
 
 class EnableProvider(SwitchProvider):
     route, disables = "enable_provider", False
+    needs_password = True
 
     def sentences(self) -> list[str]:
         return [f"Sarvex will accept new payments at {self.label} with the stored credentials."]

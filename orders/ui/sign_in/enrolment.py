@@ -20,7 +20,7 @@ from django_otp import login as show_factor
 from django_otp.plugins.otp_static.models import StaticDevice, StaticToken
 from django_otp.plugins.otp_totp.models import TOTPDevice
 
-from orders.merchants.users import second_factor_changed
+from orders.merchants.users import recovery_codes_replaced, second_factor_changed
 from orders.ui.sign_in import second_factor
 from orders.ui.sign_in.confirm_password import check_password, is_confirmed
 from orders.ui.sign_in.second_factor import WRONG, CodeForm, fitting_device, seconds_to_wait
@@ -158,7 +158,10 @@ class Enrolment(View):
         form = PasswordForm(request.POST, request=request)
         if not form.is_valid() or not second_factor.is_set_up(_user(request)):
             return self.shown(request, password_form=form)
-        return self.shown(request, codes=new_recovery_codes(_user(request)))
+        with transaction.atomic():
+            codes = new_recovery_codes(_user(request))
+            recovery_codes_replaced(self.actor(_user(request)), now=timezone.now())
+        return self.shown(request, codes=codes)
 
     def give_up(self, request: HttpRequest) -> HttpResponse:
         """Turn the second factor off. This needs the password and a code."""

@@ -10,7 +10,7 @@ from idempotency.responses import Answer, Claim
 from orders.clock import database_now
 from orders.core.mandate_usage import read_usage
 from orders.errors import Invalid
-from orders.mandates.change_limits import CHANGE_MANDATE, change_limits, why_ended
+from orders.mandates.change_limits import CHANGE_MANDATE, change_limits, is_wider, why_ended
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_mandate
 from orders.mandates.create_mandate import Terms, create_mandate
 from orders.merchants.mandate_requirement import agent_names
@@ -121,6 +121,12 @@ class ChangeLimits(MandateStep):
     name, route, permission = "change-mandate", CHANGE_MANDATE, WIDEN
     title, button_words = "Change limits", "Save the mandate"
     form_class, template = LimitsForm, "people/spending/limits_form.html"
+    needs_password, exemption_help = True, "You do not need it to lower or add a limit."
+
+    def only_restricts(self, form_data: dict[str, Any]) -> bool:
+        """Compare with the limits shown, which `change_limits` verifies under its lock."""
+        seen = form_data["seen"]
+        return not any(is_wider(form_data[name], than=seen[name]) for name in seen)
 
     def obstacles(self) -> list[str]:
         reason = why_ended(self.row, now=timezone.now())

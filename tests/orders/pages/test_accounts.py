@@ -406,7 +406,8 @@ class TestAPasswordReset:
             pages.add(responses[0].text.replace(email, ""))
 
         assert len(pages) == 1
-        assert [len(received(mails, email)) for email in emails] == [3, 0, 0]
+        links = [LINK.findall("".join(received(mails, email))) for email in emails]
+        assert [*map(len, links)] == [3, 0, 0]
 
     def test_is_limited_per_client(self, mails, stranger, monkeypatch):  # noqa: F811
         monkeypatch.setattr(password_reset, "MAX_PER_IP", 1)

@@ -79,6 +79,8 @@ MANAGERS = (ONLY_POSTED - {"export"}) | {
     "paid-another-way",
     *(route.name for route in AGENTS),
     "connect-provider",
+    "disable-provider",
+    "enable-provider",
     "connect-store",
     "change-role",
     "remove-member",
