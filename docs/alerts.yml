@@ -159,6 +159,13 @@ groups:
           summary: "An operation took effect after it was recorded as failed: {{ $labels.kind }}"
           runbook_url: docs/runbook.md#late-payout-or-spending
 
+      - alert: SarvexLikelyDuplicatePayout
+        expr: max(sarvex_findings_open{kind="likely_duplicate_payout"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: A supplier may have been paid twice for one invoice
+          runbook_url: docs/runbook.md#likely-duplicate-payout
+
       - alert: SarvexPayoutUnknown
         # SarvexOutcomeUnknown pages after an hour.
         expr: max(sarvex_operations_unknown{type="payout"}) > 0

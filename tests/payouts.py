@@ -50,6 +50,12 @@ class Payee:
         mandate = new_mandate(self.shop, beneficiaries=[self.beneficiary], **terms)
         return Payee(self.shop, self.beneficiary, mandate)
 
+    def saved_again(self, **fields):
+        """Return a second beneficiary, by default with the same destination, and its mandate."""
+        destination = self.shop.get(f"{{m}}/beneficiaries/{self.beneficiary}").json()["destination"]
+        saved = post_beneficiary(self.shop, **{"destination": destination, **fields}).json()["id"]
+        return Payee(self.shop, saved, new_mandate(self.shop, beneficiaries=[saved]))
+
     def payouts(self):
         """Return the mandate's payouts, oldest first."""
         page = self.shop.get(f"{{m}}/payouts?mandate={self.mandate}&limit=100").json()

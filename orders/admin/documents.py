@@ -55,6 +55,7 @@ class Paragraph(StrEnum):
     OVER_LIMIT = "mandate-over-its-limit"
     UNAPPROVED_CARD_SPENDING = "unapproved-card-spending"
     LATE_SPENDING = "late-payout-or-spending"
+    DUPLICATE_PAYOUT = "likely-duplicate-payout"
     STORE_DISCREPANCY = "store-order-discrepancy"
     STORE_NOT_SYNCING = "store-not-syncing"
     OVERSOLD = "product-oversold"

@@ -23,6 +23,7 @@ from orders.anomalies.anomaly_kinds import (
     LATE_SPENDING,
     LATE_WRITE,
     LIKELY_DUPLICATE,
+    LIKELY_DUPLICATE_PAYOUT,
     LOOKED_BACK,
     MANDATE_OVER_LIMIT,
     MOST_OTHERS,
@@ -44,6 +45,7 @@ from orders.anomalies.anomaly_kinds import (
     Page,
 )
 from orders.anomalies.duplicate_anomalies import likely_duplicates
+from orders.anomalies.duplicate_payouts import likely_duplicate_payouts
 from orders.anomalies.findings import checked_until, compared, without_closed, without_intended
 from orders.anomalies.likely_duplicates import (
     DAY,
@@ -311,6 +313,7 @@ FINDERS: dict[str, Callable[[Page], list[Anomaly]]] = {
     UNAPPROVED_CARD_SPENDING: unapproved_card_spending,
     LATE_SPENDING: late_spending,
     LATE_PAYOUT: late_payouts,
+    LIKELY_DUPLICATE_PAYOUT: likely_duplicate_payouts,
     ORPHAN_PAYOUT: orphan_payouts,
     CARD_WRITE_FAILING: failing_card_writes,
     LATE_WRITE: late_writes,

@@ -17,6 +17,7 @@ from orders.models import (
     Order,
     OrphanCharge,
     OrphanPayout,
+    Payout,
     Product,
     Store,
     StoreOrder,
@@ -39,6 +40,7 @@ MANDATE_OVER_LIMIT = "mandate_over_limit"
 UNAPPROVED_CARD_SPENDING = "unapproved_card_spending"
 LATE_SPENDING = "late_spending"
 LATE_PAYOUT = "late_payout"
+LIKELY_DUPLICATE_PAYOUT = "likely_duplicate_payout"
 LATE_WRITE = "late_provider_write"
 ORPHAN_PAYOUT = "orphan_payout"
 CARD_WRITE_FAILING = "card_write_failing"
@@ -48,6 +50,7 @@ SPENDING = (
     UNAPPROVED_CARD_SPENDING,
     LATE_SPENDING,
     LATE_PAYOUT,
+    LIKELY_DUPLICATE_PAYOUT,
     ORPHAN_PAYOUT,
     LATE_WRITE,
 )
@@ -110,6 +113,7 @@ Row = TypeVar(
     Finding,
     Mandate,
     OrphanPayout,
+    Payout,
     Card,
     Store,
     StoreOrder,

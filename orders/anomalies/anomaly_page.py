@@ -18,6 +18,7 @@ from orders.anomalies.anomaly_kinds import (
     LATE_SPENDING,
     LATE_WRITE,
     LIKELY_DUPLICATE,
+    LIKELY_DUPLICATE_PAYOUT,
     MANDATE_OVER_LIMIT,
     NEGATIVE_STOCK,
     ORPHAN_CHARGE,
@@ -71,6 +72,7 @@ ANOMALY_ID = re.compile(
     rf"|(?:{'|'.join(OF_OPERATIONS)}):op_[0-9a-f]{{32}}"
     rf"|(?:{'|'.join(OF_OTHERS)}):[0-9]{{20}}"
     rf"|{MANDATE_OVER_LIMIT}:mnd_[0-9a-f]{{32}}"
+    rf"|{LIKELY_DUPLICATE_PAYOUT}:pyt_[0-9a-f]{{32}}"
     rf"|{CARD_WRITE_FAILING}:crd_[0-9a-f]{{32}}"
 )
 

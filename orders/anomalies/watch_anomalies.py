@@ -12,6 +12,7 @@ from orders.anomalies.anomaly_kinds import (
     COMPARED,
     KINDS,
     LIKELY_DUPLICATE,
+    LIKELY_DUPLICATE_PAYOUT,
     LOOKED_BACK,
     TWO_PAYMENTS,
     Anomaly,
@@ -26,8 +27,8 @@ log = structlog.get_logger(__name__)
 PAGE = 10_000
 # Nobody waits for it, so it may take longer than what a request asks.
 STATEMENT_TIMEOUT = "2min"
-# They are looked for among the orders of the last days only.
-LAPSING = (LIKELY_DUPLICATE, TWO_PAYMENTS)
+# They are looked for among the orders or payouts of the last days only.
+LAPSING = (LIKELY_DUPLICATE, TWO_PAYMENTS, LIKELY_DUPLICATE_PAYOUT)
 
 
 def watch_anomalies() -> list[str]:

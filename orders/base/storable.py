@@ -84,6 +84,7 @@ COLUMNS: dict[str, Callable[[Any], Any]] = {
     "code": partial(text, most=64),
     "decline_code": partial(text, most=64),
     "message": partial(text, most=500),
+    "note": text,
     "pending_reason": partial(text, most=64),
     "reason": partial(text, most=100),
     "failure_reason": partial(text, most=100),

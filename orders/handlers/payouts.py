@@ -101,6 +101,7 @@ class ProviderPayout(Storable):
     merchant_id: str = ""  # metadata `sarvex_merchant`
     reference_digest: str = ""  # metadata `REFERENCE_DIGEST`
     created_at: datetime | None = None  # by the provider's clock
+    note: str = ""  # `PayoutRequest.reference`, as the provider shows it
 
 
 class PayoutProvider(Protocol):

@@ -6,12 +6,14 @@ from hashlib import sha256
 
 import uuid6
 from django.db import models
-from django.db.models import F, Q, QuerySet
+from django.db.models import Exists, F, OuterRef, Q, QuerySet
 
+from orders.base.references import normalise, tokens
 from orders.models.mandates import Mandate
 from orders.models.merchants import Merchant
 
 HOLDS_REFERENCE = Q(status__in=["pending", "indeterminate", "paid"])
+NOT_RETURNED = Q(amount_returned__lt=F("amount"))
 
 
 def new_beneficiary_id() -> str:
@@ -143,20 +145,66 @@ class Payout(models.Model):
     def reference_digest(self) -> str:
         return reference_digest(self.beneficiary.destination, self.reference)
 
-    def rivals(self) -> QuerySet[Payout]:
-        """Return the beneficiary's other open or paid payouts with this reference."""
-        payouts = Payout.objects.filter(
-            beneficiary_id=self.beneficiary_id, reference=self.reference
+    @classmethod
+    def left_from_testing(cls) -> QuerySet[Payout]:
+        """Return the payouts that were sent in test mode, of merchants that are now live.
+
+        A queued payout is not one, because it will be sent with the credentials of that moment.
+        """
+        return cls.objects.filter(
+            merchant__is_live=True,
+            operations__id=F("operation_id"),
+            operations__livemode=False,
+            operations__submitted_at__isnull=False,
         )
-        return payouts.filter(HOLDS_REFERENCE).exclude(id=self.id)
+
+    @classmethod
+    def holding_references(cls) -> QuerySet[Payout]:
+        """Return the open and paid payouts, without a live merchant's test payouts."""
+        is_test = Exists(cls.left_from_testing().filter(id=OuterRef("id")))
+        return cls.objects.filter(HOLDS_REFERENCE, ~is_test)
+
+    def rivals(self) -> QuerySet[Payout]:
+        """Return the other open or paid payouts that this one would duplicate.
+
+        They have its beneficiary and exact reference, or its destination, amount and normalised
+        reference. A payout that was returned in full counts only in the first case.
+        """
+        others = Payout.holding_references().exclude(id=self.id)
+        numbers = [token for token in tokens(self.reference) if token.isdecimal()]
+        candidates = others.filter(
+            NOT_RETURNED,
+            # Saves reading the destination's history: an ASCII spelling has the same digits.
+            Q(reference__contains=max(reversed(numbers), key=len, default=""))
+            | Q(reference__regex="[^[:ascii:]]"),
+            beneficiary__merchant_id=self.merchant_id,
+            beneficiary__handler=self.beneficiary.handler,
+            beneficiary__destination=self.beneficiary.destination,
+            amount=self.amount,
+            currency=self.currency,
+        ).values_list("id", "reference")
+        normalised = normalise(self.reference)
+        ids = [pk for pk, reference in candidates if normalise(reference) == normalised]
+        return others.filter(
+            Q(id__in=ids) | Q(beneficiary_id=self.beneficiary_id, reference=self.reference)
+        )
 
     def orphans(self) -> QuerySet[OrphanPayout]:
-        """Return the lost payouts to the same destination that hold this reference."""
-        return OrphanPayout.held().filter(
-            merchant_id=self.merchant_id,
-            handler=self.beneficiary.handler,
-            reference_digest=self.reference_digest,
+        """Return the lost payouts to its destination that this one would duplicate.
+
+        They have its exact reference, or its amount and normalised reference.
+        """
+        held = OrphanPayout.held().filter(
+            merchant_id=self.merchant_id, handler=self.beneficiary.handler
         )
+        held = held.exclude(livemode=False, merchant__is_live=True)
+        ids = [
+            orphan.id
+            for orphan in held.filter(amount=self.amount, currency=self.currency)
+            if orphan.went_to(self.beneficiary.destination)
+            and normalise(orphan.reference) == normalise(self.reference)
+        ]
+        return held.filter(Q(id__in=ids) | Q(reference_digest=self.reference_digest))
 
     def is_reference_taken(self) -> bool:
         """Whether sending it now could pay its reference twice."""
@@ -201,3 +249,8 @@ class OrphanPayout(models.Model):
     def held(cls) -> QuerySet[OrphanPayout]:
         """Return the orphans that no payout has adopted."""
         return cls.objects.filter(payout=None)
+
+    def went_to(self, destination: str) -> bool:
+        """The digest also identifies a phone number that the provider shows in another form."""
+        digest = reference_digest(destination, self.reference)
+        return destination == self.destination or digest == self.reference_digest

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from itertools import chain
 
+from django.db import connection
 from django.db.models import QuerySet
 
 from idempotency.rows import remembered
@@ -51,6 +52,13 @@ def lock_beneficiary(*, merchant_id: str, beneficiary_id: str) -> Beneficiary:
     if locked is None:
         raise NotFound("No such beneficiary.")
     return remembered(locked)
+
+
+def lock_destination(beneficiary: Beneficiary) -> None:
+    """Lock a locked beneficiary's destination, which others may share, before any payout."""
+    name = f"payouts {beneficiary.merchant_id} {beneficiary.handler} {beneficiary.destination}"
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])
 
 
 def lock_payout(payout_id: str) -> Payout:

@@ -25,14 +25,14 @@ from orders.models.payouts import new_payout_id
 from orders.payments.accept import move_money
 from orders.payments.plans import Plan, Turn
 from orders.payments.retries import keys
-from orders.payouts.access import lock_beneficiary, lock_payout
+from orders.payouts.access import lock_beneficiary, lock_destination, lock_payout
 
 ROUTE = "execute_mandate"
 NOTHING_PAID = "Nothing was paid by this request. Do not retry with another reference."
 
 
 class PayoutReferenceUsed(Refusal):
-    """An open or paid payout to the beneficiary has this reference."""
+    """The payout would duplicate an open or paid one. See `Payout.rivals`."""
 
     code = "payout_reference_used"
 
@@ -65,7 +65,7 @@ class Execution:
     now: datetime
 
     def read(self, turn: Turn) -> ExecutionSnapshot:
-        """Lock the beneficiary, so that payouts under different mandates see one another."""
+        """Lock the destination, so that its payouts see one another under any mandate."""
         mandate, earlier = turn.mandate, turn.earlier
         if mandate is None or not may_use(mandate, turn.claim.actor):
             raise MandateNotYours
@@ -75,6 +75,11 @@ class Execution:
         beneficiary = lock_beneficiary(
             merchant_id=mandate.merchant_id, beneficiary_id=self.beneficiary_id
         )
+        lock_destination(beneficiary)
+        if beneficiary.merchant.is_live:
+            # Before this payout is written, or `one_live_payout_per_reference` would reject it.
+            tests = Payout.left_from_testing().filter(beneficiary=beneficiary)
+            tests.filter(reference=self.reference).update(is_superseded=True)
         if earlier is not None:
             payout = lock_payout(earlier.subject_id)
         else:
@@ -173,6 +178,7 @@ def payout_plan(
         status=Payout.Status.PENDING,
         status_reason="",
         operation_id=turn.operation_id,
+        is_superseded=False,
         now=now,
     )
     return Plan(
@@ -202,7 +208,10 @@ def _lost_attempt(orphan: OrphanPayout) -> Operation:
 def _refuse_used_reference(seen: ExecutionSnapshot) -> None:
     """Name the payout that holds the reference, with details only if the caller can read it."""
     if rival := seen.rival:
-        detail = f"The payout {rival.id} to this beneficiary already has this reference."
+        is_same = rival.beneficiary_id == seen.payout.beneficiary_id
+        recipient = "this beneficiary" if is_same else "the same destination"
+        spelling = "" if rival.reference == seen.payout.reference else " in another spelling"
+        detail = f"The payout {rival.id} to {recipient} already has this reference{spelling}."
         if may_use(rival.mandate, seen.turn.claim.actor):
             amount = format_amount(rival.amount, rival.currency)
             detail += f" It is for {amount}, and its status is {rival.status}."

@@ -58,7 +58,7 @@ def why_not_repeatable(operation: Operation, *, now: datetime) -> str:
     if now - first_sent_at >= window:
         return f"After {window.days} days, the provider may no longer reject a duplicate."
     if payout.is_reference_taken():
-        return "Another payout to the beneficiary has the same reference."
+        return "Another payout to its destination has the same reference."
     return ""
 
 

@@ -150,6 +150,7 @@ def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, act
             "operation_name": current.operation_id,
             "destination": current.destination,
             "reference_digest": current.reference_digest,
+            "reference": current.note,
             "amount": current.amount,
             "currency": current.currency,
             "found_at": database_now(),
@@ -157,6 +158,8 @@ def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, act
     )
     if is_new:
         log.error("orphan_payout", merchant=merchant.id, reference=current.reference)
+    else:  # 0.3.0 stored only the digest
+        OrphanPayout.objects.filter(**identity, reference="").update(reference=current.note)
     return Sync.ORPHANED
 
 

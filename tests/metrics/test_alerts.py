@@ -109,6 +109,7 @@ REASONS: list[tuple[str, dict[str, str]]] = [
     ("SarvexMandateOverLimit", found("mandate_over_limit")),
     ("SarvexUnapprovedCardSpending", found("unapproved_card_spending")),
     ("SarvexLatePayout", found("late_payout")),
+    ("SarvexLikelyDuplicatePayout", found("likely_duplicate_payout")),
     ("SarvexLateSpending", found("late_spending")),
     ("SarvexLateSpending", found("late_provider_write")),
     ("SarvexPayoutUnknown", {'sarvex_operations_unknown{type="payout"}': "1x240"}),

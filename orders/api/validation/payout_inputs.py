@@ -74,7 +74,8 @@ class ExecutionInput(Members):
         most=255,
         help_text=(
             "What is being paid, such as an invoice number. A beneficiary is paid at most once for"
-            " each reference. Case-sensitive. The recipient may see it."
+            " each reference. For the same destination and amount, case, spaces and punctuation"
+            " are ignored. The recipient may see it."
         ),
     )
 

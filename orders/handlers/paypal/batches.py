@@ -81,6 +81,7 @@ def parse(batch: object, merchant_id: str) -> ProviderPayout:
         operation_id=sender_id if OPERATION_ID.fullmatch(sender_id) else "",
         merchant_id=merchant,
         reference_digest=digest,
+        note=text(item, "payout_item", "note"),
         created_at=timestamp(batch, "batch_header", "time_created"),
     )
 

@@ -162,5 +162,6 @@ def _payout(transfer: dict[str, Any]) -> ProviderPayout:
         operation_id=operation_of(transfer) or (group if OPERATION_ID.fullmatch(group) else ""),
         merchant_id=sent_with(transfer, "merchant"),
         reference_digest=sent_with(transfer, "payout_reference"),
+        note=str(transfer.get("description") or ""),
         created_at=datetime.fromtimestamp(int(transfer["created"]), UTC),
     )

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from django.http import HttpRequest, HttpResponse
+from django.utils import timezone
 from django.views.decorators.http import require_safe
 
+from orders.anomalies.anomalies import anomalies
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE_PAYOUT, Anomaly
 from orders.currencies import format_amount
 from orders.handlers.payouts import provider_class
 from orders.models import Beneficiary, Payout
@@ -46,18 +49,25 @@ def beneficiary_page(request: HttpRequest, viewer: Viewer, beneficiary_id: str) 
 @require_safe
 def payout_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     page = list_page(request, viewer, Payout.objects.select_related("beneficiary"))
-    return render_list(request, viewer, "payouts", [], page=page)
+    duplicates = _likely_duplicates(viewer.merchant.id) if viewer.merchant else []
+    return render_list(request, viewer, "payouts", [], page=page, duplicates=duplicates)
 
 
 @require_safe
 def payout_page(request: HttpRequest, viewer: Viewer, payout_id: str) -> HttpResponse:
     """Show a payout and each attempt to send it."""
     payout = find(viewer, Payout.objects.select_related("beneficiary", "mandate"), payout_id)
+    duplicates = _likely_duplicates(payout.merchant_id)
     return render(
         request,
         viewer,
         "payout",
         title=f"{format_amount(payout.amount, payout.currency)} to {payout.beneficiary.name}",
         payout=payout,
+        duplicates=[each for each in duplicates if payout.operation_id in each.operation_ids],
         rows=[operation_row(operation) for operation in payout.operations.order_by("-id")],
     )
+
+
+def _likely_duplicates(merchant_id: str) -> list[Anomaly]:
+    return anomalies(merchant_id, now=timezone.now(), kinds=(LIKELY_DUPLICATE_PAYOUT,))

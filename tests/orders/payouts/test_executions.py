@@ -199,7 +199,7 @@ class TestReference:
         assert b"25.00" not in response.content
         assert payee.mandate.encode() not in response.content
 
-    def test_belongs_to_one_beneficiary(self, acme, payee):
+    def test_belongs_to_one_destination(self, acme, payee):
         assert (payee.pay().status, new_payee(acme).pay().status) == (200, 200)
 
     def test_is_paid_once_by_simultaneous_requests_under_several_mandates(self, acme, payee):
