@@ -13,6 +13,7 @@ from orders.clock import database_now
 from orders.core import audit_lines, locks
 from orders.core.api_objects.payout_documents import payout_changed
 from orders.handlers.base import BY_HAND, KEYS_TAKEN, PROVIDER, Outcome, Result
+from orders.handlers.modes import provider_mode
 from orders.handlers.payouts import PayoutState, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, OrphanPayout
@@ -144,13 +145,14 @@ def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, act
     if current.state is PayoutState.FAILED:
         OrphanPayout.held().filter(**identity).delete()
         return Sync.UNCHANGED
+    details = {"reference": current.note, "livemode": provider_mode(handler, merchant)}
     _, is_new = OrphanPayout.objects.get_or_create(
         **identity,
         defaults={
             "operation_name": current.operation_id,
             "destination": current.destination,
             "reference_digest": current.reference_digest,
-            "reference": current.note,
+            **details,
             "amount": current.amount,
             "currency": current.currency,
             "found_at": database_now(),
@@ -159,7 +161,7 @@ def _sync_lost(merchant: Merchant, handler: str, current: ProviderPayout, *, act
     if is_new:
         log.error("orphan_payout", merchant=merchant.id, reference=current.reference)
     else:  # 0.3.0 stored only the digest
-        OrphanPayout.objects.filter(**identity, reference="").update(reference=current.note)
+        OrphanPayout.objects.filter(**identity, reference="").update(**details)
     return Sync.ORPHANED
 
 

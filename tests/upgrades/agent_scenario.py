@@ -33,13 +33,14 @@ class AgentScenario(Scenario):
         )["id"]
         terms = {"currency": "usd", "max_total": 30_000, "beneficiaries": [self.beneficiary]}
         self.mandate = self._create("mandates", agent="default", **terms)["id"]
-        self.post(
-            "payout",
-            f"{self.base}/mandates/{self.mandate}/executions",
-            {"beneficiary": self.beneficiary, "amount": 2500, "reference": "INV-1"},
-            status=200,
-            headers=self.headers("payout", "agent"),
-        )
+        for name, reference in (("payout", "INV-1"), ("duplicate-payout", "inv-1")):
+            self.post(
+                name,
+                f"{self.base}/mandates/{self.mandate}/executions",
+                {"beneficiary": self.beneficiary, "amount": 1250, "reference": reference},
+                status=200,
+                headers=self.headers(name, "agent"),
+            )
         cardholder = self.issuing.create_cardholder()
         self.card = self._create("cards", mandate=self.mandate, cardholder=cardholder)
         self.authorization = self.pay_by_card(1200)

@@ -49,10 +49,13 @@ def test_payouts_respect_the_earlier_reference_and_spend(scenario, stripe):
         return scenario.post(reference, path, body, headers=scenario.headers(reference, "agent"))
 
     assert pay("INV-1", 2500)["code"] == "payout_reference_used"
+    assert pay("Inv1", 1250)["code"] == "payout_reference_used"
     assert pay("INV-2", 14_301)["code"] == "mandate_limit_exceeded"
     assert pay("INV-3", 14_300)["status"] == "succeeded"
     transfers = stripe.connect(scenario.account).transfers()
-    assert sorted(transfer["amount"] for transfer in transfers) == [2500, 14_300]
+    assert sorted(transfer["amount"] for transfer in transfers) == [1250, 1250, 14_300]
+    [anomaly] = scenario.get(scenario.sarvex, "anomalies?kind=likely_duplicate_payout")["data"]
+    assert "inv-1" in anomaly["detail"]
 
 
 def test_the_card_settles_its_hold_pays_and_is_frozen(scenario):

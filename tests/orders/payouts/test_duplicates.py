@@ -4,7 +4,8 @@ from functools import partial
 
 import pytest
 
-from orders.models import Merchant, Operation, OrphanPayout
+from orders.models import Operation, OrphanPayout
+from tests.modes import go_live
 from tests.orders.payouts.steps import lose_payouts, reconcile
 from tests.payouts import connect
 from tests.threads import at_once
@@ -85,30 +86,27 @@ class TestAfterARestore:
         assert len(batches(shop)) == 2
 
 
-def go_live(shop, *, earlier_mode=False):
-    Operation.objects.filter(merchant=shop.id).update(livemode=earlier_mode)
-    Merchant.objects.filter(id=shop.id).update(is_live=True)
-
-
 class TestAfterGoingLive:
-    def test_a_test_payout_does_not_block_the_real_one(self, acme, payee):
+    def test_a_test_payout_does_not_block_the_real_one(self, paypal_payee):
+        payee, shop = paypal_payee, paypal_payee.shop
+        payee.pay("lost")
+        lose_payouts(payee)
         payee.pay("INV-1")
         payee.pay("INV-2")
-        go_live(acme)
+        shop.catch_up()
+        go_live(shop)
 
-        statuses = [payee.pay(reference).status for reference in ["INV-1", "inv-2"] * 2]
+        statuses = [payee.pay(reference).status for reference in ["lost", "INV-1", "inv-2"] * 2]
 
-        assert statuses == [200, 200, 409, 409]
-        assert acme.get("{m}/anomalies").json()["data"] == []
+        assert (statuses, len(batches(shop))) == ([202] * 3 + [409] * 3, 6)
+        anomalies = shop.get("{m}/anomalies").json()["data"]
+        assert [anomaly["kind"] for anomaly in anomalies] == ["orphan_payout"]
 
-    def test_a_payout_of_unknown_mode_still_blocks(self, acme, payee):
-        payee.pay("INV-1")
-        go_live(acme, earlier_mode=None)
-
-        assert payee.pay("inv-1").status == 409
-
-    def test_a_queued_payout_still_blocks(self, acme, payee):
+    def test_a_payout_that_is_queued_or_of_unknown_mode_still_blocks(self, paypal_payee):
+        payee = paypal_payee
         payee.pay("INV-1", headers=ASYNC)
-        go_live(acme)
+        unknown = payee.pay("INV-2").json()["id"]
+        go_live(payee.shop)
+        Operation.objects.filter(id=unknown).update(livemode=None)
 
-        assert payee.pay("inv-1").status == 409
+        assert (payee.pay("inv-1").status, payee.pay("inv-2").status) == (409, 409)

@@ -139,7 +139,7 @@ class TestLateTransfer:
 
     def test_stops_a_queued_payout_that_took_its_reference(self, acme, payee):
         operation_id = given_up(payee)
-        queued = payee.pay(headers={"Prefer": "respond-async"}).json()["id"]
+        queued = payee.pay("inv 1", headers={"Prefer": "respond-async"}).json()["id"]
         transfer_late(payee, operation_id)
         acme.deliver_events()
 
