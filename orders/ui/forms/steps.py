@@ -215,12 +215,13 @@ def _do(request: HttpRequest, step: Step[Any]) -> HttpResponse:
     if not form.is_valid():
         return _ask(request, step, form=form, status=UNPROCESSABLE)
     intent = form.cleaned_data["intent"]
-    says_otherwise = not step.button(form).is_described_by(request.POST.get("says", ""))
+    button = step.button(form)
+    says_otherwise = not button.is_described_by(request.POST.get("says", ""))
     if says_otherwise and earlier_request(step.viewer, step.merchant_id, intent) is None:
         return _ask(request, step, form=form, is_changed=True)
     needs_password = step.needs_password and not step.only_restricts(form.cleaned_data)
     if needs_password and not is_confirmed(request, form):
-        return _ask(request, step, form=form, status=UNPROCESSABLE)
+        return _ask(request, step, form=form, button=button, status=UNPROCESSABLE)
     claim = claim_of(
         request,
         step.viewer,
@@ -277,6 +278,7 @@ def _ask(
     *,
     form: StepForm | None = None,
     initial: dict[str, Any] | None = None,
+    button: Button | None = None,
     problem: str = "",
     is_open: bool = False,
     is_changed: bool = False,
@@ -307,6 +309,6 @@ def _ask(
         "is_answered": earlier is not None and earlier.answer is not None,
         "is_pending": earlier is not None
         and Operation.objects.filter(IS_WAITING, id=earlier.operation_id).exists(),
-        "button": step.button(form),
+        "button": button or step.button(form),
     }
     return step.viewer.page(request, step.template, context, section=step.section, status=status)

@@ -1,7 +1,6 @@
 """A change that redirects money or grants access needs the password, and managers get an email."""
 
 import re
-from html import unescape
 from io import StringIO
 
 import pytest
@@ -148,7 +147,7 @@ class TestEachChange:
         path = f"/orders/spending/mandates/{mandate}/change"
 
         def shown():
-            return unescape(team.manager.form(path)["seen"])
+            return team.manager.form(path)["seen"]
 
         outdated = shown()
         team.quickly(path, seen=outdated, max_total="50")
@@ -208,16 +207,19 @@ class TestSilencingAManager:
 
 class TestAWrongPassword:
     def test_keeps_the_input_and_is_not_repeated(self, team, caplog):
-        typed = {"name": "typed-name", "handler": "stripe", PASSWORD_FIELD: "wrong-guess"}
-        form = team.manager.opens("/orders/spending/beneficiaries/create", **typed)
+        typed = {"description": "typed-name", "agent": "default", "currency": "usd"}
+        form = team.manager.opens(
+            "/orders/spending/mandates/create", **typed, current_password="wrong-guess"
+        )
 
         page = form.send().text
 
         assert "Incorrect password" in page
         assert 'value="typed-name"' in page
+        assert "without an amount limit</button>" in page
         assert "wrong-guess" not in page + caplog.text
         assert not team.notices.exists()
-        assert "is saved" in team.manager.confirm(form.path, form.fields).text
+        assert "is created" in team.manager.confirm(form.path, form.fields).text
 
     def test_counts_towards_the_lockout_on_every_form(self, team, settings):
         manager, key = team.manager, {"role": "agent", "intent": intent()}
