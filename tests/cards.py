@@ -121,6 +121,15 @@ class IssuedCard:
         key = key or new_key()
         return self.shop.call("POST", path, body or {}, role=role, key=key, headers=headers)
 
+    def change_limits(self, **limits):
+        path = f"/merchants/{self.shop.id}/mandates/{self.mandate}"
+        assert self.shop.call("POST", path, limits, role="merchant", key=new_key()).status == 200
+
+    def remove_backstop(self):
+        """Let every payment reach Sarvex, until it next reads the card. Returns the card."""
+        self.issuing.update_card(self.reference, spending_controls={"spending_limits": ""})
+        return self
+
     def swipe(self, amount, **params):
         """Start an authorisation, which waits for its decision, and return its id."""
         return self.issuing.authorize(self.reference, amount, **params)["id"]

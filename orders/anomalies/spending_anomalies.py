@@ -20,7 +20,7 @@ from orders.anomalies.operation_anomalies import about_operation
 from orders.base.inline import Inline
 from orders.core.wording import operation_name
 from orders.currencies import format_amount
-from orders.models import Card, Operation, OrphanPayout, Reservation
+from orders.models import Card, CardAuthorization, Operation, OrphanPayout, Reservation
 from orders.models.operations import WITHOUT_AMOUNT
 from orders.models.reservations import UNCHECKED
 
@@ -51,8 +51,15 @@ def _about(operation: Operation, kind: str, detail: str) -> Anomaly:
 
 
 def unapproved_card_spending(page: Page) -> list[Anomaly]:
-    """Return the card payments that Sarvex did not approve, or approved for a lower amount."""
-    rows = _unchecked(Q(operation__type=Type.CARD_SPEND))
+    """Return the card payments that Sarvex did not approve, except for tolerated excesses."""
+    tolerated = CardAuthorization.objects.filter(
+        card=OuterRef("operation__card"),
+        reference=OuterRef("operation__reference"),
+        is_tolerated=True,
+    )
+    # Until it is settled, the operation has no reference to match.
+    is_settled = Q(operation__type=Type.CARD_SPEND, operation__status__in=Operation.FINAL)
+    rows = _unchecked(is_settled & Q(~Exists(tolerated)))
     return [
         _about(operation, UNAPPROVED_CARD_SPENDING, _describe_card_spending(operation))
         for operation in _find(page, rows, UNAPPROVED_CARD_SPENDING)

@@ -18,10 +18,10 @@ class Share(NamedTuple):
 def amount_held(
     seen: ProviderAuthorization, *, captured: int, released: int = 0, is_overdue: bool
 ) -> int:
-    """Return how much the provider still holds.
+    """Return how much the seller can still be expected to capture.
 
-    A capture is what closes an approved authorisation, so one that is closed without a capture
-    keeps its hold until the capture appears or is overdue. `released` was reversed earlier.
+    An expired authorisation can be captured late, and a closed one may not list its capture yet.
+    Both keep their hold until the capture appears or is overdue. `released` was reversed earlier.
     """
     approved = sum(decision.amount for decision in seen.decisions if decision.approved)
     approved = max(approved - released, 0)
@@ -29,6 +29,8 @@ def amount_held(
         approved = seen.amount
     if seen.status == "closed" and not (captured or is_overdue):
         return approved
+    if seen.status == "expired" and not is_overdue:
+        return max(min(seen.amount or approved, approved - captured), 0)
     if seen.status != "pending":
         return 0
     # After a partial capture `amount` may be the total or the remainder. This bounds both.

@@ -31,6 +31,17 @@ def lock_authorization(card: Card, reference: str, *, now: datetime) -> CardAuth
     return remembered(rows.select_for_update(no_key=True).get(card=card, reference=reference))
 
 
+def hold_end(authorization: CardAuthorization, status: str, *, now: datetime) -> datetime:
+    """Return until when to wait for a capture, given the provider's latest `status`."""
+    if authorization.hold_ends_at:
+        return authorization.hold_ends_at
+    if status != CardAuthorization.Status.EXPIRED:
+        return authorization.created_at + CAPTURE_WINDOW
+    # Count from the expiry, because a hotel's authorisation only expires when the window ends.
+    # An expiry that was recorded without keeping a hold stays released.
+    return now if authorization.status == status else now + CAPTURE_WINDOW
+
+
 def next_read_at(authorization: CardAuthorization, *, now: datetime) -> datetime | None:
     """Return when to read an unfinished authorisation again; None once that is pointless."""
     is_empty = not (authorization.total_held or authorization.unapproved)

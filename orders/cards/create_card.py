@@ -10,6 +10,7 @@ from django.conf import settings
 
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.cards.backstop_limits import mandate_limits, next_review_at
 from orders.cards.responses import (
     ACCEPTED,
     CREATED,
@@ -22,6 +23,7 @@ from orders.cards.system_writes import start_write
 from orders.core.confirmations import Confirmation, use_confirmation
 from orders.core.rules.mandate_rules import Spend, refuse_out_of_scope, usable_mandate
 from orders.errors import Invalid, Refusal
+from orders.handlers.issuing import can_set_limits
 from orders.mails.security_notices import spending_notice
 from orders.models import Card, Mandate, Merchant, Operation
 from orders.models.cards import new_card_id
@@ -68,10 +70,9 @@ def create_card(
 
 
 def limits_for(mandate: Mandate) -> dict[str, int]:
-    """Return the limits that the provider enforces as a second line of defence.
+    """Return the permanent limits for an issuer without `AdjustableLimits`.
 
-    Stripe gives a card without limits a low daily one. So if the mandate has neither of these two,
-    its smallest period limit caps each purchase, which declines nothing that the mandate allows.
+    If the mandate has neither of these two, its smallest period limit caps each purchase.
     """
     limits = {"purchase": mandate.max_per_purchase, "total": mandate.max_total}
     if not any(limits.values()):
@@ -108,6 +109,9 @@ class _Issue:
                 created_by=claim.actor,
                 created_at=self.now,
             )
+            if can_set_limits(self.handler):
+                card.provider_limits = mandate_limits(mandate)
+                card.limits_due_at = next_review_at(mandate, now=turn.key.told_at)
         rows = use_confirmation(
             self.confirmation, claim, merchant=card.merchant, used_for=card.id, now=self.now
         )
@@ -120,11 +124,14 @@ class _Issue:
     def decide(self, seen: tuple[Turn, Card, Rows]) -> Plan:
         turn, card, rows = seen
         assert turn.mandate is not None, "it was checked"
+        limits = card.provider_limits or limits_for(turn.mandate)
+        if turn.earlier:  # the provider rejects a reused key with other parameters
+            limits = turn.earlier.handler_request["limits"]
         return Plan(
             type=Operation.Type.CARD_ISSUE,
             amount=0,
             handler=card.handler,
-            handler_request={"cardholder": card.cardholder, "limits": limits_for(turn.mandate)},
+            handler_request={"cardholder": card.cardholder, "limits": limits},
             preconditions=[{"name": "allowed_by_mandate", "passed": True}],
             changed=rows,
             subject=card,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.db import connection
 
-from orders.cards import ledger
+from orders.cards import backstop, ledger
 from orders.cards.sync import converge, sync_card
 from orders.clock import database_now
 from orders.core.api_objects.card_documents import IN_FLIGHT
@@ -30,6 +30,9 @@ def apply_event(merchant: Merchant, handler: str, notice: ProviderEventData, *, 
     if card is None:
         return NOT_OURS
     converge(card.id)
+    card.refresh_from_db()
+    if card.are_limits_due(database_now()):
+        backstop.sync_limits(card.id, actor=actor)
     return f"read {notice.resource} for {card.id}"
 
 

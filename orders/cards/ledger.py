@@ -10,7 +10,7 @@ from django.db import connection, transaction
 from django.db.models import Sum
 
 from orders.cards import amounts, postings
-from orders.cards.authorizations import CAPTURE_WINDOW, lock_authorization
+from orders.cards.authorizations import hold_end, lock_authorization
 from orders.clock import database_now
 from orders.handlers.base import ProviderUnreadable, Result
 from orders.handlers.issuing import ProviderAuthorization, ProviderTransaction, issuer_for
@@ -124,15 +124,17 @@ def _record(
     own = [item for item in seen.transactions if item.card == seen.card]
     added = _store(card, [replace(item, authorization=seen.reference) for item in own], now=now)
     _add_decisions(authorization, seen)
-    is_overdue = now - authorization.created_at > CAPTURE_WINDOW
+    hold_ends_at = hold_end(authorization, seen.status, now=now)
     authorization.seller = seen.seller or authorization.seller
     authorization.captured = _captured(card, seen.reference)
     authorization.held = amounts.amount_held(
         seen,
         captured=authorization.captured,
         released=authorization.released,
-        is_overdue=is_overdue,
+        is_overdue=hold_ends_at <= now,
     )
+    if authorization.held and seen.status != "pending":
+        authorization.hold_ends_at = hold_ends_at
     entries = authorization.entries.values()
     was_approved = seen.approved or any(entry.approved for entry in entries)
     if was_approved or authorization.captured or seen.is_deciding:
@@ -162,6 +164,8 @@ def _add_decisions(authorization: CardAuthorization, seen: ProviderAuthorization
         if entry.response is None or entry.approved != decision.approved:
             verb = "approved" if decision.approved else "declined"
             message = f"The provider {verb} the payment on its own."
+            if decision.reason == "spending_controls":
+                message = "The card's limits at the provider do not allow this payment."
             entry = replace(entry, reason=decision.reason, message=message)
         authorization.put(replace(entry, approved=decision.approved, is_final=True))
     for entry in entries.values():

@@ -5,16 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
-import structlog
 from django.db import transaction
 
 from idempotency.responses import Claim
 from idempotency.rows import Rows, remembered, write
-from orders.cards import amounts
+from orders.cards import amounts, backstop, overspending
 from orders.cards.authorizations import lock_authorization, next_read_at
 from orders.cards.internal_keys import internal_claim
 from orders.clock import database_now
-from orders.core import audit_lines
 from orders.core.rules.mandate_rules import Spend
 from orders.errors import Refusal
 from orders.handlers.issuing import ProviderTransaction
@@ -25,27 +23,29 @@ from orders.payments.movements import card_spend, card_status
 from orders.payments.plans import Plan, Turn
 from orders.payments.settle import settle
 
-log = structlog.get_logger(__name__)
-
 
 def post(
     card: Card, authorization: CardAuthorization, *, is_open: bool, actor: str, now: datetime
 ) -> None:
-    """Write a locked authorisation's new amounts, and freeze the card if more is unapproved.
+    """Write a locked authorisation's new amounts, and freeze the card if it has overspent.
 
     If any is unapproved, the authorisation stays due until `record_unapproved` has run.
     """
     approvals = _approvals(authorization)
     total = authorization.held + authorization.captured
-    cover = max(sum(operation.amount for operation in approvals) - authorization.released, 0)
+    approved = sum(operation.amount for operation in approvals)
+    cover = max(approved - authorization.released, 0)
     authorization.released += max(cover - total, 0)
     before, authorization.unapproved = authorization.unapproved, max(total - cover, 0)
     rows = _count(card, authorization, approvals)
-    if authorization.unapproved > before:
-        rows += _raise_alarm(card, authorization, actor=actor, now=now)
+    if (added := authorization.unapproved - before) > 0:
+        rows += _check_increase(
+            card, authorization, approved=approved, added=added, actor=actor, now=now
+        )
     is_due = is_open or authorization.held or authorization.unapproved
     authorization.next_sync_at = next_read_at(authorization, now=now) if is_due else None
     write([authorization, *rows])
+    backstop.follow_spending(card, now=now)
 
 
 def restore(card: Card, refund: ProviderTransaction, *, now: datetime) -> None:
@@ -61,13 +61,14 @@ def restore(card: Card, refund: ProviderTransaction, *, now: datetime) -> None:
         purchase = remembered(purchases.select_for_update(no_key=True).get(reference=reference))
         purchase.restored, purchase.updated_at = purchase.restored + parts[reference], now
         write([purchase, *_count(card, purchase, _approvals(purchase))])
+    backstop.follow_spending(card, now=now)
 
 
 def record_unapproved(card: Card, reference: str, *, actor: str) -> None:
     """Give an authorisation's unapproved amount its one operation, whatever the mandate allows."""
     claim, now = _unapproved_claim(card, reference), database_now()
     if _unapproved_operation(card, reference) is None:
-        accept(_Unapproved(card.id, card.mandate_id, reference, now), claim, now=now)
+        accept(_Unapproved(card.id, card.mandate_id, reference, actor, now), claim, now=now)
     operation = _unapproved_operation(card, reference)
     assert operation is not None, "it was just accepted"
     if not operation.is_final:
@@ -80,6 +81,7 @@ def record_unapproved(card: Card, reference: str, *, actor: str) -> None:
         if is_decided and not authorization.held:
             authorization.next_sync_at = None
         write([authorization, *_count(locked, authorization, _approvals(authorization))])
+        backstop.follow_spending(locked, now=now)
 
 
 def _approvals(authorization: CardAuthorization) -> list[Operation]:
@@ -107,25 +109,36 @@ def _count(card: Card, authorization: CardAuthorization, approvals: list[Operati
     return rows
 
 
-def _raise_alarm(
-    card: Card, authorization: CardAuthorization, *, actor: str, now: datetime
+def _check_increase(
+    card: Card,
+    authorization: CardAuthorization,
+    *,
+    approved: int,
+    added: int,
+    actor: str,
+    now: datetime,
 ) -> Rows:
-    log.error("unapproved_card_spending", card=card.id, reference=authorization.reference)
-    authorization.unapproved_at, from_status = now, card.status
-    card_status.freeze(card, Card.FrozenReason.UNAPPROVED_SPENDING)
-    rows = card_status.updated(card, now=now)
-    facts = {
-        "card_id": card.id,
-        "mandate_id": card.mandate_id,
-        "reference": authorization.reference,
-        "amount": authorization.unapproved,
-        "currency": card.currency,
-    }
-    entry = audit_lines.noted(
-        "unapproved_card_spend", actor=actor, facts=facts, merchant_id=card.merchant_id, now=now
+    """Freeze the card if its unapproved amount has grown implausibly or across a limit.
+
+    An amount without an operation is not counted yet, so `_Unapproved` checks its limits.
+    """
+    total = authorization.held + authorization.captured
+    if authorization.unapproved_at is None:
+        authorization.is_tolerated = True
+    authorization.unapproved_at = now
+    reason = overspending.implausible_excess(total, approved=approved)
+    if not (reason or authorization.is_tolerated):
+        reason = "The same payment has frozen the card before."
+    if not reason and (extra := _unapproved_operation(card, authorization.reference)):
+        day = extra.reservation.day
+        reason = overspending.breached_limit(
+            card.mandate, total=total, added=added, day=day, now=now
+        )
+    return (
+        overspending.raise_alarm(card, authorization, reason, actor=actor, now=now)
+        if reason
+        else []
     )
-    entry.from_status, entry.to_status = from_status, card.status
-    return [*rows, entry]
 
 
 def _unapproved_claim(card: Card, reference: str) -> Claim:
@@ -142,14 +155,25 @@ class _Unapproved:
     card_id: str
     mandate_id: str
     reference: str
+    actor: str
     now: datetime
 
-    def read(self, turn: Turn) -> tuple[Turn, Card, CardAuthorization]:
-        card = card_status.lock_card(self.card_id)
-        return turn, card, lock_authorization(card, self.reference, now=self.now)
+    def read(self, turn: Turn) -> tuple[Turn, Card, CardAuthorization, Rows]:
+        """Check the limits under the mandate's lock, so that concurrent excesses add up."""
+        card, now = card_status.lock_card(self.card_id), self.now
+        authorization = lock_authorization(card, self.reference, now=now)
+        total, added = authorization.held + authorization.captured, authorization.unapproved
+        rows: Rows = []
+        if added and authorization.is_tolerated:
+            reason = overspending.breached_limit(card.mandate, total=total, added=added, now=now)
+            if reason:
+                rows = overspending.raise_alarm(
+                    card, authorization, reason, actor=self.actor, now=now
+                )
+        return turn, card, authorization, rows
 
-    def decide(self, seen: tuple[Turn, Card, CardAuthorization]) -> Plan:
-        turn, card, authorization = seen
+    def decide(self, seen: tuple[Turn, Card, CardAuthorization, Rows]) -> Plan:
+        turn, card, authorization, rows = seen
         covered = authorization.held + authorization.captured - authorization.unapproved
         return Plan(
             type=Operation.Type.CARD_SPEND,
@@ -158,7 +182,7 @@ class _Unapproved:
             handler=card.handler,
             handler_request={"authorization": self.reference, "sequence": None},
             preconditions=[{"name": "allowed_by_mandate", "passed": False}],
-            changed=[],
+            changed=rows,
             subject=card,
             mandate=turn.mandate,
             spend=Spend(increases=covered, is_unapproved=True),

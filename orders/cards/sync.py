@@ -12,7 +12,7 @@ import structlog
 from django.db import connection, transaction
 
 from idempotency.rows import write
-from orders.cards import ledger
+from orders.cards import backstop, ledger
 from orders.cards.authorizations import next_read_at
 from orders.cards.internal_keys import ACTOR
 from orders.cards.system_writes import freeze_if_unusable, start_write
@@ -59,6 +59,7 @@ def sync_card(card_id: str, *, actor: str) -> None:
         connection.close()
         if _record(card, issuer.read_card(card.reference), actor=actor):
             converge(card_id)
+            backstop.sync_limits(card_id, actor=actor)
             return
     raise ProviderUnreadable("The card changed during every read.")
 
@@ -119,7 +120,8 @@ def _lease_card() -> tuple[str, Callable[[], None]] | None:
     card = cards.filter(next_sync_at__lte=now).order_by("next_sync_at").first()
     if card is None:
         return None
-    Card.objects.filter(id=card.id).update(next_sync_at=now + card_status.MAX_RETRY)
+    lease = min(card_status.MAX_RETRY, card_status.limits_wait(card, now=now))
+    Card.objects.filter(id=card.id).update(next_sync_at=now + lease)
     return card.id, partial(_visit_card, card)
 
 

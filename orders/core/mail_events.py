@@ -9,7 +9,7 @@ from django.conf import settings
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
-from orders.models import ExternalMovement, Mail, Operation, Order
+from orders.models import Card, ExternalMovement, Mail, Operation, Order
 
 MAIL_DUE = "mail.due"
 # The caller of a refund that was not sent usually retries it within this time.
@@ -52,9 +52,15 @@ def movement_changed(
     return _due(kind, order, details, traceparent=traceparent)
 
 
+def card_frozen(card: Card, *, detail: str) -> Rows:
+    """Queue a notice to managers about an automatic freeze."""
+    details = {"reason": str(card.frozen_reason), "detail": detail}
+    return _due(Mail.Kind.CARD_FROZEN, card, details, traceparent="")
+
+
 def _due(
     kind: Mail.Kind,
-    order: Order,
+    about: Order | Card,
     details: dict[str, Any],
     *,
     due_in: timedelta = timedelta(0),
@@ -63,14 +69,15 @@ def _due(
     if not settings.SENDS_MAIL:
         return []
     event_id = new_event_id()
+    id_field = "card_id" if isinstance(about, Card) else "order_id"
     event = OutboxEvent(
         event_id=event_id,
         topic=MAIL_DUE,
-        merchant=order.merchant_id,
+        merchant=about.merchant_id,
         # Use a unique subject: a conflict between events must never roll back a payment.
         subject=event_id,
         sequence=1,
-        payload={"kind": kind.value, "order_id": order.id, **details},
+        payload={"kind": kind.value, id_field: about.id, **details},
         due_at=later(due_in),
         traceparent=traceparent,
     )

@@ -54,7 +54,7 @@ class CardRequest:
     handler_key: str
     cardholder: str
     currency: str
-    limits: Mapping[str, int]  # by `purchase` or `total`
+    limits: Mapping[str, int]  # by `purchase` or `total`; see also `AdjustableLimits`
     metadata: dict[str, str]
     begin_within: timedelta
 
@@ -195,6 +195,27 @@ class CardIssuer(Protocol):
     def response_to(*, approved: bool) -> tuple[bytes, dict[str, str]]:
         """Return the body and headers of the 200 response to a real-time request."""
         ...
+
+
+class AdjustableLimits(Protocol):
+    """An optional addition to `CardIssuer`.
+
+    Only such an issuer is given limits by `day`, `week` and `month`, also for a new card. These
+    periods start at midnight UTC, and weeks on Sunday.
+    """
+
+    def set_limits(self, reference: str, limits: Mapping[str, int]) -> None:
+        """Give a card these limits, unless it has them. It is called after every read of the card.
+
+        Raises:
+            ProviderUnreadable: the provider did not confirm them. Sarvex will call it again.
+        """
+        ...
+
+
+def can_set_limits(name: str) -> bool:
+    """Whether a handler's issuer implements `AdjustableLimits`."""
+    return name in settings.CARD_ISSUERS and hasattr(issuer_class(name), "set_limits")
 
 
 def issuer_class(name: str) -> type[CardIssuer]:

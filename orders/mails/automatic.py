@@ -1,4 +1,4 @@
-"""Write the emails that payment events ask for: receipts, and notices of disputes and refunds."""
+"""Write the emails that payment events ask for: receipts, and notices to managers."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from django.db import transaction
 from idempotency.models import OutboxEvent
 from idempotency.rows import write
 from orders.core import locks
-from orders.mails import payment_notices
+from orders.mails import card_notices, payment_notices
 from orders.mails.notices import manager_emails
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter, write_mail
 from orders.models import ExternalMovement, Mail, Order
+from orders.payments.movements.card_status import lock_card
 
 ACTOR = "system:mailer"
 MAX_EMAIL_LENGTH = 254
@@ -21,7 +22,10 @@ MAX_EMAIL_LENGTH = 254
 
 @transaction.atomic(durable=True)
 def write_due_mail(event: OutboxEvent) -> None:
-    """Queue the event's emails. The order's lock makes repeated deliveries queue them once."""
+    """Queue the event's emails. The subject's lock makes repeated deliveries queue them once."""
+    if event.payload["kind"] == Mail.Kind.CARD_FROZEN:
+        _write_card_notice(event)
+        return
     order = locks.order(event.payload["order_id"])
     if event.payload["kind"] == Mail.Kind.RECEIPT:
         # The buyer may have been erased since the payment.
@@ -40,6 +44,18 @@ def write_due_mail(event: OutboxEvent) -> None:
         requested_by=ACTOR,
         traceparent=event.traceparent,
         once_for=cause,
+    )
+    write(rows)
+
+
+def _write_card_notice(event: OutboxEvent) -> None:
+    card, payload = lock_card(event.payload["card_id"]), event.payload
+    rows = write_mail(
+        card_notices.card_frozen(card, reason=payload["reason"], detail=payload["detail"]),
+        recipients=manager_emails(card.merchant_id),
+        merchant=card.merchant,
+        requested_by=ACTOR,
+        once_for=event.event_id,
     )
     write(rows)
 

@@ -15,6 +15,7 @@ from django.db.models import Max
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, write
+from orders.cards.backstop import follow_limits
 from orders.clock import database_now
 from orders.core import audit_lines, events, locks
 from orders.core.api_objects.mandate_documents import mandate_document
@@ -135,3 +136,4 @@ def _apply(mandate: Mandate, changed: Limits, usage: Usage, claim: Claim, *, now
         events.MANDATE_UPDATED, mandate, lambda: document, traceparent=claim.traceparent
     )
     write([mandate, entry, event])
+    follow_limits(mandate, now=usage.at)

@@ -130,6 +130,10 @@ class Card(models.Model):
         """Whether the expiry month has ended."""
         return self.expires_at is not None and self.expires_at <= now
 
+    def are_limits_due(self, now: datetime) -> bool:
+        """Whether the limits at the provider are waiting for an update."""
+        return self.limits_due_at is not None and self.limits_due_at <= now
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestEntry:

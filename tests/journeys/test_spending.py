@@ -76,7 +76,7 @@ class TestEveryPage:
         browser.fill("Cardholder", issuing_of(shop).create_cardholder())
         browser.press("Create the card")
         browser.see("The card is created")
-        card = IssuedCard(shop, shown_id(browser), mandate)
+        card = IssuedCard(shop, shown_id(browser), mandate).remove_backstop()
         card.issuing.configure_authorizations(delivery="manual", secret="whsec_test")
         card.pay(2400, merchant_data={"name": "Hotel Birger"})
         card.decide(card.swipe(14000, merchant_data={"name": "City Taxi"}))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from datetime import datetime
 
 import orjson
@@ -39,6 +39,10 @@ class StripeIssuer(CardIssuer):
         """Set the card's status, and put the operation's id in its metadata."""
         client = self._handler.client
         return lazy.issuing_cards.update(client, request) if client else NO_KEY
+
+    def set_limits(self, reference: str, limits: Mapping[str, int]) -> None:
+        """Set the spending limits, keeping the merchant's yearly and per-category ones."""
+        lazy.issuing_limits.set_limits(self._handler.client_to_read(), reference, limits)
 
     def look_up_creation(self, request: LookUpRequest, *, cardholder: str) -> Outcome:
         """Retrieve the card by id when it is known, else search the cardholder's cards."""

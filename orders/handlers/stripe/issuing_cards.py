@@ -22,6 +22,7 @@ from orders.handlers.issuing import (
     ProviderCard,
 )
 from orders.handlers.look_up_request import LookUpRequest
+from orders.handlers.stripe import issuing_limits
 from orders.handlers.stripe.documents import (
     absent,
     declined,
@@ -35,7 +36,7 @@ from orders.handlers.stripe.lists import Listing, readable
 from orders.handlers.stripe.rejections import SETUP_CODES, SETUP_MESSAGE, misconfigured
 from orders.handlers.transport import time_in
 
-INTERVALS = {"purchase": "per_authorization", "total": "all_time"}
+INTERVALS = issuing_limits.INTERVALS  # the name in 0.3.0
 NOT_ENABLED = re.compile(r"not (set up|enabled) (to use|for) Issuing", re.IGNORECASE)
 ANOTHER_CARD = "Stripe's response is about a different card."
 
@@ -49,12 +50,7 @@ def create(client: stripe.StripeClient, request: CardRequest) -> Outcome:
         "status": "inactive",
         "metadata": request.metadata,
     }
-    limits = [
-        {"amount": request.limits[name], "interval": interval}
-        for name, interval in INTERVALS.items()
-        if name in request.limits
-    ]
-    if limits:
+    if limits := issuing_limits.spending_limits(request.limits):
         params["spending_controls"] = {"spending_limits": limits}
     with begun_within(request.begin_within), sending(_rejection) as attempt:
         options: stripe.RequestOptions = {"idempotency_key": request.handler_key}

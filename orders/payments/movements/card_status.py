@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Collection
 from datetime import datetime, timedelta
 
-from idempotency.rows import Rows, later, remembered
-from orders.core import events
+from idempotency.rows import Rows, as_saved, later, remembered
+from orders.core import events, mail_events
 from orders.core.api_objects.card_documents import IN_FLIGHT, card_document
 from orders.handlers.issuing import CardState, ProviderCard
 from orders.models import Card, Mandate, Operation
@@ -101,12 +101,17 @@ def observe(card: Card, seen: ProviderCard, *, now: datetime) -> None:
 
 
 def updated(
-    card: Card, operation: Operation | None = None, *, starting: str = "", now: datetime
+    card: Card,
+    operation: Operation | None = None,
+    *,
+    starting: str = "",
+    freeze_detail: str = "",
+    now: datetime,
 ) -> Rows:
     """Return a changed card with its event, and a wake-up for any write that is now due.
 
     `operation` is a write whose new status is not saved yet. `starting` is the status of a write
-    that is being accepted.
+    that is being accepted. `freeze_detail` is added to the email about an automatic freeze.
     """
     writes = [write for write in open_writes(card.id) if write != operation]
     if operation is not None and not operation.is_final:
@@ -122,6 +127,8 @@ def updated(
     schedule(card, is_busy=bool(statuses), now=now)
     document = card_document(card, operation)
     rows: Rows = [card, events.resource_event(events.CARD_UPDATED, card, lambda: document)]
+    if _is_automatic_freeze(card, now=now):
+        rows += mail_events.card_frozen(card, detail=freeze_detail)
     if starting or statuses & set(IN_FLIGHT):
         return rows
     if writes:
@@ -130,6 +137,24 @@ def updated(
         all_writes = Operation.objects.filter(card_id=card.id, type__in=CARD_WRITES)
         return [*rows, events.payment_check(operation or all_writes.latest("id"))]
     return rows
+
+
+def _is_automatic_freeze(card: Card, *, now: datetime) -> bool:
+    """Whether the unsaved changes freeze the card for a new reason that no user requested."""
+    if card.target != Target.FROZEN or card.frozen_reason == as_saved(card).frozen_reason:
+        return False
+    if card.frozen_reason == Reason.MANDATE:
+        return card.mandate.expires_at is not None and card.mandate.expires_at <= now
+    return card.frozen_reason != Reason.REQUESTED
+
+
+def limits_wait(card: Card, *, now: datetime) -> timedelta:
+    """Return the time until the card's limits are next checked. Overdue ones back off."""
+    if card.limits_due_at is None:
+        return READ_INTERVAL
+    if card.limits_due_at > now:
+        return min(card.limits_due_at - now, READ_INTERVAL)
+    return min(max(now - card.limits_due_at, FIRST_RETRY), MAX_RETRY)
 
 
 def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:
@@ -147,5 +172,5 @@ def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:
             card.mandate.expires_at if card.target == Target.ACTIVE else None,
         ]
         card.next_sync_at = later(
-            min([READ_INTERVAL, *(expiry - now for expiry in expiries if expiry)])
+            min([limits_wait(card, now=now), *(expiry - now for expiry in expiries if expiry)])
         )

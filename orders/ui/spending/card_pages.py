@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from django.http import HttpRequest, HttpResponse
+from django.utils import timezone
 from django.views.decorators.http import require_safe
 
+from orders.base.json_documents import time_text
+from orders.cards.backstop import has_backstop
 from orders.currencies import format_amount
 from orders.models import Card, CardAuthorization
 from orders.models.operations import CARD_WRITES
@@ -59,7 +62,10 @@ def card_page(request: HttpRequest, viewer: Viewer, card_id: str) -> HttpRespons
         "card",
         title=card_name(card),
         card=card,
-        frozen_because=FROZEN_BECAUSE.get(card.frozen_reason, ""),
+        frozen_because=_frozen_because(card),
+        limits_pending=card.reference
+        and has_backstop(card)
+        and card.are_limits_due(timezone.now()),
         offers=offers(viewer, card, CARD_STEPS),
         page=page,
         rows=[_row(authorization, card.currency) for authorization in page.rows],
@@ -68,11 +74,18 @@ def card_page(request: HttpRequest, viewer: Viewer, card_id: str) -> HttpRespons
     )
 
 
+def _frozen_because(card: Card) -> str:
+    expires_at = card.mandate.expires_at
+    if card.frozen_reason == Reason.MANDATE and expires_at and expires_at <= timezone.now():
+        return "Its mandate has expired."
+    return FROZEN_BECAUSE.get(card.frozen_reason, "")
+
+
 def _row(authorization: CardAuthorization, currency: str) -> OperationRow:
     """Describe a purchase. The amount is what it uses now, or else what was first requested."""
     held, entries = authorization.total_held, authorization.entries.values()
     amount = held + authorization.captured or next((entry.amount for entry in entries), 0)
-    state = STATES[authorization.status]
+    state = STATES[Status.PENDING if held else authorization.status]
     if authorization.captured and not held:
         state = CAPTURED
     elif not amount and authorization.status != Status.DECLINED:
@@ -98,6 +111,12 @@ def _notes(authorization: CardAuthorization, currency: str) -> Iterator[str]:
             yield entry.message or f"Reason: {reason_text(entry.reason) or 'not given'}."
     if authorization.captured and authorization.total_held:
         yield f"{money(authorization.captured)} spent and {money(authorization.total_held)} held."
+    if authorization.held and authorization.hold_ends_at:
+        yield (
+            "The authorisation has ended. The seller can still capture"
+            f" {money(authorization.held)}, so it is held until"
+            f" {time_text(authorization.hold_ends_at)}."
+        )
     if authorization.is_force_capture:
         yield "Captured without an authorisation."
     if authorization.unapproved:

@@ -1,4 +1,4 @@
-"""Action forms that create, freeze, unfreeze and close a card."""
+"""Action forms that create, freeze, unfreeze and close a card, and release its holds."""
 
 from __future__ import annotations
 
@@ -10,7 +10,9 @@ from django.utils import timezone
 from idempotency.responses import Answer, Claim
 from orders.cards.change_card import close_card, freeze_card, unfreeze_card
 from orders.cards.create_card import create_card
+from orders.cards.release_hold import release_hold
 from orders.core.rules.mandate_rules import why_unusable
+from orders.currencies import format_amount
 from orders.models import Card, Mandate
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.spending.labels import card_name, mandate_name
@@ -168,4 +170,50 @@ class CloseCard(CardStep):
         return "The card was closed."
 
 
-CARD_STEPS: list[type[CardStep]] = [FreezeCard, UnfreezeCard, CloseCard]
+class HoldForm(StepForm):
+    authorization = forms.ChoiceField(label="Hold")
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        card, zone = self.step.row, self.step.viewer.clock.zone
+        kept = card.authorizations.exclude(hold_ends_at=None).order_by("id")
+        field: Any = self.fields["authorization"]
+        field.choices = [
+            (
+                hold.id,
+                (
+                    f"{hold.seller or 'Unknown seller'}, {format_amount(hold.held, card.currency)},"
+                    f" {hold.created_at.astimezone(zone):%-d %b %Y}"
+                ),
+            )
+            for hold in kept
+            # A form that is sent again stays valid, so that it replays its result.
+            if hold.held or hold.id == self.data.get("authorization")
+        ]
+
+
+class ReleaseHold(CardStep):
+    name, route, permission = "release-hold", "release_card_hold", WIDEN
+    title, button_words = "Release a hold", "Release the hold"
+    form_class = HoldForm
+
+    def obstacles(self) -> list[str]:
+        kept = self.row.authorizations.filter(held__gt=0, hold_ends_at__isnull=False)
+        return [] if kept.exists() else ["No amount is held for a late capture."]
+
+    def sentences(self) -> list[str]:
+        return [
+            "The agent can spend the amount again.",
+            "The seller can still capture it, which may exceed the mandate's limits.",
+        ]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return release_hold(
+            claim=claim, authorization_id=form_data["authorization"], now=timezone.now()
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The hold was released."
+
+
+CARD_STEPS: list[type[CardStep]] = [FreezeCard, UnfreezeCard, ReleaseHold, CloseCard]

@@ -18,7 +18,11 @@ from orders.handlers.issuing import Decision, ProviderAuthorization
         ("closed", 1000, [(1000, False)], 0, False, 0),
         ("closed", 1000, [(1000, True)], 0, False, 1000),  # the capture is not listed yet
         ("closed", 1000, [(1000, True)], 0, True, 0),
-        ("expired", 1000, [(1000, True)], 0, False, 0),
+        ("expired", 1000, [(1000, True)], 0, False, 1000),
+        ("expired", 0, [(1000, True)], 600, False, 400),
+        ("expired", 700, [(1000, True)], 0, False, 700),  # 300 was reversed
+        ("expired", 1000, [(1000, True)], 0, True, 0),
+        ("reversed", 1000, [(1000, True)], 0, False, 0),
     ],
 )
 def test_amount_held(status, amount, decisions, captured, is_overdue, held):

@@ -75,7 +75,7 @@ class TestAuthorize:
         assert card.spent_and_held == (0, 1000)
 
     def test_repeats_a_decline_although_there_is_room_now(self, acme):
-        card = new_card(acme, max_per_day=1000)
+        card = new_card(acme, max_per_day=1000).remove_backstop()
         first, second = card.pay(1000), card.swipe(1000)
         assert not card.ask(second)
         card.issuing.reverse(first)
@@ -104,7 +104,7 @@ class TestAuthorize:
     def test_counts_an_increment_as_the_same_purchase(self, acme):
         card = new_card(acme, max_purchases=1, max_per_purchase=1500)
         authorization = card.pay(1000)
-        card.issuing.update_card(card.reference, spending_controls={"spending_limits": ""})
+        card.remove_backstop()
 
         card.issuing.increment(authorization, 400)
         assert card.decide(authorization)
@@ -117,7 +117,7 @@ class TestAuthorize:
 
     @pytest.mark.parametrize(("currency", "left"), [("jpy", "1 JPY"), ("kwd", "0.001 KWD")])
     def test_counts_in_the_currencys_minor_unit(self, acme, currency, left):
-        card = new_card(acme, currency=currency, max_per_day=1000)
+        card = new_card(acme, currency=currency, max_per_day=1000).remove_backstop()
 
         card.issuing.capture(card.pay(999))
         assert not card.decide(card.swipe(2))
@@ -168,7 +168,7 @@ class TestDoubt:
         ("amount", "reason"), [(100, "service_unavailable"), (101, "mandate_limit_exceeded")]
     )
     def test_declines_while_the_mandate_is_locked(self, acme, monkeypatch, amount, reason):
-        card = new_card(acme, max_per_day=1000)
+        card = new_card(acme, max_per_day=1000).remove_backstop()
         card.pay(900)
         authorization = card.swipe(amount)
         monkeypatch.setattr(authorize, "LOCK_TIMEOUT", timedelta(milliseconds=50))

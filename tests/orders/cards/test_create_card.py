@@ -67,9 +67,9 @@ class TestCreateCard:
         [
             (
                 {"max_per_purchase": 500, "max_per_day": 700, "max_total": 900},
-                {"per_authorization": 500, "all_time": 900},
+                {"per_authorization": 500, "daily": 700, "all_time": 900},
             ),
-            ({"max_per_week": 80000, "max_per_month": 90000}, {"per_authorization": 80000}),
+            ({"max_per_week": 80000, "max_per_month": 90000}, {"weekly": 80000, "monthly": 90000}),
         ],
     )
     def test_copies_the_limits_to_stripe(self, acme, terms, limits):

@@ -4,6 +4,7 @@ from datetime import timedelta
 from functools import partial
 
 import pytest
+from django.db.models import F
 
 from orders.cards import ledger
 from orders.cards.reconcile import reconcile_cards
@@ -60,7 +61,7 @@ class TestApproval:
             (lambda stripe, id_: stripe.capture(id_, 600, close=False), (600, 400), "pending"),
             (lambda stripe, id_: stripe.reverse(id_, 300), (0, 700), "pending"),
             (lambda stripe, id_: stripe.reverse(id_), (0, 0), "reversed"),
-            (lambda stripe, id_: stripe.expire_authorization(id_), (0, 0), "expired"),
+            (lambda stripe, id_: stripe.expire_authorization(id_), (0, 1000), "expired"),
         ],
     )
     def test_follows_stripe_without_webhooks(self, card, action, amounts, status):
@@ -174,6 +175,7 @@ def approved_on_timeout(card):
 
 
 def approved_despite_our_decline(card):
+    card.remove_backstop()
     card.pay(2000)
     card.issuing.configure_authorizations(on_timeout="approve")
     authorization = card.swipe(4000)
@@ -181,11 +183,80 @@ def approved_despite_our_decline(card):
     card.issuing.decide(authorization, approved=None)
 
 
-def captured_after_expiry(card):
-    authorization = card.pay(4000)
+def expired(card, amount):
+    authorization = card.pay(amount)
     card.issuing.expire_authorization(authorization)
-    assert synced(card) == (0, 0)
-    card.issuing.capture(authorization)
+    assert synced(card) == (0, amount)
+    return authorization
+
+
+class TestExpiredAuthorization:
+    def test_keeps_its_hold_for_a_late_capture(self, card):
+        hotel = expired(card, 5000)
+        assert not card.decide(card.swipe(5000))
+
+        card.issuing.capture(hotel)
+
+        assert (synced(card), card.read()["status"]) == ((5000, 0), "active")
+
+    @pytest.mark.parametrize(("meanwhile", "status"), [(1000, "active"), (1001, "frozen")])
+    def test_is_released_after_31_days_and_can_still_be_captured(self, card, meanwhile, status):
+        hotel = expired(card, 4000)
+        for days, held in [(30, 4000), (1, 0)]:
+            earlier = F("hold_ends_at") - timedelta(days=days)
+            CardAuthorization.objects.filter(card=card.id).update(hold_ends_at=earlier)
+            run_periodic_sync(card.shop)
+            assert card.spent_and_held == (0, held)
+        card.pay(meanwhile)
+
+        card.issuing.capture(hotel)
+
+        assert (synced(card), card.read()["status"]) == ((4000, meanwhile), status)
+
+
+class TestOverCapture:
+    @pytest.mark.parametrize(
+        ("terms", "captures", "status"),
+        [
+            ({"max_per_day": 50_000}, [4001], "active"),
+            ({"max_total": 4800, "max_purchases": 1}, [4400, 400], "active"),
+            ({"max_total": 4799}, [4400, 400], "frozen"),
+            ({"max_per_purchase": 4500}, [4800], "frozen"),
+            ({"max_per_day": 50_000}, [6000, 1], "frozen"),
+        ],
+    )
+    def test_freezes_only_for_a_limit_or_an_implausible_amount(self, acme, terms, captures, status):
+        card = new_card(acme, **terms)
+        authorization = card.pay(4000)
+
+        for amount in captures:
+            assert card.read()["status"] == "active"
+            card.issuing.capture(authorization, amount, close=False)
+            synced(card)
+
+        assert (card.spent_and_held, card.read()["status"]) == ((sum(captures), 0), status)
+        kinds = {anomaly["kind"] for anomaly in acme.get("{m}/anomalies").json()["data"]}
+        assert ("unapproved_card_spending" in kinds) == (status == "frozen")
+
+    def test_is_no_breach_of_a_limit_that_was_lowered_below_the_spending(self, card):
+        authorization = card.pay(4000)
+        card.change_limits(max_per_day=1000, max_per_purchase=1000)
+
+        card.issuing.capture(authorization, 4800)
+
+        assert (synced(card), card.read()["status"]) == ((4800, 0), "active")
+
+    def test_freezes_one_of_two_cards_whose_tips_breach_a_limit_together(self, card):
+        cards, merchant = (
+            [card, new_card(card.shop, card.mandate)],
+            Merchant.objects.get(id=card.shop.id),
+        )
+        tipped = [card.issuing.capture(each.pay(2000), 2600)["id"] for each in cards]
+        read = partial(ledger.read_authorization, merchant, "stripe", actor="system:t")
+
+        at_once(*(partial(read, authorization) for authorization in tipped))
+
+        assert {each.read()["frozen_reason"] for each in cards} == {None, "unapproved_spending"}
 
 
 class TestUnapprovedSpending:
@@ -194,7 +265,6 @@ class TestUnapprovedSpending:
         [
             (approved_on_timeout, (0, 4000), 4000),
             (approved_despite_our_decline, (0, 6000), 4000),
-            (captured_after_expiry, (4000, 0), 4000),
             (lambda card: card.issuing.capture(card.pay(5000), 5750), (5750, 0), 750),
             (lambda card: card.issuing.force_capture(card.reference, 9000), (9000, 0), 9000),
         ],

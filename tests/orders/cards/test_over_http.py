@@ -8,7 +8,7 @@ from tests.threads import at_once
 
 
 def test_fifty_simultaneous_payments_stay_within_the_limit(acme, web):
-    card = new_card(acme.at(web), max_per_day=3000)
+    card = new_card(acme.at(web), max_per_day=3000).remove_backstop()
     url = f"{web}/handlers/stripe/{acme.id}/authorizations"
     card.issuing.configure_authorizations(url=url, delivery="normal", timeout_ms=60_000)
     assert card.issuing.authorize(card.reference, 0)["approved"]

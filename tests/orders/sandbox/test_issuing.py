@@ -106,6 +106,11 @@ class TestSpendingControls:
         control.shift_clock(601)
         assert outcome(issuing.authorize(card, 600)) == APPROVED
 
+    def test_cannot_allow_more_than_ten_thousand_dollars_at_once(self, issuing):
+        card = issue_card(issuing, spending_controls=limit(10**7, "all_time"))
+        outcomes = [outcome(issuing.authorize(card, n)) for n in (1_000_000, 1_000_001)]
+        assert outcomes == [APPROVED, OVER_LIMIT]
+
     def test_count_captures_and_holds_but_not_reversals(self, issuing):
         card = issue_card(issuing, spending_controls=limit(1000, "all_time"))
         issuing.reverse(issuing.authorize(card, 1000)["id"])

@@ -15,6 +15,8 @@ LISTS = tuple(f"{rule}_{subject}" for rule in ("allowed", "blocked") for subject
 INTERVALS = ("per_authorization", "daily", "weekly", "monthly", "yearly", "all_time")
 # Applies to a card that is created without limits.
 DEFAULT_LIMIT = {"amount": 50_000, "categories": [], "interval": "daily"}
+# Applies to each authorization, whatever the card's limits.
+MAX_USD = 1_000_000
 
 
 def parse(form: Form, currency: str, current: Document | None = None) -> Document:
@@ -56,6 +58,8 @@ def permit(account: Account, card: IssuedCard, authorization: Authorization, amo
         allowed, blocked = controls[f"allowed_{subject}"], controls[f"blocked_{subject}"]
         if (allowed and value not in allowed) or (blocked and value in blocked):
             return False
+    if card.currency == "usd" and authorization.amount + amount > MAX_USD:
+        return False
     return all(
         _spent(account, authorization, limit) + amount <= limit["amount"]
         for limit in controls["spending_limits"]
@@ -68,6 +72,7 @@ def _covers(limit: Document, merchant: Document) -> bool:
 
 
 def _spent(account: Account, authorization: Authorization, limit: Document) -> int:
+    """Count strictly where Stripe documents nothing: no refunds, and captures on their own date."""
     if limit["interval"] == "per_authorization":
         return authorization.amount
     start = _period_start(limit["interval"], account.clock.now())

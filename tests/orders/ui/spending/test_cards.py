@@ -96,10 +96,31 @@ class TestChange:
         assert "Its mandate was suspended" in manager.see(f"{BASE}/cards/{card.id}")
         assert "The mandate is suspended." in manager.see(f"{BASE}/cards/{card.id}/unfreeze")
 
+    def test_releases_the_hold_of_an_expired_authorisation_once(self, acme, manager):
+        card = new_card(acme, max_total=51_000)
+        card.issuing.expire_authorization(card.pay(50_000, merchant_data={"name": "Hotel"}))
+        card.pay(1000)
+        run_periodic_sync(acme)
+        hotel, pending = (row["id"] for row in card.authorizations())
+        path = f"{BASE}/cards/{card.id}"
+        assert "The seller can still capture 500.00 USD" in manager.see(path)
+        assert manager.opens(f"{path}/release", authorization=pending).send().status_code == 422
+        form = manager.opens(f"{path}/release", authorization=hotel)
+
+        form.send()
+        page = form.send().text
+        acme.deliver_events()
+
+        assert ("already submitted" in page, f"{path}/release" in page) == (True, False)
+        assert card.spent_and_held == (0, 1000)
+        (entry,) = (row for row in acme.mutations() if row["mutation_type"] == "release_card_hold")
+        assert manager.username in str(entry)
+        card.pay(50_000)
+
 
 class TestPage:
     def test_shows_payments_and_decline_reasons(self, acme, manager):
-        card = new_card(acme, max_per_day=5000, max_per_purchase=9000)
+        card = new_card(acme, max_per_day=5000, max_per_purchase=9000).remove_backstop()
         card.issuing.capture(card.pay(1200, merchant_data={"name": MARKUP}))
         held = card.pay(2000, merchant_data={"name": "Hotel"})
         card.issuing.increment(held, 3000)

@@ -1,0 +1,34 @@
+"""The text of the email that tells managers about an automatic freeze."""
+
+from __future__ import annotations
+
+from django.urls import reverse
+
+from orders.mails.write import Letter, link
+from orders.models import Card, Mail
+
+Reason = Card.FrozenReason
+EXPLANATIONS: dict[str, str] = {
+    Reason.UNAPPROVED_SPENDING: (
+        "Check the payment and dispute it at the provider if necessary. Then unfreeze or close the"
+        " card."
+    ),
+    Reason.MANDATE: "Its mandate has expired. To keep paying, create a new mandate and card.",
+    Reason.PROVIDER: "It was deactivated at the provider. Unfreeze it if that was not intended.",
+    Reason.ACTIVATION_FAILED: "The provider did not activate it. Unfreeze it to try again.",
+}
+
+
+def card_frozen(card: Card, *, reason: str, detail: str) -> Letter:
+    """Return the notice of a freeze. `detail` describes the payment that caused it, if any."""
+    name = f"ending in {card.last4}" if card.last4 else card.id
+    summary = f"Sarvex froze the card {name}, which the agent {card.mandate.agent} uses."
+    return Letter(
+        kind=Mail.Kind.CARD_FROZEN,
+        subject=f"Card {name} was frozen ({card.merchant.name})",
+        context={
+            "paragraphs": list(filter(None, [summary, detail, EXPLANATIONS[reason]])),
+            "link": link(reverse("pages:card", kwargs={"card_id": card.id})),
+            "link_words": "View card",
+        },
+    )

@@ -1,0 +1,49 @@
+"""Managers get one email for each freeze that no user of Sarvex requested."""
+
+from datetime import timedelta
+
+import pytest
+
+from orders.cards import system_writes
+from orders.clock import database_now
+from tests.cards import new_card, run_outbox, run_periodic_sync
+from tests.mandates import change_mandate
+from tests.orders.mails.test_automatic import deliver_twice
+from tests.orders.mails.test_notices import received, with_address
+from tests.people import member_of
+
+pytestmark = pytest.mark.usefixtures("alone")
+
+
+def test_each_automatic_freeze_is_mailed_once_with_its_reason(acme, mails, monkeypatch):
+    manager = with_address(member_of(acme, "manager"))
+    expires_at = database_now() + timedelta(hours=1)
+    expired = new_card(acme, expires_at=expires_at.isoformat())
+    over, excess, deactivated, stuck, quiet = (new_card(acme, max_total=5000) for _ in range(5))
+    change_mandate(acme, stuck.mandate, "suspend")
+    run_outbox(acme)
+    stuck.issuing.fault("error_before", status=400, type="invalid_request_error", method="POST")
+    change_mandate(acme, stuck.mandate, "resume")
+    run_outbox(acme)
+    over.issuing.capture(over.pay(5000), 5100)
+    excess.issuing.capture(excess.pay(1000, merchant_data={"name": "Taxi"}), 4000)
+    excess.issuing.force_capture(excess.reference, 100)
+    deactivated.issuing.update_card(deactivated.reference, status="inactive")
+    quiet.issuing.capture(quiet.pay(4000), 4800)
+    quiet.post("freeze")
+
+    acme.deliver_events()
+    monkeypatch.setattr(system_writes, "database_now", lambda: expires_at)
+    run_periodic_sync(acme)
+    deliver_twice(acme)
+
+    texts = [text for text in received(mails, manager) if "was frozen" in text]
+    for card, reason in [
+        (over, "limit of 50.00 USD in total"),
+        (excess, "Taxi charged 40.00 USD, of which Sarvex had not approved 30.00 USD"),
+        (deactivated, "deactivated at the provider"),
+        (stuck, "did not activate"),
+        (expired, "mandate has expired"),
+    ]:
+        assert [reason in text for text in texts if card.id in text] == [True], reason
+    assert len(texts) == 5
