@@ -88,7 +88,7 @@ class TestManagers:
     def test_get_one_email_for_an_inquiry_and_one_for_its_dispute(
         self, acme: Shop, stripe: SandboxControl, mails: MailServer
     ) -> None:
-        manager, viewer = (with_address(member_of(acme, role)) for role in ("manager", "viewer"))
+        viewer, manager = (with_address(member_of(acme, role)) for role in ("viewer", "manager"))
         order_id = acme.bought(metadata=NUMBER)
         dispute = stripe.dispute(payment_of(acme, order_id), reason="inquiry")
         acme.hear_all(stripe)

@@ -85,7 +85,7 @@ class TestARequestedRefund:
 
 class TestADisabledEndpoint:
     def test_is_told_to_the_managers_of_its_shop(self, acme: Shop, mails: MailServer) -> None:
-        manager, viewer = (with_address(member_of(acme, role)) for role in ("manager", "viewer"))
+        viewer, manager = (with_address(member_of(acme, role)) for role in ("viewer", "manager"))
         with receiver(status=410) as shop:
             endpoint = an_endpoint(url=shop.url, merchant_id=acme.id)
             tell(endpoint.merchant)
