@@ -12,7 +12,9 @@ from orders.clock import database_now
 from orders.core import audit_lines
 from orders.core.api_objects.card_documents import CardAuthorizationDocument
 from orders.core.responses import done
+from orders.currencies import format_amount
 from orders.errors import Refusal
+from orders.mails.security_notices import spending_notice
 from orders.payments.movements.card_status import lock_card
 from orders.payments.retries import keys
 
@@ -44,11 +46,16 @@ def release_hold(*, claim: Claim, authorization_id: str, now: datetime) -> Answe
             "amount": authorization.held,
             "currency": card.currency,
         }
+        amount = format_amount(authorization.held, card.currency)
+        summary = f"released a hold of {amount} on the card ending in {card.last4}"
         remembered(authorization)
         authorization.held, authorization.version = 0, authorization.version + 1
         authorization.hold_ends_at = authorization.updated_at = released_at
         postings.post(card, authorization, is_open=False, actor=claim.actor, now=released_at)
         entry = audit_lines.decided(claim, "release_card_hold", facts=facts, now=now)
-        return keys.Change(answer=done(CardAuthorizationDocument.of(authorization)), rows=[entry])
+        return keys.Change(
+            answer=done(CardAuthorizationDocument.of(authorization)),
+            rows=[entry, *spending_notice(claim, summary, now=now)],
+        )
 
     return keys.respond_once(claim, change, now=now)

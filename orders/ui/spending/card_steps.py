@@ -196,6 +196,7 @@ class ReleaseHold(CardStep):
     name, route, permission = "release-hold", "release_card_hold", WIDEN
     title, button_words = "Release a hold", "Release the hold"
     form_class = HoldForm
+    needs_password = True
 
     def obstacles(self) -> list[str]:
         kept = self.row.authorizations.filter(held__gt=0, hold_ends_at__isnull=False)

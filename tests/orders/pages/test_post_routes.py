@@ -13,7 +13,7 @@ NEEDS_PASSWORD = """
     create-webhook register-platform-webhook rotate-webhook enable-webhook
     invite-member invitations change-role remove-member
     create-mandate change-mandate replace-mandate resume-mandate create-card unfreeze-card
-    create-beneficiary onboarding-link approve-request confirmations
+    release-hold create-beneficiary onboarding-link approve-request confirmations
     email password password_change second-factor
     orders_merchant_create orders_merchant_invite orders_merchant_invitations
     orders_merchant_provider orders_merchant_refund-limit orders_member_end-access

@@ -12,7 +12,7 @@ from orders.merchants.set_merchant import set_merchant
 from orders.models import Mail, Platform, WebhookEndpoint
 from orders.models.webhooks import new_endpoint_id
 from orders.webhooks.webhook_endpoints import digest_of_secret
-from tests.cards import issuing_of, new_card
+from tests.cards import issuing_of, new_card, run_periodic_sync
 from tests.confirmations import new_intent
 from tests.http_store import http_store as http_store
 from tests.mandates import new_mandate, read_mandate
@@ -136,6 +136,10 @@ class TestEachChange:
         team.change(f"{base}/mandates/create", "created the mandate", **terms)
         cardholder = issuing_of(acme).create_cardholder()
         team.change(f"{base}/cards/create", "the card", mandate=card.mandate, cardholder=cardholder)
+        card.issuing.expire_authorization(card.pay(500))
+        run_periodic_sync(acme)
+        [hold] = card.authorizations()
+        team.change(f"{base}/cards/{card.id}/release", "5.00 USD", authorization=hold["id"])
         team.quickly(f"{base}/cards/{card.id}/freeze")
         team.change(f"{base}/cards/{card.id}/unfreeze", "unfreeze")
         team.quickly(f"{mandate}/suspend")
