@@ -50,6 +50,7 @@ REFUSALS: dict[str, Kind] = {
     "mandate_expired": Kind(403, "The mandate has expired"),
     "mandate_not_started": Kind(403, "The mandate has not started yet"),
     "mandate_scope_mismatch": Kind(403, "The mandate does not cover this payment"),
+    "approval_rejected": Kind(403, "A manager rejected this payment"),
     "confirmation_required": Kind(403, "A person must approve this request"),
     "confirmation_invalid": Kind(403, "The confirmation intent cannot be used for this request"),
     "not_found": Kind(404, "The resource was not found"),
@@ -67,6 +68,7 @@ REFUSALS: dict[str, Kind] = {
     "mandate_limit_exceeded": Kind(409, "The payment exceeds a limit of the mandate"),
     "payout_reference_used": Kind(409, "Another payout to the beneficiary has this reference"),
     "beneficiary_not_ready": Kind(409, "The beneficiary cannot receive payouts"),
+    "approval_required": Kind(409, "A manager must approve this payment", True, 60),
     "confirmation_pending": Kind(409, "The confirmation intent is awaiting approval", True, 5),
     "idempotency_request_in_progress": Kind(
         409, "A request with this idempotency key is still in progress", True, 2
@@ -116,6 +118,8 @@ class ProblemDocument(Document):
     ) = OPTIONAL
     decline_code: Annotated[str, "The provider's reason for the decline."] = OPTIONAL
     mandate_id: Annotated[str, "The id of the related mandate."] = OPTIONAL
+    confirmation_intent_id: Annotated[str, "The id of the payment's approval request."] = OPTIONAL
+    approval_url: Annotated[str, "The page where a manager approves the payment."] = OPTIONAL
     card_id: Annotated[str, "The id of the related card."] = OPTIONAL
     payout_id: Annotated[str, "The id of the related payout."] = OPTIONAL
     payout_status: Annotated[str, "The status of the related payout."] = OPTIONAL

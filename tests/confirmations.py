@@ -48,3 +48,12 @@ def approved(shop, action, **fields):
     intent_id = new_intent(shop, action, **fields)
     decide(shop, intent_id, "approve")
     return {"Confirmation-Intent-ID": intent_id}
+
+
+def intents(shop):
+    """Return the shop's intents, newest first."""
+    return shop.get("{m}/confirmation-intents").json()["data"]
+
+
+def decide_newest(shop, decision):
+    decide(shop, intents(shop)[0]["id"], decision)

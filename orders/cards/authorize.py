@@ -189,7 +189,7 @@ class _Spend:
             changed=[authorization],
             subject=card,
             mandate=turn.mandate,
-            spend=Spend(increases=so_far),
+            spend=Spend(increases=so_far, seller=request.seller),
             inbound=True,
         )
 

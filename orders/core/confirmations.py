@@ -1,4 +1,4 @@
-"""Consume a user's approval in the transaction that accepts the approved request."""
+"""Build an intent, and use its approval in the transaction that accepts the request."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from orders.base.actor_names import PEOPLE
 from orders.core import audit_lines
 from orders.errors import Refusal
 from orders.models import ConfirmationIntent, Merchant
+from orders.models.confirmations import LIFETIME, new_confirmation_id
 
 HEADER = "Confirmation-Intent-ID"
 Status = ConfirmationIntent.Status
@@ -32,7 +33,7 @@ class ConfirmationInvalid(Refusal):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Confirmation:
-    """A request that increases spending authority, with the intent id from its header, if any.
+    """A request that needs approval, with the intent id from its header, if any.
 
     `body` is the JSON body as it was sent. `subject` is the id of the object to act on.
     """
@@ -47,6 +48,30 @@ class Confirmation:
         """Return the digest that an intent must have to cover this request."""
         path = {"id": self.subject}
         return fingerprint(method="POST", route=self.action, path=path, actor=actor, body=self.body)
+
+
+def new_intent(request: Confirmation, claim: Claim, *, now: datetime) -> ConfirmationIntent:
+    """Return an unsaved, pending intent for a request by `claim.actor`."""
+    return ConfirmationIntent(
+        id=new_confirmation_id(),
+        merchant_id=claim.merchant,
+        actor=claim.actor,
+        action=request.action,
+        subject=request.subject,
+        body=request.body,
+        fingerprint=request.fingerprint_for(claim.actor),
+        created_at=now,
+        expires_at=now + LIFETIME,
+    )
+
+
+def audit_facts(intent: ConfirmationIntent) -> dict[str, str]:
+    return {
+        "confirmation_intent": intent.id,
+        "action": intent.action,
+        "subject": intent.subject,
+        "requested_by": intent.actor,
+    }
 
 
 def needs_confirmation(merchant: Merchant, actor: str) -> bool:
@@ -101,6 +126,11 @@ def use_confirmation(
     if status != Status.APPROVED:
         raise ConfirmationInvalid(f"The confirmation intent is {status}. Create a new one.")
     remembered(intent).use()
+    return record_use(intent, claim, used_for=used_for, now=now)
+
+
+def record_use(intent: ConfirmationIntent, claim: Claim, *, used_for: str, now: datetime) -> Rows:
+    """Link a locked intent to the request that uses it, and return it with its audit entry."""
     intent.idempotency_key, intent.used_for = claim.key, used_for
     facts = {"confirmation_intent": intent.id, "approved_by": intent.decided_by, "for": used_for}
     return [intent, audit_lines.decided(claim, "use_confirmation", facts=facts, now=now)]

@@ -9,9 +9,10 @@ from django.conf import settings
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
-from orders.models import Card, ExternalMovement, Mail, Operation, Order
+from orders.models import Card, ConfirmationIntent, ExternalMovement, Mail, Operation, Order
 
 MAIL_DUE = "mail.due"
+ID_FIELDS = {Mail.Kind.CARD_FROZEN: "card_id", Mail.Kind.APPROVAL_REQUESTED: "intent_id"}
 # The caller of a refund that was not sent usually retries it within this time.
 RETRY_GRACE = timedelta(minutes=10)
 
@@ -58,9 +59,14 @@ def card_frozen(card: Card, *, detail: str) -> Rows:
     return _due(Mail.Kind.CARD_FROZEN, card, details, traceparent="")
 
 
+def approval_requested(intent: ConfirmationIntent, *, traceparent: str) -> Rows:
+    """Queue a notice to managers about a payment that awaits their approval."""
+    return _due(Mail.Kind.APPROVAL_REQUESTED, intent, {}, traceparent=traceparent)
+
+
 def _due(
     kind: Mail.Kind,
-    about: Order | Card,
+    about: Order | Card | ConfirmationIntent,
     details: dict[str, Any],
     *,
     due_in: timedelta = timedelta(0),
@@ -69,7 +75,7 @@ def _due(
     if not settings.SENDS_MAIL:
         return []
     event_id = new_event_id()
-    id_field = "card_id" if isinstance(about, Card) else "order_id"
+    id_field = ID_FIELDS.get(kind, "order_id")
     event = OutboxEvent(
         event_id=event_id,
         topic=MAIL_DUE,

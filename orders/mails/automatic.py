@@ -10,6 +10,7 @@ from idempotency.models import OutboxEvent
 from idempotency.rows import write
 from orders.core import locks
 from orders.mails import card_notices, payment_notices
+from orders.mails.approval_notices import approval_requested
 from orders.mails.notices import manager_emails
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter, write_mail
@@ -25,6 +26,9 @@ def write_due_mail(event: OutboxEvent) -> None:
     """Queue the event's emails. The subject's lock makes repeated deliveries queue them once."""
     if event.payload["kind"] == Mail.Kind.CARD_FROZEN:
         _write_card_notice(event)
+        return
+    if event.payload["kind"] == Mail.Kind.APPROVAL_REQUESTED:
+        write(approval_requested(event.payload["intent_id"], traceparent=event.traceparent))
         return
     order = locks.order(event.payload["order_id"])
     if event.payload["kind"] == Mail.Kind.RECEIPT:

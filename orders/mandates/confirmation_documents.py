@@ -9,9 +9,8 @@ from django.conf import settings
 
 from orders.base.json_documents import GIVEN, Document
 from orders.models import ConfirmationIntent
-from orders.models.confirmations import EXPIRED
+from orders.models.confirmations import APPROVAL_PATH, EXPIRED
 
-APPROVAL_PATH = "/orders/confirmations/{}"
 STATUSES = (*ConfirmationIntent.Status.values, EXPIRED)
 
 
@@ -23,8 +22,8 @@ class ConfirmationIntentDocument(Document):
     merchant_id: str
     status: Annotated[str, f"One of {', '.join(STATUSES)}. New values may be added."] = GIVEN
     action: Annotated[str, "The request to approve, such as `create_mandate`."]
-    subject: Annotated[str | None, "The id of the mandate or card to act on."]
-    body: Annotated[dict[str, Any], "The request's JSON body."]
+    subject: Annotated[str | None, "The id of the object to act on, or a payment's mandate."]
+    body: Annotated[dict[str, Any], "The request's JSON body, or a payment's terms."]
     actor: Annotated[str, "The role and name of the API key that can use the approval."]
     approval_url: Annotated[str, "The page where a signed-in person decides."] = GIVEN
     decided_by: str | None

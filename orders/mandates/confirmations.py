@@ -10,13 +10,14 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import remembered
 from orders.base.actor_names import PEOPLE
 from orders.core import audit_lines
-from orders.core.confirmations import Confirmation
+from orders.core.confirmations import Confirmation, audit_facts, new_intent
+from orders.core.payment_approvals import deadline_of, why_not_payable
 from orders.core.responses import created, done
 from orders.errors import Invalid, NotFound, Refusal
 from orders.mails.security_notices import notify_managers
 from orders.mandates.confirmation_documents import confirmation_document
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
-from orders.models.confirmations import EXPIRED, LIFETIME, new_confirmation_id
+from orders.models.confirmations import EXPIRED, LIFETIME, REJECTION_LIFETIME
 from orders.payments.retries import keys
 
 Action, Status = ConfirmationIntent.Action, ConfirmationIntent.Status
@@ -60,19 +61,13 @@ def create_confirmation(
     def create(key: ClaimedKey | None) -> keys.Change:
         _check_subject(request, merchant_id=claim.merchant)
         check_body()
-        intent = ConfirmationIntent(
-            id=new_confirmation_id(),
-            merchant_id=claim.merchant,
-            actor=claim.actor,
-            action=request.action,
-            subject=request.subject,
-            body=request.body,
-            fingerprint=request.fingerprint_for(claim.actor),
-            created_at=now,
-            expires_at=now + LIFETIME,
-        )
+        intent = new_intent(request, claim, now=now)
         entry = audit_lines.decided(
-            claim, "create_confirmation", to_status=intent.status, facts=_facts(intent), now=now
+            claim,
+            "create_confirmation",
+            to_status=intent.status,
+            facts=audit_facts(intent),
+            now=now,
         )
         response = created(
             confirmation_document(intent, base_url=base_url, now=now),
@@ -84,11 +79,11 @@ def create_confirmation(
 
 
 def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
-    """Approve the intent `claim.subject` for ten minutes. Approving again does not extend them.
+    """Approve the intent `claim.subject` and restart its lifetime. A repeat changes nothing.
 
     Raises:
         NotAPerson, NotFound, KeyReused
-        CannotDecide: the intent has expired or was rejected.
+        CannotDecide: the intent has expired or was rejected, or its payment cannot be made.
     """
 
     def approve(key: ClaimedKey | None) -> keys.Change:
@@ -100,9 +95,11 @@ def approve_confirmation(*, claim: Claim, now: datetime) -> Answer:
             state = "has expired" if status == EXPIRED else "was rejected"
             reason = f"This request {state}. Ask for a new one."
             raise CannotDecide(reason, violations=[reason])
+        if reason := why_not_payable(intent, now=now):
+            raise CannotDecide(reason, violations=[reason])
         remembered(intent).approve()
-        intent.expires_at = now + LIFETIME
-        if intent.action not in ConfirmationIntent.PAYMENTS:  # managers were already asked by email
+        intent.expires_at = deadline_of(intent, now=now) if intent.is_payment else now + LIFETIME
+        if not intent.is_payment:  # managers were already asked by email
             change = f"approved the request {intent.id} of {intent.actor} ({intent.action})"
             notify_managers(claim.merchant, change, actor=claim.actor, now=now)
         return _decided(intent, claim, "approve_confirmation", from_status=status, now=now)
@@ -127,6 +124,8 @@ def reject_confirmation(*, claim: Claim, now: datetime) -> Answer:
             reason = "This request was approved and has already been carried out."
             raise CannotDecide(reason, violations=[reason])
         remembered(intent).reject()
+        if intent.is_payment:
+            intent.expires_at = now + REJECTION_LIFETIME
         return _decided(intent, claim, "reject_confirmation", from_status=status, now=now)
 
     return keys.respond_once(claim, reject, now=now)
@@ -165,7 +164,7 @@ def _decided(
         mutation_type,
         from_status=from_status,
         to_status=intent.status,
-        facts=_facts(intent),
+        facts=audit_facts(intent),
         now=now,
     )
     response = done(confirmation_document(intent, now=now))
@@ -174,12 +173,3 @@ def _decided(
 
 def _unchanged(intent: ConfirmationIntent, *, now: datetime) -> keys.Change:
     return keys.Change(answer=done(confirmation_document(intent, now=now)), is_nothing=True)
-
-
-def _facts(intent: ConfirmationIntent) -> dict[str, str]:
-    return {
-        "confirmation_intent": intent.id,
-        "action": intent.action,
-        "subject": intent.subject,
-        "requested_by": intent.actor,
-    }

@@ -6,13 +6,23 @@ from datetime import datetime, timedelta
 
 import uuid6
 from django.db import models
+from django.utils.functional import cached_property
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
 from orders.models.merchants import Merchant
+from orders.models.operations import Operation
 
 # The time to approve an intent, and then the time to use the approval.
 LIFETIME = timedelta(minutes=10)
+PAYMENT_LIFETIME = timedelta(days=1)
+# How long a rejected payment cannot be requested again.
+REJECTION_LIFETIME = timedelta(days=7)
 EXPIRED = "expired"
+APPROVAL_PATH = "/orders/confirmations/{}"
+
+
+def _failed_operations() -> models.QuerySet[Operation]:
+    return Operation.objects.filter(status=Operation.Status.FAILED, contradicted_by="")
 
 
 def new_confirmation_id() -> str:
@@ -52,7 +62,7 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
     )
     actor = models.CharField(max_length=255)
     action = models.CharField(max_length=30, choices=Action)
-    # The id of the object to act on; empty if the request creates its object.
+    # The id of the object to act on, or a payment's mandate; empty for a creation.
     subject = models.CharField(max_length=40, blank=True, default="")
     body = models.JSONField()
     fingerprint = models.CharField(max_length=64)
@@ -74,8 +84,29 @@ class ConfirmationIntent(ConcurrentTransitionMixin, models.Model):
     def __str__(self) -> str:
         return self.id
 
+    @classmethod
+    def for_listing(cls) -> models.QuerySet[ConfirmationIntent]:
+        """Return all intents, annotated so that `status_at` makes no query."""
+        failed = _failed_operations().filter(id=models.OuterRef("used_for"))
+        annotations = {"has_failed_attempt": models.Exists(failed)}
+        return cls.objects.annotate(**annotations)
+
+    @property
+    def is_payment(self) -> bool:
+        return self.action in self.PAYMENTS
+
+    @cached_property
+    def has_failed_attempt(self) -> bool:
+        """Whether the last operation under this approval is known to have moved no money."""
+        return _failed_operations().filter(id=self.used_for).exists()
+
     def status_at(self, now: datetime) -> str:
-        """Return the stored status, or `expired`."""
+        """Return the effective status.
+
+        A payment's intent stays `approved` in the database, because a failed attempt frees it.
+        """
+        if self.status == self.Status.APPROVED and self.used_for and not self.has_failed_attempt:
+            return self.Status.USED.value
         is_open = self.status in (self.Status.PENDING, self.Status.APPROVED)
         return EXPIRED if is_open and self.expires_at <= now else str(self.status)
 

@@ -130,7 +130,12 @@ def change_confirmations(request: HttpRequest, member: Member) -> HttpResponse:
         actor=actor_of(member),
         now=timezone.now(),
     )
-    messages.success(request, f"Approvals are now {choice}.")
+    need = "now need" if choice == "required" else "no longer need"
+    messages.success(
+        request,
+        f"API keys {need} approval to increase spending authority. A payment needs approval only"
+        " if it is above its mandate's threshold.",
+    )
     return redirect("pages:settings")
 
 

@@ -17,6 +17,7 @@ from orders.models import Operation, ProviderCredential, StockHold
 from orders.models.operations import Subject, handler_key
 from orders.models.orders import request_digits
 from orders.payments import exclusive_tokens
+from orders.payments.approvals import use_approval
 from orders.payments.effects.reservations import reserve
 from orders.payments.plans import Plan, Turn
 from orders.payments.provider_time import begin_sending
@@ -39,13 +40,14 @@ def plan_operation(
     operation = _build_operation(turn, plan, plan.target, handler, now=now)
     refuse_unoffered_provider(operation, credential)
     reserved = reserve(operation, plan.spend, earlier=plan.earlier, now=turn.key.told_at)
+    approved = use_approval(operation, plan.spend, turn.claim, now=turn.key.told_at)
     if not (respond_async or plan.queued):
         begin_sending(operation, handler, at=turn.key.told_at, is_inbound=plan.inbound)
     entry = audit_lines.attempted(operation, plan.preconditions)
     changed = plan.changed
     if operation.is_excluded:
         changed = [row for row in changed if not isinstance(row, StockHold)]
-    rows = [*changed, operation, *reserved, entry, events.order_intent(operation)]
+    rows = [*changed, operation, *reserved, *approved, entry, events.order_intent(operation)]
     return operation, handler, rows
 
 

@@ -22,13 +22,13 @@ Seen = TypeVar("Seen")
 
 
 class AskFirst(Exception):
-    """The decision needs a call to a provider or store, which must not run in a transaction.
+    """The decision needs a step outside its transaction, such as a call to a provider or store.
 
     The caller rolls back, calls `ask` and starts again.
     """
 
     def ask(self) -> None:
-        """Make the remote call and keep its result for the next pass. May raise a `Refusal`."""
+        """Take the step and keep its result for the next pass. May raise a `Refusal`."""
         raise NotImplementedError
 
 

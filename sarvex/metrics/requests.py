@@ -32,7 +32,7 @@ def count_request(
     REQUESTS.labels(method, route, response.status_code, _idempotency(response, key)).observe(
         seconds
     )
-    if (code := getattr(response, "refusal", "")).startswith("mandate_"):
+    if (code := getattr(response, "refusal", "")).startswith(("mandate_", "approval_")):
         DENIALS.labels(code).inc()
 
 

@@ -130,7 +130,7 @@ class TestEveryPage:
         member_of(acme, "manager").enter(browser)
         browser.follow("Settings")
         browser.press("Require approvals")
-        inspect(browser, "settings", "Approvals are now required")
+        inspect(browser, "settings", "API keys now need approval")
         body = {"agent": "default", "currency": "jpy", "max_per_week": 30000, "skus": ["TEE-1"]}
         for _ in range(2):
             new_intent(acme, "create_mandate", body=body)
@@ -150,7 +150,7 @@ class TestEveryPage:
         browser.follow("Settings")
         browser.press("Stop requiring approvals")
         browser.press("Confirm")
-        browser.see("Approvals are now optional")
+        browser.see("API keys no longer need approval")
 
         purchase(acme, new_mandate(acme, description="Gifts", max_per_purchase=5000))
         mandate = new_mandate(acme, description="Travel", max_per_month=10000)

@@ -82,6 +82,12 @@ BY_CODE = {
     " If the buyer agrees to them, call complete_checkout with the new `expected_amount_total`.",
     "out_of_stock": CHANGE_CART,
     "checkout_not_ready": CHANGE_CART,
+    "approval_required": "Tell the person you are acting for that a manager must approve this"
+    " purchase, which can take a day. Afterwards, call complete_checkout again with the same"
+    " arguments, or with a new `payment` if its token has expired. Do not call more than once a"
+    " minute, change the checkout or create another.",
+    "approval_rejected": "Tell the person you are acting for, and call cancel_checkout. Do not"
+    " retry, split the purchase or create another checkout.",
     "mandate_required": "Call get_mandate without arguments to find your mandates, then call"
     " complete_checkout again with one's id as `mandate`.",
 }

@@ -9,9 +9,9 @@ from orders.api.openapi.mandate_schemas import KEYED_POST, TERMS
 from orders.api.openapi.responses import answers, ok, page
 from orders.api.openapi.schemas import PAGE, key_parameter, sent
 from orders.api.validation.confirmation_inputs import ConfirmationIntentInput
-from orders.mandates.confirmation_documents import APPROVAL_PATH, ConfirmationIntentDocument
+from orders.mandates.confirmation_documents import ConfirmationIntentDocument
 from orders.models import ConfirmationIntent
-from orders.models.confirmations import LIFETIME
+from orders.models.confirmations import APPROVAL_PATH, LIFETIME
 
 _ID = "ci_01a22f726d8e7b10b3c5e0a41f7d2c68"
 _REQUEST: dict[str, Any] = {"action": "create_mandate", "body": TERMS}

@@ -44,6 +44,8 @@ WITH_A_MANDATE = (
     "mandate_not_started",
     "mandate_scope_mismatch",
     "mandate_limit_exceeded",
+    "approval_required",
+    "approval_rejected",
 )
 
 

@@ -39,7 +39,7 @@ class ConfirmationIntents(Endpoint):
         """Returns confirmation intents, newest first."""
         return self.listed(
             page(
-                ConfirmationIntent.objects.filter(merchant_id=merchant_id),
+                ConfirmationIntent.for_listing().filter(merchant_id=merchant_id),
                 document=partial(_document, request),
                 order=("-id",),
                 parameters=request.query_params.dict(),

@@ -52,6 +52,8 @@ PROTOCOL_CODES = frozenset(
         "forbidden",
     }
 )
+# Retryable errors that are about the checkout, and so belong in its messages.
+WAITING_CODES = (CheckoutInProgress.code, "approval_required")
 NOT_READY_CODES = ("out_of_stock", "checkout_not_ready")
 
 
@@ -201,7 +203,7 @@ def _render_unless_sold_out(
 
 
 def _is_protocol_error(refusal: Refusal) -> bool:
-    is_transient = refusal.kind.retryable and refusal.code != CheckoutInProgress.code
+    is_transient = refusal.kind.retryable and refusal.code not in WAITING_CODES
     return is_transient or refusal.code in PROTOCOL_CODES
 
 

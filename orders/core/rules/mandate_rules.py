@@ -33,13 +33,16 @@ class Spend:
     increases: int = 0
     # The money has already moved, so it is recorded without any check.
     is_unapproved: bool = False
+    seller: str = ""  # of a card payment
 
 
 class MandateError(Refusal):
     """The mandate does not allow the request. No operation started, so the key can be reused."""
 
+    advice = ASK
+
     def __init__(self, reason: str, **members: Any) -> None:
-        super().__init__(f"{reason} Nothing was spent. {ASK}", **members)
+        super().__init__(f"{reason} Nothing was spent. {self.advice}", **members)
         self.reason = reason
 
 
@@ -84,6 +87,18 @@ class MandateScopeMismatch(MandateError):
 
 class MandateLimitExceeded(MandateError):
     code = "mandate_limit_exceeded"
+
+
+class ApprovalRequired(MandateError):
+    code = "approval_required"
+    advice = (
+        "Tell the person you are acting for, and repeat the same request later: it pays once it is"
+        " approved. Do not change or split the payment."
+    )
+
+
+class ApprovalRejected(MandateError):
+    code = "approval_rejected"
 
 
 def refuse_without_mandate(mandate_id: str, mandate: Mandate | None, *, is_required: bool) -> None:

@@ -11,11 +11,12 @@ from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from idempotency.responses import Answer, Claim
+from orders.core.payment_approvals import why_not_payable
 from orders.mandates.confirmations import approve_confirmation, reject_confirmation
-from orders.models import ConfirmationIntent
+from orders.models import ConfirmationIntent, Operation
 from orders.purchases.history_words import actor_name
 from orders.ui.spending.lists import find, list_page, render, render_list
-from orders.ui.spending.requested import TITLES, request_facts
+from orders.ui.spending.requested import request_facts, title_of
 from orders.ui.spending.steps import WIDEN, SpendingStep, offers
 from orders.ui.viewer import Viewer
 
@@ -39,7 +40,7 @@ class Decision(SpendingStep[ConfirmationIntent]):
 
     @property
     def about(self) -> str:
-        return TITLES[self.row.action]
+        return title_of(self.row)
 
     def facts(self) -> list[tuple[str, Any]]:
         return [
@@ -58,7 +59,18 @@ class Approve(Decision):
     title, button_words = "Approve", "Approve this request"
     needs_password = True
 
+    def obstacles(self) -> list[str]:
+        reason = why_not_payable(self.row, now=timezone.now())
+        return super().obstacles() or ([reason] if reason else [])
+
     def sentences(self) -> list[str]:
+        if self.row.is_payment:
+            return [
+                (
+                    "Approving sends no money. It allows this payment once, when the agent tries"
+                    " again. The approval lasts up to a day, and the mandate's limits still apply."
+                )
+            ]
         return ["The API key can then send exactly this request, once, within ten minutes."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
@@ -73,6 +85,13 @@ class Reject(Decision):
     title, button_words, is_grave = "Reject", "Reject this request", True
     sources = (Status.PENDING, Status.APPROVED)
 
+    def sentences(self) -> list[str]:
+        return (
+            ["The agent cannot request this payment again for a week."]
+            if self.row.is_payment
+            else []
+        )
+
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return reject_confirmation(claim=claim, now=timezone.now())
 
@@ -85,8 +104,8 @@ DECISIONS: list[type[Decision]] = [Approve, Reject]
 
 @require_safe
 def approval_list(request: HttpRequest, viewer: Viewer) -> HttpResponse:
-    page, now = list_page(request, viewer, ConfirmationIntent.objects.all()), timezone.now()
-    rows = [(intent, TITLES[intent.action], intent.status_at(now)) for intent in page.rows]
+    page, now = list_page(request, viewer, ConfirmationIntent.for_listing()), timezone.now()
+    rows = [(intent, title_of(intent), intent.status_at(now)) for intent in page.rows]
     return render_list(request, viewer, "approvals", [], page=page, rows=rows)
 
 
@@ -98,10 +117,18 @@ def approval_page(request: HttpRequest, viewer: Viewer, intent_id: str) -> HttpR
         request,
         viewer,
         "approval",
-        title=TITLES[intent.action],
+        title=title_of(intent),
         intent=intent,
         status=intent.status_at(timezone.now()),
+        obstacle=why_not_payable(intent, now=timezone.now()),
+        result_id=_result_id(intent),
         facts=request_facts(intent, viewer),
         body=json.dumps(intent.body, indent=2, ensure_ascii=False),
         offers=offers(viewer, intent, DECISIONS),
     )
+
+
+def _result_id(intent: ConfirmationIntent) -> str:
+    if intent.is_payment and intent.used_for:
+        return Operation.objects.get(id=intent.used_for).subject_id
+    return intent.subject or intent.used_for

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from django.urls import reverse
+from django.utils.html import format_html
 
 from orders.ui.viewer import Viewer
 
@@ -26,3 +27,8 @@ def url_of(viewer: Viewer, object_id: str) -> str:
         return ""
     name, parameter = PAGES[prefix]
     return viewer.address(name, **{parameter: object_id})
+
+
+def link_with_id(viewer: Viewer, object_id: str, name: str) -> str:
+    url = url_of(viewer, object_id)
+    return format_html('<a href="{}">{}</a> <code>{}</code>', url, name, object_id)

@@ -7,15 +7,16 @@ from typing import Any
 
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
-from django.utils.html import format_html
 
 from orders.core.limit_history import limit_at
+from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
 from orders.models.mandates import CHANGEABLE
 from orders.ui.spending.labels import card_name, mandate_name
-from orders.ui.spending.links import url_of
+from orders.ui.spending.links import link_with_id
 from orders.ui.spending.mandate_terms import Facts, change_facts, limit_facts, scope_facts
+from orders.ui.spending.requested_payment import payment_facts
 from orders.ui.viewer import Viewer
 
 Action = ConfirmationIntent.Action
@@ -27,6 +28,9 @@ TITLES: dict[str, str] = {
     Action.CREATE_CARD: "Create a card",
     Action.UNFREEZE_CARD: "Unfreeze a card",
     Action.CREATE_ONBOARDING_LINK: "Create an onboarding link",
+    Action.PURCHASE: "Purchase",
+    Action.PAYOUT: "Payout",
+    Action.CARD_PAYMENT: "Card payment",
 }
 TERMS = (
     *CHANGEABLE,
@@ -42,12 +46,21 @@ BENEFICIARY_FIELDS = {
 }
 
 
+def title_of(intent: ConfirmationIntent) -> str:
+    title, body = TITLES[intent.action], intent.body
+    if intent.is_payment:
+        return f"{title} of {format_amount(body['amount'], body['currency'])}"
+    return title
+
+
 def request_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
     """Describe the request, including the defaults of the fields that it omits.
 
     The API validated the body. Each part below removes the fields that it describes, and any other
     field is shown as JSON, so nothing is approved unseen.
     """
+    if intent.is_payment:
+        return payment_facts(intent, viewer)
     body, facts = dict(intent.body), []
     match intent.action:
         case Action.CREATE_MANDATE:
@@ -67,13 +80,13 @@ def request_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
         case Action.UNFREEZE_CARD:
             card = Card.objects.get(merchant=intent.merchant_id, id=intent.subject)
             facts = [
-                ("Card", _link(viewer, card.id, card_name(card))),
+                ("Card", link_with_id(viewer, card.id, card_name(card))),
                 *_stored_mandate(intent, card.mandate_id, viewer),
             ]
         case Action.CREATE_ONBOARDING_LINK:
             payee = Beneficiary.objects.get(merchant=intent.merchant_id, id=intent.subject)
             facts = [
-                ("Beneficiary", _link(viewer, payee.id, payee.name)),
+                ("Beneficiary", link_with_id(viewer, payee.id, payee.name)),
                 ("Effect", "Whoever opens the link can change the bank account that is paid."),
             ]
     return facts + [(name, json.dumps(value, ensure_ascii=False)) for name, value in body.items()]
@@ -90,7 +103,7 @@ def _new_mandate(intent: ConfirmationIntent, body: dict[str, Any], viewer: Viewe
         facts.append(("Enforced", "The agent can then pay only under a mandate"))
     if replaces := body.pop("replaces", None):
         old = Mandate.objects.get(merchant=intent.merchant_id, id=replaces)
-        facts.append(("Revokes and replaces", _link(viewer, old.id, mandate_name(old))))
+        facts.append(("Revokes and replaces", link_with_id(viewer, old.id, mandate_name(old))))
     return facts
 
 
@@ -102,7 +115,7 @@ def _changed_limits(intent: ConfirmationIntent, body: dict[str, Any], viewer: Vi
     before = {name: limit_at(mandate, name, moment) for name in CHANGEABLE}
     after = {name: body.pop(name, limit) for name, limit in before.items()}
     return [
-        ("Mandate", _link(viewer, mandate.id, mandate_name(mandate))),
+        ("Mandate", link_with_id(viewer, mandate.id, mandate_name(mandate))),
         ("Agent", mandate.agent),
         *change_facts(before, after, mandate.currency),
     ]
@@ -112,7 +125,10 @@ def _stored_mandate(intent: ConfirmationIntent, mandate_id: str, viewer: Viewer)
     mandate = Mandate.objects.filter(merchant=intent.merchant_id, id=mandate_id).first()
     if mandate is None:
         return [("Mandate", f"{mandate_id} (no such mandate)")]
-    return [("Mandate", _link(viewer, mandate.id, mandate_name(mandate))), *_terms(mandate, viewer)]
+    return [
+        ("Mandate", link_with_id(viewer, mandate.id, mandate_name(mandate))),
+        *_terms(mandate, viewer),
+    ]
 
 
 def _terms(mandate: Mandate, viewer: Viewer) -> Facts:
@@ -126,8 +142,3 @@ def _new_beneficiary(body: dict[str, Any]) -> Facts:
         ("Provider", provider),
         ("Destination", body.pop("destination", "") or f"A new {provider} account"),
     ]
-
-
-def _link(viewer: Viewer, object_id: str, name: str) -> str:
-    url = url_of(viewer, object_id)
-    return format_html('<a href="{}">{}</a> <code>{}</code>', url, name, object_id)

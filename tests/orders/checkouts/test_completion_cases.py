@@ -1,12 +1,14 @@
 """The table of completion cases. Each case runs through every entry point; a mug costs 15.00."""
 
 from dataclasses import replace
+from functools import partial
 from unittest.mock import patch
 
 import pytest
 
 from orders.api import authentication, capacity
 from orders.models import ApiKey, CheckoutSession, DiscountCode, Order
+from tests.confirmations import decide_newest, intents
 from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.stores import add_product, change_cart, items, open_cart
@@ -268,6 +270,35 @@ class TestRequiredMandate:
 
         assert result.code == "mandate_required"
         assert (b"`mandate`" if agent.has_fields else b"Sarvex-Mandate") in result.response.content
+
+
+class TestApproval:
+    @pytest.fixture
+    def complete(self, acme, agent):
+        """Repeat a completion that awaits approval."""
+        mandate = new_mandate(acme, approval_above=1499)
+        complete = partial(agent.complete, agent.open(), key="k", header=mandate)
+        assert complete().code == "approval_required"
+        return complete
+
+    def test_lets_the_same_request_pay_once(self, acme, complete):
+        assert (complete(key="other").code, charges(acme)) == ("approval_required", [])
+
+        decide_newest(acme, "approve")
+
+        assert (complete().code, complete().code, charges(acme)) == ("paid", "paid", [1500])
+        assert [intent["status"] for intent in intents(acme)] == ["used"]
+
+    def test_survives_a_decline(self, acme, complete):
+        decide_newest(acme, "approve")
+
+        assert complete(DECLINED).code == "payment_declined"
+        assert (complete(key="other").code, charges(acme)) == ("paid", [1500])
+
+    def test_is_not_requested_again_after_a_rejection(self, acme, complete):
+        decide_newest(acme, "reject")
+
+        assert (complete().code, len(intents(acme)), charges(acme)) == ("approval_rejected", 1, [])
 
 
 class TestAnotherAgent:

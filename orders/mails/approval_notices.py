@@ -1,0 +1,59 @@
+"""The email that asks managers to approve a payment. It contains no buyer data."""
+
+from __future__ import annotations
+
+from zoneinfo import ZoneInfo
+
+from idempotency.rows import Rows
+from orders.clock import database_now
+from orders.currencies import format_amount
+from orders.mails.notices import manager_emails
+from orders.mails.write import Letter, link, write_mail
+from orders.models import Beneficiary, ConfirmationIntent, Mail, Mandate
+from orders.models.confirmations import APPROVAL_PATH
+
+Action = ConfirmationIntent.Action
+
+
+def approval_requested(intent_id: str, *, traceparent: str) -> Rows:
+    """Lock the intent, and return one email for each manager if it still awaits a decision."""
+    intent = ConfirmationIntent.objects.select_for_update(no_key=True).get(id=intent_id)
+    if intent.status_at(database_now()) != ConfirmationIntent.Status.PENDING:
+        return []
+    return write_mail(
+        _letter(intent),
+        recipients=manager_emails(intent.merchant_id),
+        merchant=intent.merchant,
+        requested_by=intent.actor,
+        traceparent=traceparent,
+        once_for=intent.id,
+    )
+
+
+def _letter(intent: ConfirmationIntent) -> Letter:
+    body, merchant = intent.body, intent.merchant
+    mandate = Mandate.objects.get(id=intent.subject)
+    amount = format_amount(body["amount"], body["currency"])
+    payment = f"{intent.action.replace('_', ' ').capitalize()} of {amount}"
+    if intent.action == Action.PAYOUT:
+        payee = Beneficiary.objects.get(id=body["beneficiary"]).name
+    elif intent.action == Action.CARD_PAYMENT:
+        payee = body["seller"] or "an unnamed seller"
+    else:
+        payee = merchant.name
+    deadline = intent.expires_at.astimezone(ZoneInfo(merchant.time_zone))
+    return Letter(
+        kind=Mail.Kind.APPROVAL_REQUESTED,
+        subject=f"{payment} needs approval ({merchant.name})",
+        context={
+            "paragraphs": [
+                (
+                    f"A payment of {amount} to {payee} needs your approval. It was requested under"
+                    f" a mandate of the agent {mandate.agent}, and has not been made."
+                ),
+                f"Approve or reject it under Spending by {deadline:%-d %B %Y, %H:%M %Z}.",
+            ],
+            "link": link(APPROVAL_PATH.format(intent.id)),
+            "link_words": "Review payment",
+        },
+    )

@@ -1,0 +1,179 @@
+"""Require a person's approval for a payment above its mandate's `approval_above`.
+
+The mandate's lock serialises requests, so retries open one intent and only one of them uses it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any
+
+from django.conf import settings
+from django.db import transaction
+
+from idempotency.responses import Claim
+from idempotency.rows import Rows, remembered, write
+from orders.base.json_documents import time_text
+from orders.core import audit_lines, locks, mail_events
+from orders.core.confirmations import Confirmation, audit_facts, new_intent, record_use
+from orders.core.payment_approvals import deadline_of
+from orders.core.rules.mandate_rules import ApprovalRejected, ApprovalRequired, Spend
+from orders.currencies import format_amount
+from orders.models import CheckoutSession, ConfirmationIntent, Mandate, Operation
+from orders.models.confirmations import APPROVAL_PATH, PAYMENT_LIFETIME
+from orders.payments.plans import AskFirst
+
+Action, Status = ConfirmationIntent.Action, ConfirmationIntent.Status
+
+# How many requests a mandate can make in a day, not counting the approved ones.
+MAX_UNAPPROVED = 20
+# An issuer waits only about two seconds for the decision on a card payment.
+CARD_LOCK_TIMEOUT = timedelta(milliseconds=500)
+
+
+def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now: datetime) -> Rows:
+    """Use the approval that a new operation needs, if any. Call it after every other check.
+
+    Raises:
+        ApprovalRequired, ApprovalRejected, AskFirst
+    """
+    mandate = operation.mandate
+    if spend is None or mandate is None or mandate.approval_above is None:
+        return []
+    has_moved = spend.is_unapproved or operation.reference
+    if has_moved or spend.increases + operation.amount <= mandate.approval_above:
+        return []
+    request = _describe(operation, spend, mandate)
+    intent = _lock_newest(request, claim, now=now)
+    if intent is None or intent.status_at(now) == Status.USED:
+        raise ApprovalNotRequested(request, claim, mandate, intent, now)
+    if intent.status == Status.PENDING:
+        raise _waiting(intent, mandate)
+    if intent.status == Status.REJECTED:
+        raise ApprovalRejected(
+            "A manager rejected this payment.",
+            mandate_id=mandate.id,
+            confirmation_intent_id=intent.id,
+        )
+    return record_use(remembered(intent), claim, used_for=operation.id, now=now)
+
+
+@dataclass(eq=False)
+class ApprovalNotRequested(AskFirst):
+    """The payment needs a new intent, which must outlive the rollback that frees the key."""
+
+    request: Confirmation
+    claim: Claim
+    mandate: Mandate
+    used_intent: ConfirmationIntent | None
+    now: datetime
+
+    def ask(self) -> None:
+        """Open the intent and raise `ApprovalRequired`, or return if another request intervened."""
+        request, claim, now = self.request, self.claim, self.now
+        with transaction.atomic(durable=True):
+            if request.action == Action.CARD_PAYMENT:
+                locks.limit_waiting(CARD_LOCK_TIMEOUT)
+            locks.mandate(merchant_id=claim.merchant, mandate_id=self.mandate.id)
+            if _lock_newest(request, claim, now=now) != self.used_intent:
+                return
+            _refuse_flood(self.mandate, now=now)
+            if request.action == Action.PURCHASE and not self._prepare_checkout():
+                return
+            intent = new_intent(request, claim, now=now)
+            intent.expires_at = deadline_of(intent, now=now)
+            entry = audit_lines.decided(
+                claim,
+                "create_confirmation",
+                to_status=intent.status,
+                facts=audit_facts(intent),
+                now=now,
+            )
+            write(
+                [
+                    intent,
+                    entry,
+                    *mail_events.approval_requested(intent, traceparent=claim.traceparent),
+                ]
+            )
+        raise _waiting(intent, self.mandate)
+
+    def _prepare_checkout(self) -> bool:
+        """Extend an agent's cart and expire its earlier versions' intents; False if it changed."""
+        body = self.request.body
+        checkout = locks.checkout(merchant_id=self.claim.merchant, checkout_id=body["checkout"])
+        assert checkout is not None, "checkouts are never deleted"
+        if (checkout.status, checkout.version) != (CheckoutSession.Status.OPEN, body["version"]):
+            return False
+        # The store confirms the price again at payment. A merchant's own deadline is kept.
+        if checkout.pricing and checkout.pricing["agent"] and not checkout.pricing.get("is_shared"):
+            checkout.expires_at = max(checkout.expires_at, self.now + 2 * PAYMENT_LIFETIME)
+            write([checkout])
+        ConfirmationIntent.objects.filter(
+            subject=self.mandate.id,
+            expires_at__gt=self.now,
+            body__checkout=checkout.id,
+            body__version__lt=checkout.version,
+        ).update(expires_at=self.now)
+        return True
+
+
+def _describe(operation: Operation, spend: Spend, mandate: Mandate) -> Confirmation:
+    """Return the terms that an approval is bound to.
+
+    A checkout's version stands for its items, buyer and address, so an intent has nothing to erase.
+    The payment method is left out, because a token can expire during the wait.
+    """
+    body: dict[str, Any]
+    if checkout := operation.checkout:
+        action, body = Action.PURCHASE, {"checkout": checkout.id, "version": checkout.version}
+    elif payout := operation.payout:
+        action = Action.PAYOUT
+        body = {"beneficiary": payout.beneficiary_id, "reference": payout.reference}
+    else:
+        action, body = Action.CARD_PAYMENT, {"card": operation.card_id, "seller": spend.seller}
+    body |= {"amount": spend.increases + operation.amount, "currency": operation.currency}
+    return Confirmation(action=action.value, subject=mandate.id, body=body)
+
+
+def _lock_newest(
+    request: Confirmation, claim: Claim, *, now: datetime
+) -> ConfirmationIntent | None:
+    intents = ConfirmationIntent.objects.select_for_update(no_key=True).filter(
+        subject=request.subject,
+        expires_at__gt=now,
+        fingerprint=request.fingerprint_for(claim.actor),
+    )
+    return intents.order_by("created_at").last()
+
+
+def _refuse_flood(mandate: Mandate, *, now: datetime) -> None:
+    since = now - PAYMENT_LIFETIME
+    unapproved = ConfirmationIntent.objects.filter(
+        subject=mandate.id,
+        expires_at__gt=since,  # for the index
+        created_at__gt=since,
+        action__in=ConfirmationIntent.PAYMENTS,
+    ).exclude(status=Status.APPROVED)
+    if unapproved.count() >= MAX_UNAPPROVED:
+        raise ApprovalRequired(
+            f"{_rule(mandate)} No approval was requested, because {MAX_UNAPPROVED} of the mandate's"
+            " requests in the last day have not been approved.",
+            mandate_id=mandate.id,
+        )
+
+
+def _waiting(intent: ConfirmationIntent, mandate: Mandate) -> ApprovalRequired:
+    fields = {"mandate_id": mandate.id, "confirmation_intent_id": intent.id}
+    if settings.SARVEX_URL:
+        fields["approval_url"] = settings.SARVEX_URL.rstrip("/") + APPROVAL_PATH.format(intent.id)
+    deadline = time_text(intent.expires_at)
+    return ApprovalRequired(
+        f"{_rule(mandate)} A manager can approve this one in Sarvex until {deadline}.", **fields
+    )
+
+
+def _rule(mandate: Mandate) -> str:
+    threshold = format_amount(mandate.approval_above or 0, mandate.currency)
+    return f"A payment above {threshold} needs approval."

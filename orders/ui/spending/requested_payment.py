@@ -1,0 +1,59 @@
+"""The payment of a confirmation intent: how much is paid, to whom and for what."""
+
+from __future__ import annotations
+
+from orders.core.payment_approvals import checkout_of
+from orders.core.wording import address_lines
+from orders.currencies import format_amount
+from orders.handlers.registry import label_of
+from orders.models import Beneficiary, Card, CheckoutSession, ConfirmationIntent, Mandate
+from orders.ui.spending.labels import card_name, mandate_name
+from orders.ui.spending.links import link_with_id
+from orders.ui.spending.mandate_terms import Facts
+from orders.ui.viewer import Viewer
+
+
+def payment_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
+    body, mandate = intent.body, Mandate.objects.get(id=intent.subject)
+    facts: Facts = [("Amount", format_amount(body["amount"], body["currency"]))]
+    if checkout := checkout_of(intent):
+        facts.append(("Seller", intent.merchant.name))
+        if checkout.version == body["version"]:
+            facts += _cart(checkout)
+        else:
+            facts.append(("Items", "Not shown, because the checkout has changed"))
+        facts.append(("Checkout", link_with_id(viewer, checkout.id, "View checkout")))
+    elif intent.action == ConfirmationIntent.Action.PAYOUT:
+        payee = Beneficiary.objects.get(id=body["beneficiary"])
+        facts += [
+            ("Beneficiary", link_with_id(viewer, payee.id, payee.name)),
+            ("Destination", f"{payee.destination} ({label_of(payee.handler)})"),
+            ("Reference", body["reference"]),
+        ]
+    else:
+        card = Card.objects.get(id=body["card"])
+        facts += [
+            ("Seller", body["seller"] or "Not named by the issuer"),
+            ("Card", link_with_id(viewer, card.id, card_name(card))),
+        ]
+    return [*facts, ("Mandate", link_with_id(viewer, mandate.id, mandate_name(mandate)))]
+
+
+def _cart(checkout: CheckoutSession) -> Facts:
+    facts: Facts = []
+    for item in checkout.line_items:
+        name = ", ".join(filter(None, [item.get("name"), item.get("sku")])) or "Unnamed item"
+        subtotal = item.get("amount_subtotal", item["quantity"] * item["unit_amount"])
+        price = format_amount(subtotal, checkout.currency)
+        facts.append(("Item", f"{item['quantity']} \N{MULTIPLICATION SIGN} {name}: {price}"))
+    for label, amount in (
+        ("Shipping", checkout.shipping_amount),
+        ("Tax", checkout.tax_amount),
+        ("Discount", checkout.discount_amount),
+    ):
+        if amount:
+            facts.append((label, format_amount(amount, checkout.currency)))
+    return [
+        *facts,
+        ("Ship to", ", ".join(address_lines(checkout.shipping_address)) or "No address"),
+    ]
