@@ -14,6 +14,7 @@ from django.views.decorators.http import require_POST
 
 from orders.admin.lists import Looking
 from orders.admin.staff import viewer_of
+from orders.core.mode_filters import MODES
 from orders.models import Merchant, Operation
 from orders.reports.exports import PLAIN
 from orders.reports.provider_operations import provider_operations
@@ -58,10 +59,10 @@ def export_of(admin: Looking, rows: Rows, *, name: str) -> Callable[[HttpRequest
 
 def _made_at_provider(filters: dict[str, str]) -> Iterator[Operation]:
     """Yield the provider's own operations that match. Other filters select only Sarvex's."""
-    if filters.keys() - {"merchant", "type", "status"}:
+    if filters.keys() - {"merchant", "type", "status", "mode"}:
         return
     conditions = {"merchant": filters["merchant"]} if "merchant" in filters else {}
-    for operation in provider_operations(**conditions):
+    for operation in provider_operations(MODES[filters.get("mode", "all")], **conditions):
         kind, status = operation.type, operation.status
         if (filters.get("type", kind), filters.get("status", status)) == (kind, status):
             yield operation

@@ -27,6 +27,7 @@ from orders.admin.showing import (
     outcome_of,
 )
 from orders.admin.steps import offers, step_paths
+from orders.core.mode_filters import MODES
 from orders.core.pending import IS_UNKNOWN, IS_WAITING
 from orders.handlers.registry import label_of
 from orders.models import Operation
@@ -43,6 +44,7 @@ class OperationFilters(Filters):
     status = one_of("Status", list(Operation.Status.values))
     outcome = one_of("Outcome", list(CONDITIONS))
     type = one_of("Type", list(Operation.Type.values))
+    mode = one_of("Mode", ["live", "test"])
     contradicted = forms.BooleanField(label="Contradicted by the provider", required=False)
     text = forms.CharField(label="ID, key or provider ID", required=False, max_length=255)
 
@@ -51,6 +53,8 @@ class OperationFilters(Filters):
         said = self.cleaned_data
         exact = {"merchant_id": said["merchant"], "status": said["status"], "type": said["type"]}
         rows = rows.filter(**{name: value for name, value in exact.items() if value})
+        if said["mode"]:
+            rows = rows.filter(MODES[said["mode"]])
         if said["outcome"]:
             rows = rows.filter(CONDITIONS[said["outcome"]])
         if said["contradicted"]:

@@ -16,6 +16,7 @@ from django.urls import URLPattern, path, reverse
 from orders.admin.evidence import evidence_of
 from orders.admin.lists import Filters, PurchaseList, day_field, merchant_field, one_of
 from orders.admin.showing import day_before, midnight
+from orders.core.mode_filters import MODES
 from orders.models import Order
 from orders.search.order_lists import filtered_orders
 from orders.search.unindexed import is_index_behind
@@ -30,6 +31,7 @@ class OrderFilters(Filters):
     merchant = merchant_field()
     status = one_of("Status", list(Order.Status.values))
     payment_status = one_of("Payment", list(Order.Payment.values))
+    mode = one_of("Mode", ["live", "test", "all"])
     created_after = day_field("From")
     created_before = day_field("Before")
     text = forms.CharField(required=False, max_length=460)
@@ -39,7 +41,7 @@ class OrderFilters(Filters):
         if values["merchant"]:
             rows = rows.filter(merchant_id=values["merchant"])
         return filtered_orders(
-            rows,
+            rows.filter(MODES[values["mode"]]),
             merchant_id=values["merchant"] or None,
             status=values["status"],
             payment_status=values["payment_status"],

@@ -63,6 +63,13 @@ def state(word: str) -> SafeString:
     return format_html('<span class="state {}">{}</span>', tone, word.replace("_", " "))
 
 
+def _marked(html: SafeString, row: Order | Operation) -> SafeString:
+    """Append the Test badge for a test order or operation."""
+    if row.livemode is False:
+        return format_html('{} <span class="state test">Test</span>', html)
+    return html
+
+
 def status_of(order: Order) -> SafeString | str:
     """Return how far an order has come, and that it must not be shipped where that is so."""
     status = state(order.status)
@@ -74,8 +81,10 @@ def status_of(order: Order) -> SafeString | str:
 def end_of(operation: Operation) -> SafeString:
     """Return what has become of an operation, and never that it failed where money moved."""
     if operation.is_waiting:
-        return state(f"waiting_for_{operation.waiting_for}")
-    return state("contradicted" if operation.contradicted_by else operation.status)
+        return _marked(state(f"waiting_for_{operation.waiting_for}"), operation)
+    return _marked(
+        state("contradicted" if operation.contradicted_by else operation.status), operation
+    )
 
 
 def outcome_of(entry: MutationAttempt) -> SafeString:
@@ -159,7 +168,8 @@ def link_to(row: Model | None) -> SafeString | str:
 
 def order_number(order: Order) -> SafeString:
     """Return a link to an order, labelled with the merchant's own number if it has one."""
-    return format_html('<a href="{}">{}</a>', page_of(order), order.merchant_order_id or order.id)
+    number = order.merchant_order_id or order.id
+    return _marked(format_html('<a href="{}">{}</a>', page_of(order), number), order)
 
 
 def buyer_of(order: Order) -> SafeString | str:

@@ -72,6 +72,7 @@ from orders.anomalies.spending_anomalies import (
 )
 from orders.anomalies.store_anomalies import negative_stock, stores_not_syncing, unsynced_orders
 from orders.base.inline import Inline
+from orders.core.mode_filters import IS_COUNTED
 from orders.core.pending import amounts_unfunded, unfunded_refunds
 from orders.core.purchase_status.warnings import top_up
 from orders.core.wording import provider_name
@@ -111,12 +112,13 @@ def anomalies(
 
 def _two_orders(page: Page) -> list[Anomaly]:
     earlier = Order.objects.filter(
+        IS_COUNTED,
         merchant=OuterRef("merchant"),
         idempotency_key=OuterRef("idempotency_key"),
         generation__lt=OuterRef("generation"),
         created_at__gt=OuterRef("created_at") - DAY,
     )
-    rows = Order.objects.filter(Exists(earlier), generation__gt=Inline(0))
+    rows = Order.objects.filter(IS_COUNTED, Exists(earlier), generation__gt=Inline(0))
     return [
         _about_order(
             order,

@@ -29,6 +29,7 @@ from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
 from orders.base.erased import is_known_address
 from orders.base.inline import Inline, sql_of
+from orders.core.mode_filters import IS_COUNTED, is_excluded
 from orders.models import (
     ExternalMovement,
     Finding,
@@ -46,7 +47,7 @@ _MAY_BE_WON = Exists(
     )
 )
 # Reserved or taken, and neither sent nor taken back in full for good.
-MONEY_IS_THERE = (
+MONEY_IS_THERE = IS_COUNTED & (
     Q(payment_status=Order.Payment.AUTHORIZED)
     | Q(amount_captured__gt=F("amount_refunded") + F("amount_disputed"))
     | (Q(amount_disputed__gt=0, amount_captured__gt=F("amount_refunded")) & Q(_MAY_BE_WON))
@@ -61,7 +62,8 @@ MAX_MATCHES = 50  # of one order, for each indexed key and on each side of its t
 
 # Orders whose money is, or may be, with the merchant, and is not being refunded in full.
 _STANDING = (
-    Order.objects.exclude(status__in=MONEY_IS_BACK)
+    Order.objects.filter(IS_COUNTED)
+    .exclude(status__in=MONEY_IS_BACK)
     .exclude(
         amount_captured__gt=0,
         amount_captured__lte=F("amount_refunded") + F("amount_refund_pending"),
@@ -120,7 +122,7 @@ def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]
 
 @cache
 def _matching_statement(*, standing: bool) -> str:
-    orders = _STANDING if standing else Order.objects.all()
+    orders = _STANDING if standing else Order.objects.filter(IS_COUNTED)
     arrays = [
         ArraySubquery(side(matches).values("id")[:MAX_MATCHES])
         for matches in _matches(orders)
@@ -265,9 +267,12 @@ def looking_like(order: Order) -> QuerySet[Order]:
 
 def refunded_for_same_order(order: Order) -> list[Order]:
     """Return other charged orders of its `merchant_order_id`, if they or it are refunded."""
-    if not (order.metadata.get("merchant_order_id") and order.amount_captured):
+    if not (order.metadata.get("merchant_order_id") and order.amount_captured) or is_excluded(
+        order
+    ):
         return []
     others = Order.objects.filter(
+        IS_COUNTED,
         NUMBERED_BY_MERCHANT,
         merchant_id=order.merchant_id,
         merchant_order_id=order.merchant_order_id,

@@ -17,6 +17,7 @@ from orders.anomalies.likely_duplicates import DAY, buyer_name, can_be_compared
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
 from orders.base.erased import ERASED
 from orders.base.inline import Inline
+from orders.core.mode_filters import IS_COUNTED
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.buyers import BuyerEmail
 
@@ -30,6 +31,7 @@ def unsettled_like(order: Order) -> list[Operation]:
     if not can_be_compared(order):
         return []
     charges = Operation.objects.filter(
+        IS_COUNTED,
         merchant_id=order.merchant_id,
         type=Operation.Type.CHARGE,
         amount=order.amount_total,
@@ -111,6 +113,7 @@ def erased_like(order: Order) -> Order | None:
     return (
         Order.objects.filter(
             IsNull(BuyerEmail("buyer"), True),  # the indexed key
+            IS_COUNTED,
             Q(shipping_address__line1=ERASED) | Exists(erasures.exclude(order_id=Inline(""))),
             Exact(F("amount_total") + 0, order.amount_total),
             ~Q(checkout=order.checkout_id),

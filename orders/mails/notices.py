@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 from django.contrib.auth.models import User
 from django.urls import reverse
@@ -107,7 +108,7 @@ def _about_request(
     request: RefundRequest, letter: Letter, people: Iterable[User], *, by: str, traceparent: str
 ) -> Rows:
     return write_mail(
-        letter,
+        replace(letter, is_test=request.order.livemode is False),
         recipients=_addresses(people),
         merchant=request.merchant,
         checkout_id=request.order.checkout_id,

@@ -73,6 +73,7 @@ def refund_failed(refund: Operation | ExternalMovement, order: Order) -> Letter 
 def _letter(kind: Mail.Kind, order: Order, subject: str, paragraphs: list[str]) -> Letter:
     return Letter(
         kind=kind,
+        is_test=order.livemode is False,
         subject=f"{subject} ({order.merchant.name})",
         context={
             "paragraphs": paragraphs,

@@ -38,6 +38,7 @@ def receipt(order: Order) -> Letter:
         kind=Mail.Kind.RECEIPT,
         subject=f"Your receipt from {order.merchant.name}, order {name_of(order)}",
         template="receipt",
+        is_test=order.livemode is False,
         context={
             "number": name_of(order),
             "bought_on": f"{bought_at:%-d %B %Y}",

@@ -26,6 +26,7 @@ class Letter:
     subject: str
     template: str = "notice"
     context: dict[str, Any] = field(default_factory=dict)
+    is_test: bool = False  # it is about a test order
 
 
 def write_mail(
@@ -46,8 +47,14 @@ def write_mail(
     if not settings.SENDS_MAIL:
         return []
     # A line break would begin another header.
-    subject = " ".join(letter.subject.split())[:200]
-    context = {**letter.context, "subject": subject, "merchant": merchant}
+    subject = " ".join(letter.subject.split())
+    subject = (f"[Test] {subject}" if letter.is_test else subject)[:200]
+    context = {
+        **letter.context,
+        "subject": subject,
+        "merchant": merchant,
+        "is_test": letter.is_test,
+    }
     text, html = (
         render_to_string(f"mails/{letter.template}.{ending}", context) for ending in ("txt", "html")
     )

@@ -7,6 +7,7 @@ from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan
 
 from orders.base.inline import Inline
+from orders.core.mode_filters import IS_TEST
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.core.purchase_status.flags import Sign
 from orders.core.refunds_owed import AMOUNT_OWED, UncoveredRefunds
@@ -128,6 +129,10 @@ ORDER_SIGNS: dict[Sign, Q] = {
 
 _CHARGES = Operation.objects.filter(type=Type.CHARGE, checkout=OuterRef("pk"))
 _FAILED_CHARGES = _CHARGES.filter(status=Status.FAILED)
+
+_SENT_CHARGES = _CHARGES.exclude(submitted_at=None)
+# One attempt that may have been real is enough to make it a real purchase.
+IS_TEST_CHECKOUT = Q(Exists(_SENT_CHARGES)) & ~Q(Exists(_SENT_CHARGES.exclude(IS_TEST)))
 
 CHECKOUT_SIGNS: dict[Sign, Q] = {
     Sign.CHARGED_WITHOUT_ORDER: Q(Exists(_strays(checkout=OuterRef("pk"))))

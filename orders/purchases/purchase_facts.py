@@ -11,9 +11,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 from functools import cache, reduce
-from itertools import takewhile
+from itertools import compress, takewhile
 from operator import or_
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 from zoneinfo import ZoneInfo
 
 from django.db import connection
@@ -23,6 +23,7 @@ from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.inline import sql_of
 from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import error_charges_among
+from orders.core.mode_filters import IS_TEST, MERCHANT_IS_LIVE
 from orders.core.operation_messages import (
     failure_cause,
     is_released_unconfirmed,
@@ -45,7 +46,7 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.purchases.purchase_conditions import CHECKOUT_SIGNS, ORDER_SIGNS
+from orders.purchases.purchase_conditions import CHECKOUT_SIGNS, IS_TEST_CHECKOUT, ORDER_SIGNS
 
 Row = TypeVar("Row", Order, CheckoutSession)
 Operations = Mapping[str, list[Operation]]
@@ -55,6 +56,11 @@ OPEN = {Sign.BEING_CHECKED, Sign.WAITING_FOR_BUYER, Sign.WAITING_FOR_PROVIDER, S
 CHARGED = OPEN | {Sign.CHARGED_WITHOUT_ORDER, Sign.LAPSED, Sign.REFUSED, Sign.NOT_SENT}
 WITH_OPERATIONS = {*OPEN, Sign.REFUND_FAILED, Sign.CANCELLED}
 WITH_DISPUTE = {Sign.DISPUTED, Sign.DISPUTE_LOST, Sign.INQUIRY}
+
+
+class _Mode(NamedTuple):
+    is_test: bool
+    is_excluded: bool
 
 
 def has_state(sign: Sign) -> Q:
@@ -108,7 +114,7 @@ def states_of_checkouts(
 def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     """Return the facts of each order by its id, as the database has them now."""
     rows = list(orders)
-    signs = _signs_of(Order, [row.id for row in rows])
+    signs, modes = _signs_of(Order, [row.id for row in rows])
     unsettled = [row.id for row in rows if signs[row.id] & WITH_OPERATIONS]
     operations = _operations(unsettled, by="order_id")
     authorised = _capture_dues([row.id for row in rows if Sign.AUTHORISED in signs[row.id]])
@@ -132,6 +138,8 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
             currency=row.currency,
             amount_total=row.amount_total,
             amount_captured=row.amount_captured,
+            is_test=modes[row.id].is_test,
+            is_excluded=modes[row.id].is_excluded,
             amount_refunded=row.amount_refunded - elsewhere.get(row.id, 0),
             amount_refund_pending=row.amount_refund_pending + elsewhere.get(row.id, 0),
             amount_disputed=row.amount_disputed,
@@ -167,7 +175,7 @@ def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
 def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, PurchaseFacts]:
     """Return the facts of each checkout that has no order, by its id."""
     rows = list(checkouts)
-    signs = _signs_of(CheckoutSession, [row.id for row in rows])
+    signs, modes = _signs_of(CheckoutSession, [row.id for row in rows])
     charges = _operations([row.id for row in rows if signs[row.id] & CHARGED], by="checkout_id")
     return {
         row.id: PurchaseFacts(
@@ -175,6 +183,8 @@ def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, Purcha
             currency=row.currency,
             amount_total=row.amount_total,
             release=_release(charges[row.id]),
+            is_test=modes[row.id].is_test,
+            is_excluded=modes[row.id].is_excluded,
             **_failure(charges[row.id]),
             **_error_charge(charges[row.id]),
             **_unknown(charges[row.id], amount=row.amount_total),
@@ -183,16 +193,17 @@ def facts_of_checkouts(checkouts: Iterable[CheckoutSession]) -> dict[str, Purcha
     }
 
 
-def _signs_of(model: type[Order | CheckoutSession], ids: list[str]) -> dict[str, frozenset[Sign]]:
-    """Return what is true of each row."""
+def _signs_of(
+    model: type[Order | CheckoutSession], ids: list[str]
+) -> tuple[dict[str, frozenset[Sign]], dict[str, _Mode]]:
+    """Return each row's status flags, and its mode."""
+    signs, modes = {}, {}
     with connection.cursor() as cursor:
         cursor.execute(_statement(model), [ids])
-        return {
-            row_id: frozenset(
-                sign for sign, is_true in zip(_signs(model), truths, strict=True) if is_true
-            )
-            for row_id, *truths in cursor.fetchall()
-        }
+        for row_id, is_test, is_live, *truths in cursor.fetchall():
+            signs[row_id] = frozenset(compress(_signs(model), truths))
+            modes[row_id] = _Mode(is_test=bool(is_test), is_excluded=bool(is_test and is_live))
+    return signs, modes
 
 
 def _signs(model: type[Order | CheckoutSession]) -> dict[Sign, Q]:
@@ -202,9 +213,10 @@ def _signs(model: type[Order | CheckoutSession]) -> dict[Sign, Q]:
 @cache
 def _statement(model: type[Order | CheckoutSession]) -> str:
     """Return the statement that asks for all signs of some rows."""
+    mode = {"test": IS_TEST if model is Order else IS_TEST_CHECKOUT, "live": MERCHANT_IS_LIVE}
     conditions: dict[str, Any] = {
         f"is_{sign}": ExpressionWrapper(condition, output_field=BooleanField())
-        for sign, condition in _signs(model).items()
+        for sign, condition in (*mode.items(), *_signs(model).items())
     }
     text = sql_of(model.objects.order_by().values_list("pk").annotate(**conditions))
     return f"SELECT * FROM ({text}) AS purchase (id) WHERE id = ANY(%s)"  # noqa: S608 (ours)

@@ -14,6 +14,7 @@ from typing import Any
 from django.db.models import Exists, OuterRef, Q, QuerySet
 
 from orders.base.inline import Inline, exists_per_row
+from orders.core.mode_filters import MODES
 from orders.core.paging import place_of, rows_after
 from orders.core.purchase_status.flags import Sign
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
@@ -72,6 +73,7 @@ class PurchaseFilters:
     only orders can meet; with one, tries without an order are left out. `without_order` leaves out
     the orders instead, and names the states that the rest must be in. With `date`, the times are
     those of that event, not of the purchase. `matches` caches what `text` finds.
+    `mode` is a key of `MODES`.
     """
 
     merchants: Sequence[str] | None
@@ -89,6 +91,7 @@ class PurchaseFilters:
     without_order: tuple[Sign, ...] = ()
     date: DateFilter | None = None
     matches: Matches | None = None
+    mode: str = ""
 
     @property
     def signs(self) -> tuple[Sign, ...]:
@@ -264,6 +267,10 @@ def _narrowed(rows: QuerySet[Any], filters: PurchaseFilters, *, amount: str) -> 
     }
     if filters.merchants is not None:
         rows = rows.filter(merchant__in=filters.merchants)
+    if rows.model is not CheckoutSession:
+        rows = rows.filter(MODES[filters.mode])
+    elif filters.mode == "test":  # a checkout without a charge has no mode
+        return rows.none()
     return rows.filter(**{name: value for name, value in wanted.items() if value is not None})
 
 

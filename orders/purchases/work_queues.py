@@ -24,6 +24,7 @@ from orders.anomalies.anomaly_kinds import (
 )
 from orders.anomalies.store_anomalies import MAX_SYNC_DELAY
 from orders.base.inline import Inline, sql_of
+from orders.core.mode_filters import IS_COUNTED
 from orders.core.pending import unfunded_refunds
 from orders.core.purchase_status.flags import Sign
 from orders.models import (
@@ -190,7 +191,7 @@ def count_orders_in(sign: Sign, *, merchants: Sequence[str] | None, limit: int) 
 
 @cache
 def _count_statement(sign: Sign) -> str:
-    text = sql_of(Order.objects.filter(has_state(sign)).order_by().values("merchant"))
+    text = sql_of(Order.objects.filter(IS_COUNTED, has_state(sign)).order_by().values("merchant"))
     return (
         f"SELECT count(*) FROM (SELECT FROM ({text}) AS purchase (merchant)"  # noqa: S608 (ours)
         " WHERE %(merchants)s::text[] IS NULL OR merchant = ANY(%(merchants)s::text[])"

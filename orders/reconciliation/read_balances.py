@@ -101,10 +101,11 @@ def _keep(reading: BalanceReading, handler: Handler, begin: datetime, end: datet
     if not implements(handler, "balance_transactions") and not operations.exists():
         return  # the merchant does not use this handler, so its export is complete without it
     transactions = handler.balance_transactions(begin, end)
+    livemode = handler.uses_live_account() if implements(handler, "uses_live_account") else None
     while portion := _next_portion(transactions):
         others = _payments_of_others(reading.merchant, portion)
         rows = [
-            _row(reading, data)
+            _row(reading, data, livemode=livemode)
             for data in reversed(portion)  # so that ids, too, are in order of time
             if data.merchant_id in ("", reading.merchant_id) and data.payment not in others
         ]
@@ -126,7 +127,9 @@ def _payments_of_others(merchant: Merchant, portion: list[BalanceTransactionData
     return set(others.values_list("payment_reference", flat=True))
 
 
-def _row(reading: BalanceReading, data: BalanceTransactionData) -> BalanceTransaction:
+def _row(
+    reading: BalanceReading, data: BalanceTransactionData, *, livemode: bool | None
+) -> BalanceTransaction:
     return BalanceTransaction(
         merchant=reading.merchant,
         handler=reading.handler,
@@ -140,6 +143,7 @@ def _row(reading: BalanceReading, data: BalanceTransactionData) -> BalanceTransa
         currency=data.currency,
         source=data.source,
         payment=data.payment,
+        livemode=livemode,
         made_at=data.made_at,
         available_at=data.available_at,
     )

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
+from itertools import chain
 from typing import Any
 from zoneinfo import ZoneInfo
 
@@ -26,9 +27,12 @@ from django.db.models import (
 )
 
 from idempotency.models import Arrival
+from orders.core.mode_filters import IS_TEST
 from orders.models import AttemptRollup, AttemptRollupCursor, CheckoutSession, Merchant, Operation
 from orders.purchases.payment_attempts import IS_CHARGE, IS_DECLINED, IS_RETRY
 from orders.reports.totals import start_of_day
+
+COUNTS = ("succeeded", "declined", "retries", "test_succeeded", "test_declined", "test_retries")
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,10 +80,10 @@ def attempt_counts(merchant: Merchant, *, first: date, last: date, now: datetime
     cursor = AttemptRollupCursor.objects.filter(merchant=merchant).first() or new_cursor(merchant)
     live_from = min(max(begin, cursor.rolled_until), end)
     days: dict[str, dict[date, Attempts]] = defaultdict(lambda: defaultdict(Attempts))
-    for currency, day, attempts in _rolled_up(merchant, begin, live_from, zone):
-        days[currency][day] += attempts
-    for row in count_periods(merchant.id, begin=live_from, end=end):
-        days[row.currency][row.begins_at.astimezone(zone).date()] += _attempts(row)
+    recent = count_periods(merchant.id, begin=live_from, end=end)
+    for row in chain(_rolled_up(merchant, begin, live_from, zone), recent):
+        if (attempts := _attempts(row, merchant)) != Attempts():
+            days[row.currency][row.begins_at.astimezone(zone).date()] += attempts
     since = retries_since(cursor, now=now)
     return AttemptCounts(
         days={currency: dict(counts) for currency, counts in days.items()},
@@ -113,18 +117,23 @@ def count_periods(merchant_id: str, *, begin: datetime, end: datetime) -> list[A
         for counts in _count_charges(charges)
     }
     checkout = CheckoutSession.objects.filter(id=OuterRef("subject"), merchant_id=merchant_id)
+    # A retry has the mode of its checkout's latest charge.
+    latest = Operation.objects.filter(IS_CHARGE, checkout=OuterRef("subject")).order_by(
+        "-created_at"
+    )
     retries = (
         Arrival.objects.filter(
             IS_RETRY, merchant=merchant_id, arrived_at__gte=begin, arrived_at__lt=end
         )
+        .alias(livemode=Subquery(latest.values("livemode")[:1]))
         .values(begins_at=QuarterHour("arrived_at"), currency=Subquery(checkout.values("currency")))
-        .annotate(retries=Count("*"))
+        .annotate(retries=Count("*"), test_retries=Count("arrived_at", filter=IS_TEST))
     )
     for counts in retries:
         if counts["currency"]:
             empty = AttemptRollup(merchant_id=merchant_id, succeeded=0, declined=0, **counts)
             row = rows.setdefault((counts["begins_at"], counts["currency"]), empty)
-            row.retries = counts["retries"]
+            row.retries, row.test_retries = counts["retries"], counts["test_retries"]
     return list(rows.values())
 
 
@@ -134,6 +143,8 @@ def _count_charges(charges: QuerySet[Operation]) -> list[Any]:
         periods.annotate(
             succeeded=Count("status", filter=Q(status=Operation.Status.SUCCEEDED)),
             declined=Count("status", filter=IS_DECLINED),
+            test_succeeded=Count("status", filter=IS_TEST & Q(status=Operation.Status.SUCCEEDED)),
+            test_declined=Count("status", filter=IS_TEST & IS_DECLINED),
             unfinished=JSONBAgg("id", filter=~Q(status__in=Operation.FINAL)),
         )
     )
@@ -141,7 +152,8 @@ def _count_charges(charges: QuerySet[Operation]) -> list[Any]:
 
 def _rolled_up(
     merchant: Merchant, begin: datetime, end: datetime, zone: ZoneInfo
-) -> Iterator[tuple[str, date, Attempts]]:
+) -> Iterator[AttemptRollup]:
+    """Yield each day's sums, and the counts of charges that were unfinished at the time."""
     rollups = AttemptRollup.objects.filter(
         merchant=merchant, begins_at__gte=begin, begins_at__lt=end
     )
@@ -155,17 +167,21 @@ def _rolled_up(
         function="width_bucket",
         output_field=IntegerField(),
     )
-    sums = rollups.values_list("currency", day_number).annotate(
-        Sum("succeeded"), Sum("declined"), Sum("retries")
-    )
-    for currency, number, succeeded, declined, retries in sums:
-        yield currency, days[number - 1], Attempts(succeeded, declined, retries)
+    sums = rollups.values_list("currency", day_number).annotate(*map(Sum, COUNTS))
+    for currency, number, *totals in sums:
+        counts = dict(zip(COUNTS, totals, strict=True))
+        yield AttemptRollup(currency=currency, begins_at=midnights[number - 1], **counts)
     id_lists = rollups.filter(unfinished__isnull=False).values_list("unfinished", flat=True)
     unfinished = [charge_id for ids in id_lists for charge_id in ids or ()]
     for counts in _count_charges(Operation.objects.filter(id__in=unfinished)):
-        day = counts["begins_at"].astimezone(zone).date()
-        yield counts["currency"], day, Attempts(counts["succeeded"], counts["declined"])
+        yield AttemptRollup(retries=0, **counts)
 
 
-def _attempts(row: AttemptRollup) -> Attempts:
+def _attempts(row: AttemptRollup, merchant: Merchant) -> Attempts:
+    if merchant.is_live:
+        return Attempts(
+            row.succeeded - row.test_succeeded,
+            row.declined - row.test_declined,
+            row.retries - row.test_retries,
+        )
     return Attempts(row.succeeded, row.declined, row.retries)

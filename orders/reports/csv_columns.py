@@ -47,6 +47,7 @@ ORDER_COLUMNS = {
     "item_quantity": "item_quantity",
     "created_at_local": "created_at",
     "amount_refunded_offline": "amount_refunded_offline",
+    "livemode": "livemode",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",
@@ -82,6 +83,7 @@ OPERATION_COLUMNS = {
     "mismatch_currency": "mismatch_currency",
     "mismatch_refunded": "mismatch_refunded",
     "created_at_local": "created_at",
+    "livemode": "livemode",
 }
 MUTATION_COLUMNS = {
     "mutation_id": "mutation_id",
@@ -105,7 +107,7 @@ MUTATION_COLUMNS = {
 MOVEMENT_COLUMNS = (
     "date", "type", "gross", "fee", "net", "currency", "sales_tax", "fee_tax", "payout",
     "merchant_order_id", "order_id", "merchant_id", "payment", "provider_type", "provider_id",
-    "provider", "date_local",
+    "provider", "date_local", "livemode",
 )  # fmt: skip
 # `GET /orders/export` and `POST /admin/export/orders/` keep the columns of version 0.1.0.
 SHORT_ORDER_COLUMNS = {

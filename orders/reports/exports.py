@@ -84,6 +84,7 @@ REVERSED = {
     "error_code": "refund_reversed",
     "error_message": "The refund bounced: the money returned to the merchant's balance.",
 }
+LIVEMODE_CELLS = {True: "true", False: "false", None: ""}
 AT_ONCE = 2_000  # rows that are fetched at a time
 # What spreadsheets take for the beginning of a formula, in ASCII and in its full-width twins.
 _FORMULA = "=+-@|%\uff1d\uff0b\uff0d\uff20"
@@ -153,6 +154,7 @@ def _without_order(purchase: ListedPurchase) -> SimpleNamespace:
         "line_items": checkout.line_items,
         "shipping_address": checkout.shipping_address,
         "buyer": checkout.buyer,
+        "livemode": charge.livemode if charge else None,
     }
     if charge is not None:
         charge.checkout = checkout
@@ -226,6 +228,8 @@ def _cell(row: Any, name: str, attribute: str, spelling: Spelling) -> str:
         document, field = attribute.split(".")
         return (getattr(row, document) or {}).get(field) or ""
     value = attrgetter(attribute)(row)
+    if name == "livemode":
+        return LIVEMODE_CELLS[value]
     if name.startswith("amount"):
         return spelling.money(value, row.currency)
     if name in ("mismatch_amount", "mismatch_refunded") and value is not None:

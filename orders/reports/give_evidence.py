@@ -49,6 +49,7 @@ def give_evidence(order: Order, *, now: datetime) -> EvidenceFile:
         "evidence.html",
         {
             "evidence": evidence,
+            "is_test": order.livemode is False,
             "total": format_amount(order.amount_total, order.currency),
             "captured": format_amount(order.amount_captured, order.currency),
             "refunded": format_amount(order.amount_refunded, order.currency),

@@ -16,6 +16,7 @@ from django.db.models import Count, F, Max, Q, QuerySet, Sum, Value
 from django.db.models.functions import Coalesce, TruncDate
 
 from orders.base.inline import Inline
+from orders.core.mode_filters import counted_for
 from orders.models import (
     BalanceTransaction,
     DailyRollup,
@@ -58,11 +59,15 @@ class Source:
     # Fields between which `at` lies. They narrow the rows before a costly `at` is computed.
     bounds: tuple[str, str] | None = None
 
+    def counted(self, merchant: Merchant) -> QuerySet[Any]:
+        rows = self.rows(merchant.id)
+        return rows.filter(counted_for(merchant, rows.model))
+
     def read(self, merchant: Merchant, begin: datetime, end: datetime) -> list[Entry]:
         """Sum the rows from `begin` to before `end`."""
         if begin >= end:
             return []
-        rows = self.rows(merchant.id).filter(**{f"{self.at}__gte": begin, f"{self.at}__lt": end})
+        rows = self.counted(merchant).filter(**{f"{self.at}__gte": begin, f"{self.at}__lt": end})
         if self.bounds:
             earliest, latest = self.bounds
             rows = rows.filter(**{f"{earliest}__lt": end, f"{latest}__gte": begin})
@@ -240,6 +245,7 @@ def _rolled_up(merchant: Merchant, source: Source, first: date, end: datetime) -
     rollups = DailyRollup.objects.filter(
         merchant=merchant,
         time_zone=merchant.time_zone,
+        excludes_tests=merchant.is_live,
         source=source.rollup,
         day__gte=first,
         ends_at__lte=end,

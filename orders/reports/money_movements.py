@@ -14,6 +14,7 @@ from django.conf import settings
 from django.db.models import F, Min, Q, QuerySet
 from django.utils.module_loading import import_string
 
+from orders.core.mode_filters import IS_COUNTED
 from orders.handlers.balance import PAYOUT_REVERSAL
 from orders.handlers.defaults import implements
 from orders.handlers.registry import (
@@ -24,7 +25,7 @@ from orders.handlers.registry import (
 )
 from orders.models import BalanceReading, BalanceTransaction, Merchant, Operation, Order
 from orders.reports.csv_columns import MOVEMENT_COLUMNS as COLUMNS
-from orders.reports.exports import Spelling, portions
+from orders.reports.exports import LIVEMODE_CELLS, Spelling, portions
 from orders.reports.sales_tax import tax_by_transaction
 from orders.search.merchant_scope import Merchants, owned_by
 
@@ -43,7 +44,7 @@ def movements(
     exception is money that moves between payouts: a failed payout, or a manual one that the next
     automatic payout deducts.
     """
-    rows = BalanceTransaction.objects.filter(merchant__in=merchant_ids)
+    rows = BalanceTransaction.objects.filter(IS_COUNTED, merchant__in=merchant_ids)
     rows = rows.filter(made_at__gte=begin, made_at__lt=end)
     is_in_another_payout = ~Q(payout="") & ~Q(payout=F("source"))
     return rows.filter(~Q(kind=PAYOUT) | Q(category=PAYOUT_REVERSAL) | is_in_another_payout)
@@ -106,7 +107,7 @@ def unreported_providers(merchant_ids: Merchants) -> list[str]:
         label_of(name)
         for name in _handlers(reporting=False)
         if (merchants := set(_users(name, merchant_ids).values_list("id", flat=True)))
-        and Operation.objects.filter(merchant__in=merchants, handler=name).exists()
+        and Operation.objects.filter(IS_COUNTED, merchant__in=merchants, handler=name).exists()
     ]
 
 
@@ -222,4 +223,5 @@ def _line(
         row.source or row.reference,
         label_of(row.handler),
         spelling.local_time(row.made_at),
+        LIVEMODE_CELLS[row.livemode],
     ]

@@ -11,6 +11,7 @@ from django.db.models import Sum
 from django.utils import timezone
 
 from audit.snapshot import one_moment
+from orders.core.mode_filters import counted_for
 from orders.models import BalanceTransaction, Merchant, OfflineRefund
 from orders.reports.ledger import BALANCE, PENDING, RECORDS, Entry, entries
 from orders.reports.money_movements import overdue_balances, read_until_by_handler
@@ -106,7 +107,10 @@ def read_period(merchant: Merchant, *, first: date, last: date) -> Period:
 def offline_refunds_of(period: Period) -> dict[str, int]:
     """Sum by currency the refunds recorded as paid another way. They are not in the ledger."""
     refunds = OfflineRefund.objects.filter(
-        order__merchant=period.merchant, created_at__gte=period.begin, created_at__lt=period.end
+        counted_for(period.merchant, OfflineRefund),
+        order__merchant=period.merchant,
+        created_at__gte=period.begin,
+        created_at__lt=period.end,
     )
     return dict(refunds.order_by().values_list("order__currency").annotate(Sum("amount")))
 

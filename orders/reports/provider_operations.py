@@ -8,7 +8,7 @@ from datetime import datetime
 from operator import attrgetter
 from typing import Any
 
-from django.db.models import Exists, F, OuterRef, QuerySet, Subquery
+from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
 from django.db.models.functions import Coalesce
 
 from orders.base.inline import Inline
@@ -22,19 +22,24 @@ REFUND_STATUSES: dict[str, str] = {
 }
 
 
-def provider_operations(**conditions: Any) -> Iterator[Operation]:
+def provider_operations(*filters: Q, **lookups: Any) -> Iterator[Operation]:
     """Yield them as unsaved operations without an id, newest first.
 
-    `conditions` are filters on `merchant` and on `at`, the time of the movement.
+    The arguments filter on `merchant`, `livemode` and `at`, the time of the movement.
     """
+    conditions = Q(*filters, **lookups)
     kinds = (_refunds(conditions), _captures(conditions), _voids(conditions))
     return heapq.merge(*kinds, key=attrgetter("created_at"), reverse=True)
 
 
-def _refunds(conditions: dict[str, Any]) -> Iterator[Operation]:
+def _refunds(conditions: Q) -> Iterator[Operation]:
     refunds = ExternalMovement.objects.filter(kind=ExternalMovement.Kind.REFUND, operation=None)
-    dated = refunds.annotate(at=Coalesce("made_at", "created_at"), checkout=F("order__checkout"))
-    for refund in dated.filter(**conditions).order_by("-at"):
+    dated = refunds.annotate(
+        at=Coalesce("made_at", "created_at"),
+        checkout=F("order__checkout"),
+        livemode=F("order__livemode"),
+    )
+    for refund in dated.filter(conditions).order_by("-at"):
         is_pending = refund.status == External.PENDING
         yield Operation(
             merchant_id=refund.merchant_id,
@@ -45,6 +50,7 @@ def _refunds(conditions: dict[str, Any]) -> Iterator[Operation]:
             order_id=refund.order_id,
             checkout_id=refund.checkout,
             handler=refund.handler,
+            livemode=refund.livemode,
             reference=refund.reference,
             trace_reference=refund.trace_reference,
             waiting_for=Operation.WaitingFor.PROVIDER if is_pending else "",
@@ -55,17 +61,17 @@ def _refunds(conditions: dict[str, Any]) -> Iterator[Operation]:
         )
 
 
-def _captures(conditions: dict[str, Any]) -> Iterator[Operation]:
+def _captures(conditions: Q) -> Iterator[Operation]:
     orders = Order.objects.filter(captured_at__isnull=False).annotate(at=F("captured_at"))
-    return _of_orders(orders.filter(**conditions), Type.CAPTURE, "amount_captured")
+    return _of_orders(orders.filter(conditions), Type.CAPTURE, "amount_captured")
 
 
-def _voids(conditions: dict[str, Any]) -> Iterator[Operation]:
+def _voids(conditions: Q) -> Iterator[Operation]:
     """Yield voids and expired authorisations: providers report both as cancelled."""
     released = Operation.objects.filter(order=OuterRef("pk"), released_at__isnull=False)
     orders = Order.objects.filter(payment_status=Inline(Order.Payment.VOIDED))
     dated = orders.annotate(at=Coalesce(Subquery(released.values("released_at")[:1]), "updated_at"))
-    return _of_orders(dated.filter(**conditions), Type.VOID, "amount_total")
+    return _of_orders(dated.filter(conditions), Type.VOID, "amount_total")
 
 
 def _of_orders(orders: QuerySet[Any], kind: str, amount: str) -> Iterator[Operation]:
@@ -77,6 +83,7 @@ def _of_orders(orders: QuerySet[Any], kind: str, amount: str) -> Iterator[Operat
         "order_id": "id",
         "checkout_id": "checkout_id",
         "handler": "payment_handler",
+        "livemode": "livemode",
         "reference": "payment_reference",
     }
     at: datetime

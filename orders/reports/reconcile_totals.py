@@ -14,6 +14,7 @@ from django.db.models import Case, Exists, OuterRef, Q, QuerySet, Subquery, Sum,
 from django.db.models.functions import Coalesce
 
 from orders.base.inline import Inline, exists_per_row
+from orders.core.mode_filters import counted_for
 from orders.handlers.registry import label_of
 from orders.models import BalanceTransaction, ExternalMovement, Operation, Order
 from orders.reports.ledger import RECORDS, Source, entries, external_refunds, open_operations
@@ -121,7 +122,10 @@ def _adjustments(period: Period) -> Iterator[Difference]:
 
 def _transactions(period: Period) -> QuerySet[BalanceTransaction]:
     return BalanceTransaction.objects.filter(
-        merchant=period.merchant, made_at__gte=period.begin, made_at__lt=period.end
+        counted_for(period.merchant, BalanceTransaction),
+        merchant=period.merchant,
+        made_at__gte=period.begin,
+        made_at__lt=period.end,
     )
 
 

@@ -53,20 +53,22 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> b
     def midnight(moment: datetime) -> datetime:
         return start_of_day(moment.astimezone(zone).date(), zone)
 
-    rollups = DailyRollup.objects.filter(merchant=merchant, source=source.rollup)
+    stored = DailyRollup.objects.filter(merchant=merchant, source=source.rollup)
+    rollups = stored.filter(excludes_tests=merchant.is_live)
     until = midnight(closed_before)
     if done_until := rollups.aggregate(at=Max("ends_at"))["at"]:
         begin = min(done_until, until - REDONE)
     else:
-        begin = source.rows(merchant.id).aggregate(at=Min(source.at))["at"] or until
+        begin = source.counted(merchant).aggregate(at=Min(source.at))["at"] or until
     begin = midnight(begin)
     while begin < until:
         end = min(midnight(begin + BATCH), until)
         with transaction.atomic():
             if not DailyRollup.try_lock(merchant.id, source.rollup):
                 return False
+            stored.exclude(excludes_tests=merchant.is_live).delete()
             # An invalidation since the last batch can have left earlier rows without a sum.
-            skipped = source.rows(merchant.id).filter(**{f"{source.at}__lt": begin})
+            skipped = source.counted(merchant).filter(**{f"{source.at}__lt": begin})
             if done_until := rollups.aggregate(at=Max("ends_at"))["at"]:
                 skipped = skipped.filter(**{f"{source.at}__gte": done_until})
             if skipped.aggregate(at=Min(source.at))["at"]:
@@ -77,6 +79,7 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> b
                     DailyRollup(
                         merchant=merchant,
                         time_zone=merchant.time_zone,
+                        excludes_tests=merchant.is_live,
                         source=source.rollup,
                         ends_at=start_of_day(entry.day + timedelta(days=1), zone),
                         **entry._asdict(),

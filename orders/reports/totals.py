@@ -10,6 +10,7 @@ from zoneinfo import ZoneInfo
 from django.db.models import Count, Q, Sum
 from django.db.models.functions import Coalesce, TruncDate
 
+from orders.core.mode_filters import IS_COUNTED
 from orders.models import Order
 
 RESERVED = Q(payment_status=Order.Payment.AUTHORIZED)
@@ -48,6 +49,7 @@ def daily_totals(merchant_id: str, *, days: int, time_zone: str, now: datetime) 
     dates = [today - timedelta(days=back) for back in reversed(range(days))]
     rows = (
         Order.objects.filter(
+            IS_COUNTED,
             merchant_id=merchant_id,
             created_at__gte=start_of_day(dates[0], zone),
             created_at__lt=start_of_day(today + timedelta(days=1), zone),

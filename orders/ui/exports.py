@@ -21,6 +21,7 @@ from django.views.decorators.http import require_http_methods
 from audit.queries import attempts_between
 from idempotency.fingerprints import fingerprint
 from idempotency.responses import Claim
+from orders.core.mode_filters import IS_COUNTED
 from orders.models import Merchant, Operation, Order
 from orders.reconciliation.read_balances import read_balance
 from orders.reports.export_list import note_export
@@ -103,13 +104,13 @@ def _is_known(wanted: Wanted, until: datetime) -> bool:
 
 
 def _orders(wanted: Wanted) -> Iterator[list[str]]:
-    rows = Order.objects.filter(**wanted.within("created_at"))
+    rows = Order.objects.filter(IS_COUNTED, **wanted.within("created_at"))
     return order_rows(rows, spelling=wanted.spelling)
 
 
 def _operations(wanted: Wanted) -> Iterator[list[str]]:
-    rows = Operation.objects.filter(**wanted.within("created_at"))
-    external = provider_operations(**wanted.within("at"))
+    rows = Operation.objects.filter(IS_COUNTED, **wanted.within("created_at"))
+    external = provider_operations(IS_COUNTED, **wanted.within("at"))
     return operation_rows(rows, spelling=wanted.spelling, external=external)
 
 

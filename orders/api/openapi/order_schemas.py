@@ -42,6 +42,11 @@ LIST_ORDERS: dict[str, Any] = {
         ),
         query("email", "Only return orders with this buyer email."),
         query(
+            "livemode",
+            "Only return live orders (`true`) or test orders (`false`).",
+            {"type": "boolean"},
+        ),
+        query(
             "q",
             "Search by any id, or by the start of words in the buyer's name or email. While"
             " indexing is far behind, the response has the header `Search-Incomplete: true`.",

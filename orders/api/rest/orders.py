@@ -69,6 +69,7 @@ class ListOrders(Endpoint):
             "created_after",
             "created_before",
             "email",
+            "livemode",
             "q",
         }
     )
@@ -82,6 +83,8 @@ class ListOrders(Endpoint):
             rows = rows.filter(idempotency_key__in=expand_key(key, merchants=[merchant_id]))
         if checkout_id := parameters.get("checkout_session_id"):
             rows = rows.filter(checkout_id=checkout_id)
+        if livemode := parameters.get("livemode"):
+            rows = rows.filter(livemode=one_of("livemode", livemode, ["true", "false"]) == "true")
         status = parameters.get("status")
         # Asked first: the indexer may catch up while the list is read.
         is_incomplete = bool(parameters.get("q")) and is_index_behind([merchant_id])

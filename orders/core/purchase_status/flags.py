@@ -119,3 +119,5 @@ class PurchaseFacts:
     has_refund_after_offline: bool = False  # a late or dashboard refund followed that payment
     release: Release = Release.VOIDED
     has_unconfirmed_refund: bool = False  # staff released one that may still complete
+    is_test: bool = False
+    is_excluded: bool = False  # a test purchase of a live merchant

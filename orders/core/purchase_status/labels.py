@@ -23,6 +23,7 @@ DECLINED = "Declined"
 UNDER_REVIEW = "Under review"
 NO_RESPONSE_NEEDED = "You do not need to respond now. Wait for the decision."
 DO_NOT_SHIP = "Do not ship the order."
+EXCLUDED = "Do not ship this test order. It is not included in your totals or work queues."
 
 
 class Words(NamedTuple):

@@ -45,6 +45,8 @@ class PurchaseState:
     advice: str
     is_nothing_taken: bool = False  # the buyer was definitely never charged
     is_likely_duplicate: bool = False
+    is_test: bool = False
+    is_excluded: bool = False  # a test purchase of a live merchant
 
 
 class Telling(NamedTuple):
@@ -123,6 +125,15 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         text = text._replace(headline=f"{facts.duplicate} {text.headline}", advice=advice)
     elif facts.duplicate:
         text = text._replace(advice=f"{text.advice} {facts.duplicate}".strip())
+    if facts.is_excluded and facts.is_unshipped:
+        # The second payment of an order that was charged twice may be real.
+        kept = text.advice if flag == Sign.CHARGED_TWICE else ""
+        text = text._replace(advice=f"{words.EXCLUDED} {kept}")
+        if flag in (Sign.TO_CONFIRM, Sign.TO_SHIP):
+            text, display = (
+                text._replace(word="Do not ship"),
+                display._replace(tone="idle", mark="cross"),
+            )
     if may_be_paid_twice(facts):
         display = display._replace(tone="bad")
     return PurchaseState(
@@ -134,4 +145,6 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         advice=" ".join([*warnings_of(facts), text.advice]).strip(),
         is_nothing_taken=flag in NOTHING_TAKEN and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
+        is_test=facts.is_test,
+        is_excluded=facts.is_excluded,
     )

@@ -10,7 +10,9 @@ from django.utils.functional import cached_property
 
 from idempotency.responses import Answer, Claim
 from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.core.mode_filters import is_excluded
 from orders.core.money import is_settling, money_position
+from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
 from orders.core.rules.transitions import obstacles
 from orders.core.wording import (
@@ -114,6 +116,7 @@ class OrderStep(Step[Order]):
         ]
         return [
             *self.identity(),
+            *([("Mode", "Test")] if order.livemode is False else []),
             ("Total", format_amount(order.amount_total, order.currency)),
             *(
                 (words, format_amount(amount, order.currency))
@@ -360,9 +363,11 @@ class Ship(OrderStep):
         return [self.warning() or "You cannot undo this, but you can edit the tracking later."]
 
     def notice(self) -> str:
-        """Highlight a failed capture and likely duplicates as well."""
+        """Highlight a test order, a failed capture and likely duplicates as well."""
         failed_capture = self.warning() if self.row.capture_failed else ""
-        return " ".join(filter(None, [failed_capture, super().notice(), self.duplicate_notice]))
+        excluded = EXCLUDED if is_excluded(self.row) else ""
+        notices = [excluded, failed_capture, super().notice(), self.duplicate_notice]
+        return " ".join(filter(None, notices))
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return ship_order(

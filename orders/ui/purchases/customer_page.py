@@ -38,14 +38,16 @@ def customer(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
     purchase = purchase_named(viewer, purchase_id)
     purchases = [purchase, *of_customer(viewer, purchase)]
     purchases.sort(key=lambda each: (each.checkout.created_at, each.checkout.id), reverse=True)
+    counted = [each for each in purchases if not each.state.is_excluded]
     context = {
         "title": purchase.buyer_name or "Customer",
         "purchase": purchase,
         "rows": rows_of(purchases, viewer),
-        "sums": _sums(purchases),
-        "is_nothing_taken": all(each.state.is_nothing_taken for each in purchases),
-        "doubts": [each.state for each in purchases if each.state.code in IN_DOUBT],
-        "refused": sum(each.state.word == DECLINED for each in purchases),
+        "sums": _sums(counted),
+        "excludes_tests": len(counted) < len(purchases),
+        "is_nothing_taken": all(each.state.is_nothing_taken for each in counted),
+        "doubts": [each.state for each in counted if each.state.code in IN_DOUBT],
+        "refused": sum(each.state.word == DECLINED for each in counted),
         "purchase_address": viewer.address("purchase", purchase_id=purchase.id),
         "are_all": len(purchases) < MOST,
         "most": MOST,

@@ -44,7 +44,9 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
         return viewer.page(request, "people/purchases.html", context, section="orders", status=400)
     filters, is_short = form.purchase_filters(), request.method != "POST"
     if is_short:
-        filters = replace(filters, orders=_stored_statuses(form) & form.status_condition())
+        # This file cannot mark test orders, so a search does not add them.
+        statuses = _stored_statuses(form) & form.status_condition()
+        filters = replace(filters, orders=statuses, mode=form.cleaned_data["mode"])
     has_only_orders = is_short and form.given.keys() <= FIRST_RELEASE_FILTERS
     # Asked first: the indexer may catch up while the rows are read.
     is_incomplete = bool(filters.text) and is_index_behind(filters.merchants)

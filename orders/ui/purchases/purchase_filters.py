@@ -56,6 +56,7 @@ CHIPS = {
     "payment_status": "Payment: {}",
     "fulfilment": "Fulfilment: {}",
     "state": "Status: {}",
+    "mode": "Mode: {}",
     "date": "By: {}",
     "since": "From {}",
     "until": "To {}",
@@ -120,6 +121,11 @@ class PurchaseFilterForm(forms.Form):
     payment_status = _status_field("Payment status", PAYMENT_STATUSES)
     fulfilment = _status_field("Fulfilment status", FULFILMENT_STATUSES)
     state = forms.ChoiceField(label="Status", required=False, choices=_states)
+    mode = forms.ChoiceField(
+        label="Mode",
+        required=False,
+        choices=[("", "Default"), ("live", "Live"), ("test", "Test"), ("all", "Live and test")],
+    )
     since = forms.DateField(label="From", required=False, widget=forms.DateInput({"type": "date"}))
     until = forms.DateField(label="To", required=False, widget=forms.DateInput({"type": "date"}))
     date = forms.ChoiceField(
@@ -225,6 +231,7 @@ class PurchaseFilterForm(forms.Form):
         values, zone = self.cleaned_data, self.time_zone
         since, until = values["since"], values["until"]
         has_amount = values["least"] is not None or values["most"] is not None
+        is_search = values["q"] and not values["queue"]
         return PurchaseFilters(
             merchants=[self.shop.id] if self.shop else None,
             is_staff=self.viewer.is_staff,
@@ -239,6 +246,7 @@ class PurchaseFilterForm(forms.Form):
             currency=self._amount_currency() if has_amount else values["currency"],
             text=values["q"].strip(),
             time_zone=str(zone),
+            mode=values["mode"] or ("all" if is_search else ""),
             orders=self._of_before() & self.status_condition(),
             without_order=PAYMENT_STATUSES[values["payment_status"]].without_order,
         )

@@ -9,6 +9,7 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
 from orders.base.inline import planned_for_a_page
+from orders.core.mode_filters import IS_TEST
 from orders.core.paging import decoded, encoded, own_cursors_only
 from orders.errors import Invalid
 from orders.models import SavedView
@@ -55,8 +56,15 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         "is_first": not (request.GET.get("after") or request.GET.get("before")),
         "queue": filters.queue,
         "chips": form.chips,
+        "test_query": form.query_with(mode="test") if _hides_tests(form, filters) else "",
     }
     return viewer.page(request, "people/purchases.html", context, section="orders")
+
+
+def _hides_tests(form: PurchaseFilterForm, filters: PurchaseFilters) -> bool:
+    if form.shop is None or not form.shop.is_live or filters.mode or filters.queue:
+        return False
+    return form.shop.orders.filter(IS_TEST).exists()
 
 
 def _page_beside(

@@ -93,7 +93,7 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
     None of it stands out where the order's state asks for something else first.
     """
     offers = steps_for(viewer, order)
-    if state.code not in LEADS_ON or state.is_likely_duplicate:
+    if state.code not in LEADS_ON or state.is_likely_duplicate or state.is_excluded:
         offers = [replace(offer, is_main=False) for offer in offers]
     if state.code == Sign.REFUND_FAILED and (closing := PaidAnotherWay(viewer, order)).is_offered():
         address = viewer.address(closing.verb, order_id=order.id)

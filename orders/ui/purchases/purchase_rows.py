@@ -80,7 +80,7 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
         or _hidden_status(order, state),
         money=format_amount(source.amount_total, source.currency),
         refunded=format_amount(back, source.currency) if is_part else "",
-        order_id=order.id if order and state.code == Sign.TO_SHIP else "",
+        order_id=order.id if order and state.code == Sign.TO_SHIP and not state.is_excluded else "",
     )
 
 

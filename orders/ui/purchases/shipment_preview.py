@@ -10,6 +10,7 @@ from django.db import transaction
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.spreadsheet_damage import damage
 from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.states import PurchaseState
 from orders.core.purchase_status.warnings import duplicate_warning
 from orders.models import Order, ShipmentBatch, ShipmentLine
@@ -87,7 +88,7 @@ def check_again(batch: ShipmentBatch) -> None:
     lines = batch.lines.filter(status=Status.READY, order__status__in=Order.UNSHIPPED)
     orders = {line.order_id: line.order for line in lines.select_related("order") if line.order}
     for order_id, state in states_of_orders(orders.values()).items():
-        if state.code not in (*SHIPPABLE, Sign.RESTORING):
+        if state.is_excluded or state.code not in (*SHIPPABLE, Sign.RESTORING):
             lines.filter(order=order_id).update(status=Status.REFUSED, detail=_reason(state))
     for order_id, warning in _duplicate_warnings(orders.values()).items():
         lines.filter(order=order_id, warning="").update(status=Status.LEFT_OUT, warning=warning)
@@ -111,8 +112,8 @@ def _problem(line: WrittenLine, found: list[Order], states: dict[str, PurchaseSt
     if found[0].status == Order.Status.SHIPPED:
         return "Already shipped. To change its tracking, open the order and choose Edit shipping."
     state = states[found[0].id]
-    return "" if state.code in SHIPPABLE else _reason(state)
+    return "" if state.code in SHIPPABLE and not state.is_excluded else _reason(state)
 
 
 def _reason(state: PurchaseState) -> str:
-    return f"{state.word}. {state.advice}".strip()
+    return EXCLUDED if state.is_excluded else f"{state.word}. {state.advice}".strip()

@@ -80,8 +80,9 @@ class TestAReceipt:
         deliver()
 
         [mail] = mails.received
-        assert mail["Subject"] == "Your receipt from Acme, order W-1047"
-        assert text_of(mail).splitlines()[4:] == [
+        assert mail["Subject"] == "[Test] Your receipt from Acme, order W-1047"
+        assert all("This is a test order." in text_of(mail, part) for part in ("plain", "html"))
+        assert text_of(mail).splitlines()[6:] == [
             "2 × Black tee: 30.00 USD",
             "Shipping: 5.00 USD",
             "Tax: 2.10 USD",

@@ -131,7 +131,7 @@ class TestAfterPayingAnotherWay:
 
         [row] = lines(member_of(acme, "manager").client.post("/orders/export"))
 
-        assert list(row.items())[-1] == ("amount_refunded_offline", "10.00")
+        assert list(row.items())[-2] == ("amount_refunded_offline", "10.00")
 
     def test_totals_show_it_apart_from_net(self, acme: Shop, stripe: SandboxControl) -> None:
         paid_another_way(acme, stripe)

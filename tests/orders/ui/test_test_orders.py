@@ -1,0 +1,165 @@
+"""Test orders are marked, and a live merchant's reports and queues leave them out."""
+
+from datetime import timedelta
+
+from django.test import Client
+from django.utils import timezone
+
+from idempotency import request_log
+from orders.core.buyer_links import buyer_url
+from orders.models import DailyRollup, Merchant, Order
+from orders.purchases.purchase_lists import PurchaseFilters
+from orders.reports import attempt_rollups
+from orders.reports.attempt_counts import Attempts, attempt_counts
+from orders.reports.period_totals import period_totals
+from orders.reports.rollups import roll_up
+from orders.ui.purchases.purchase_tabs import tabs_of
+from tests.modes import go_live
+from tests.orders.api.payments import payment_of
+from tests.orders.models.rows import a_merchant
+from tests.orders.reports.test_period_totals import (
+    JULY,
+    JUNE,
+    around_now,
+    june,
+    reconciled,
+    sold,
+    sync,
+)
+from tests.orders.ui.dashboard.test_page import DECLINE, buyers, named, totals
+from tests.orders.ui.purchases.test_ship_many import pasted
+from tests.orders.ui.states import findings, priced
+from tests.orders.ui.test_exports import lines, taken
+from tests.people import member_of, staff_of
+from tests.shop import new_key
+
+MARK = ">Test</span>"
+
+
+def queue_counts(shop):
+    tabs = tabs_of(PurchaseFilters(merchants=[shop.id]))
+    return {tab.words: tab.count.number for tab in tabs if tab.count and tab.count.number}
+
+
+def test_a_test_order_is_marked_before_the_merchant_is_live(acme):
+    order = Order.objects.get(id=acme.bought(**named("tess")))
+    manager = member_of(acme, "manager")
+
+    for path in ("/orders/?queue=to_ship", f"/orders/{order.id}/customer", "/orders/search?q=tess"):
+        assert MARK in manager.see(path), path
+    page = manager.see(f"/orders/{order.id}")
+    assert MARK in page
+    assert "Ship the order." in page
+    assert MARK in staff_of("finance").see(f"/admin/orders/operation/?merchant={acme.id}&mode=test")
+    link = buyer_url(order.checkout_id, actor=order.actor, base_url="http://testserver")
+    assert "This is a test order" in Client().get(link).text
+    for file in ("orders", "operations", "money-movements"):
+        assert [row["livemode"] for row in lines(taken("viewer", acme, file=file))] == ["false"]
+
+
+class TestALiveMerchant:
+    def test_lists_test_purchases_only_on_request(self, acme):
+        test = acme.bought(**named("tess"))
+        acme.complete(acme.checkout(**named("dee")), new_key(), DECLINE)
+        unknown = acme.bought(**named("una"))
+        go_live(acme)
+        Order.objects.filter(id=unknown).update(livemode=None)
+        live = acme.buy(handler="paypal", **named("liv"))
+        manager = member_of(acme, "manager")
+
+        for query, expected in {
+            "": {"liv", "una"},
+            "mode=test": {"tess", "dee"},
+            "mode=all": {"liv", "una", "tess", "dee"},
+            "q=tess": {"tess"},
+            "q=tess&queue=to_ship": set(),
+        }.items():
+            assert buyers(manager.see(f"/orders/?{query}")) == expected, query
+            exported = lines(manager.client.post(f"/orders/export?{query}"))
+            assert {row["buyer_name"] for row in exported} == expected, query
+        finance = staff_of("finance")
+        for mode, expected in {"": {live, unknown}, "test": {test}}.items():
+            file = finance.client.post(f"/admin/export/orders/?merchant={acme.id}&mode={mode}")
+            assert {row["order_id"] for row in lines(file)} == expected
+        assert len(acme.orders()) == 3
+        for livemode, order_id in {"true": live, "false": test}.items():
+            assert [order["order_id"] for order in acme.orders(livemode=livemode)] == [order_id]
+        assert acme.get("{m}/orders?livemode=maybe").status == 400
+
+    def test_has_no_work_to_do_for_test_orders(self, acme):
+        test, _ = acme.bought(**named("tess")), acme.bought(**named("tess"))
+        acme.bought(capture="manual", **named("al"))
+        assert queue_counts(acme) == {"To ship": 2, "Authorised": 1, "Likely duplicates": 2}
+
+        go_live(acme)
+
+        assert (queue_counts(acme), findings(acme)) == ({}, {})
+        live, manager = acme.buy(handler="paypal", **named("tess")), member_of(acme, "manager")
+        assert (queue_counts(acme), findings(acme)) == ({"To ship": 1}, {})
+        assert "same items and price" not in manager.see(f"/orders/{live}")
+        assert "<dt>Captured</dt><dd>35.00 USD</dd>" in manager.see(f"/orders/{test}/customer")
+
+    def test_is_not_led_to_ship_a_test_order(self, acme):
+        test, manager = acme.bought(), member_of(acme, "manager")
+        earlier_preview, _ = pasted(manager, f"{test}, TRACK-1")
+
+        go_live(acme)
+
+        page = manager.see(f"/orders/{test}")
+        assert "Ship the order" not in page
+        assert "To ship" not in page
+        for text in (page, manager.see(f"/orders/{test}/ship"), pasted(manager, test)[1]):
+            assert "Do not ship" in text
+        manager.client.post(earlier_preview)
+        assert acme.order(test)["status"] == "confirmed"
+
+    def test_reports_only_real_money(self, acme, stripe):
+        refunded, disputed = acme.bought(), acme.bought()
+        acme.bought(capture="manual")
+        acme.ask(refunded, "refund", {"amount": 500})
+        stripe.dashboard_refund(payment_of(acme, refunded), account=acme.account)
+        stripe.dispute(payment_of(acme, disputed), account=acme.account)
+        acme.bought(**priced(90_000))
+        acme.hear_all(stripe)
+        stripe.pay_out(acme.account)
+
+        go_live(acme)
+
+        assert reconciled(sync(acme), **around_now()) == ({}, {})
+        live = acme.buy(handler="paypal")
+        amounts, reconciliations = reconciled(sync(acme), **around_now())
+        assert amounts["usd"].net == 3500
+        assert list(reconciliations["usd"].differences.values()) == [-3500]  # not in any balance
+        assert totals(member_of(acme, "viewer").see("/orders/dashboard"))["gross"] == "35.00 USD"
+        for file in ("orders", "operations"):
+            rows = lines(taken("viewer", acme, file=file))
+            assert [(row["order_id"], row["livemode"]) for row in rows] == [(live, "true")]
+        assert not any(row["type"] for row in lines(taken("viewer", acme, file="money-movements")))
+
+
+class TestRollups:
+    def test_of_money_follow_the_merchants_mode(self):
+        merchant = a_merchant()
+        for livemode in (True, False, None):
+            sold(merchant, june(2), livemode=livemode)
+
+        for merchant.is_live, payments in [(False, 3), (True, 2), (False, 3)]:
+            assert period_totals(merchant, **JUNE)[0].total.payments == payments
+            roll_up(merchant, now=JULY)
+            assert DailyRollup.objects.get(merchant=merchant).count == payments
+            assert period_totals(merchant, **JUNE)[0].total.payments == payments
+
+    def test_of_attempts_follow_the_merchants_mode(self, acme):
+        checkout, key = acme.checkout(), new_key()
+        acme.complete(checkout, new_key(), DECLINE)
+        acme.complete(checkout, key)
+        acme.complete(checkout, key)
+        request_log.flush_and_wait()
+        go_live(acme)
+        merchant, now = Merchant.objects.get(id=acme.id), timezone.now()
+
+        for _ in ("from the rows", "from the rollups"):
+            for merchant.is_live, expected in [(True, {}), (False, {"usd": Attempts(1, 1, 1)})]:
+                days = attempt_counts(merchant, **around_now(), now=now).days
+                assert {code: sum(days[code].values(), Attempts()) for code in days} == expected
+            attempt_rollups.roll_up(merchant, now=now + timedelta(days=2))
