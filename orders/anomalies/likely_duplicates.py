@@ -29,7 +29,7 @@ from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
 from orders.base.erased import is_known_address
 from orders.base.inline import Inline, sql_of
-from orders.core.mode_filters import IS_COUNTED, is_excluded
+from orders.core.mode_filters import IS_COUNTED
 from orders.models import (
     ExternalMovement,
     Finding,
@@ -267,9 +267,7 @@ def looking_like(order: Order) -> QuerySet[Order]:
 
 def refunded_for_same_order(order: Order) -> list[Order]:
     """Return other charged orders of its `merchant_order_id`, if they or it are refunded."""
-    if not (order.metadata.get("merchant_order_id") and order.amount_captured) or is_excluded(
-        order
-    ):
+    if not (order.metadata.get("merchant_order_id") and order.amount_captured):
         return []
     others = Order.objects.filter(
         IS_COUNTED,

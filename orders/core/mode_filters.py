@@ -1,4 +1,4 @@
-"""Which payments count: a live merchant's reports and queues exclude its test payments.
+"""`Merchant.excludes` as query conditions: a live merchant's test payments do not count.
 
 A row is a test if its `livemode` is false. An unknown mode counts like a live one.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from django.db.models import BooleanField, Func, Model, Q
 
-from orders.models import ExternalMovement, Merchant, OfflineRefund, Order
+from orders.models import ExternalMovement, Merchant, OfflineRefund
 
 
 class _MerchantIsLive(Func):
@@ -33,7 +33,3 @@ def counted_for(merchant: Merchant, model: type[Model]) -> Q:
     if model in (ExternalMovement, OfflineRefund):
         return ~Q(order__livemode=False)
     return _IS_NOT_TEST
-
-
-def is_excluded(order: Order) -> bool:
-    return order.livemode is False and order.merchant.is_live

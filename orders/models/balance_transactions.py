@@ -19,7 +19,7 @@ class BalanceTransaction(models.Model):
 
     Rows are immutable except for `payout`, the provider's id of the payout that included the
     transaction, which is set once it is known. A payout's own rows refer to that payout until a
-    later one includes them.
+    later one includes them. An unknown `livemode` can also be set once.
     """
 
     class Kind(models.TextChoices):

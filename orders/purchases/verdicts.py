@@ -32,7 +32,6 @@ from orders.anomalies.likely_duplicates import (
 )
 from orders.anomalies.possible_duplicates import doubt_about, erased_like, unsettled_like
 from orders.anomalies.spending_verdicts import spending_verdict
-from orders.core.mode_filters import is_excluded
 from orders.core.operation_messages import (
     pending_message,
 )
@@ -199,7 +198,7 @@ def _newest(rows: QuerySet[Operation]) -> list[Operation]:
 
 def buyer_verdict(order: Order) -> BuyerVerdict:
     """Return the buyer's other orders of the same goods at the same price, a day around this."""
-    if order.is_free or is_excluded(order):
+    if order.is_free or order.merchant.excludes(order.livemode):
         return BuyerVerdict(verdict=ALONE, sentence="")
     same_number = refunded_for_same_order(order)
     if not (same_number or can_be_compared(order)):

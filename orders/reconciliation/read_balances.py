@@ -19,6 +19,7 @@ from orders.clock import database_now
 from orders.handlers.balance import BalanceTransactionData
 from orders.handlers.base import Handler, ProviderUnreadable
 from orders.handlers.defaults import implements
+from orders.handlers.modes import livemode_of
 from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, DailyRollup, Merchant, Order
 from orders.reconciliation import schedule
@@ -101,7 +102,7 @@ def _keep(reading: BalanceReading, handler: Handler, begin: datetime, end: datet
     if not implements(handler, "balance_transactions") and not operations.exists():
         return  # the merchant does not use this handler, so its export is complete without it
     transactions = handler.balance_transactions(begin, end)
-    livemode = handler.uses_live_account() if implements(handler, "uses_live_account") else None
+    livemode = livemode_of(handler)
     while portion := _next_portion(transactions):
         others = _payments_of_others(reading.merchant, portion)
         rows = [

@@ -10,7 +10,6 @@ from django.utils.functional import cached_property
 
 from idempotency.responses import Answer, Claim
 from orders.anomalies.likely_duplicates import unresolved_duplicates
-from orders.core.mode_filters import is_excluded
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
@@ -365,7 +364,7 @@ class Ship(OrderStep):
     def notice(self) -> str:
         """Highlight a test order, a failed capture and likely duplicates as well."""
         failed_capture = self.warning() if self.row.capture_failed else ""
-        excluded = EXCLUDED if is_excluded(self.row) else ""
+        excluded = EXCLUDED if self.row.merchant.excludes(self.row.livemode) else ""
         notices = [excluded, failed_capture, super().notice(), self.duplicate_notice]
         return " ".join(filter(None, notices))
 

@@ -98,8 +98,8 @@ class TestManagers:
             deliver_twice(acme)
 
         inquiry, chargeback = received(mails, manager)
-        assert inquiry.startswith("Inquiry about 35.00 USD for order W-1047")
-        assert chargeback.startswith("Dispute of 35.00 USD for order W-1047")
+        assert inquiry.startswith("[Test] Inquiry about 35.00 USD for order W-1047")
+        assert chargeback.startswith("[Test] Dispute of 35.00 USD for order W-1047")
         assert "Reason: " in chargeback
         assert "Respond in your Stripe dashboard by " in chargeback
         assert f"https://sarvex.example.com/orders/{order_id}" in chargeback
@@ -122,7 +122,7 @@ class TestManagers:
         deliver_twice(acme)
 
         [mail] = received(mails, manager)
-        assert mail.startswith("Refund of 10.00 USD failed for order W-1047")
+        assert mail.startswith("[Test] Refund of 10.00 USD failed for order W-1047")
         assert "Reason: The card has expired or was cancelled." in mail
         assert "still owed 10.00 USD" in mail
 

@@ -42,7 +42,7 @@ class TestARequestedRefund:
         request = asked_by(support, order_of(acme))
 
         [mail] = received(mails, addresses[1])
-        assert mail.startswith("Refund of 35.00 USD needs approval")
+        assert mail.startswith("[Test] Refund of 35.00 USD needs approval")
         assert "Reason: Never arrived" in mail
         assert f"https://sarvex.example.com/admin/orders/refundrequest/{request.id}/" in mail
         assert not received(mails, addresses[0]) + received(mails, addresses[2])

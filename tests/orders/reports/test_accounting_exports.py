@@ -100,5 +100,6 @@ def test_orders_end_with_address_items_and_a_spreadsheet_date(stripe):
     assert list(row.values())[26:] == [
         *("", "'=1+1", "", "", "", "'02134", "US", "'+1 617 555 0100"),
         *("2 x Tee; 1 x Mug", "007; MUG", "3", f"{created_at:%Y-%m-%d %H:%M:%S}", "0.00"),
+        "false",
     ]
     assert created_at.utcoffset().total_seconds() == 9 * 3600

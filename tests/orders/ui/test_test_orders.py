@@ -1,7 +1,10 @@
 """Test orders are marked, and a live merchant's reports and queues leave them out."""
 
 from datetime import timedelta
+from importlib import import_module
 
+from django.apps import apps
+from django.db import connection
 from django.test import Client
 from django.utils import timezone
 
@@ -16,6 +19,7 @@ from orders.reports.rollups import roll_up
 from orders.ui.purchases.purchase_tabs import tabs_of
 from tests.modes import go_live
 from tests.orders.api.payments import payment_of
+from tests.orders.models.balances import a_balance_transaction
 from tests.orders.models.rows import a_merchant
 from tests.orders.reports.test_period_totals import (
     JULY,
@@ -163,3 +167,23 @@ class TestRollups:
                 days = attempt_counts(merchant, **around_now(), now=now).days
                 assert {code: sum(days[code].values(), Attempts()) for code in days} == expected
             attempt_rollups.roll_up(merchant, now=now + timedelta(days=2))
+
+
+def test_the_upgrade_marks_only_provable_test_balance_transactions():
+    merchant = a_merchant()
+    test, unknown = (sold(merchant, june(1), livemode=mode) for mode in (False, None))
+    for reference, facts in {
+        "test charge": {"payment": test.payment_reference, "payout": "po_1", "read_at": june(2)},
+        "test fee": {"kind": "fee", "read_at": june(2)},
+        "test payout": {"kind": "payout", "payout": "po_1", "read_at": june(3)},
+        "charge": {"payment": unknown.payment_reference, "read_at": june(4)},
+        "fee": {"kind": "fee", "read_at": june(5)},
+    }.items():
+        a_balance_transaction(merchant=merchant, reference=reference, **facts)
+
+    import_module("orders.migrations.0137_mark_test_balances").backfill(
+        apps, connection.schema_editor()
+    )
+
+    marked = merchant.balance_transactions.filter(livemode=False)
+    assert {row.reference for row in marked} == {"test charge", "test fee", "test payout"}
