@@ -97,7 +97,7 @@ class TestPayout:
         assert "balance" in section(failed, "operations")
         for path in ("payouts", f"beneficiaries/{payee.beneficiary}"):
             assert re.search(
-                "FAILED .* Failed 30.00 USD LOST .* Being checked 20.00 USD PAID 4.00 USD returned"
-                " .* Paid 10.00 USD",
+                "FAILED .* Failed Test 30.00 USD LOST .* Being checked Test 20.00 USD"
+                " PAID 4.00 USD returned .* Paid Test 10.00 USD",
                 text(manager.see(f"{BASE}/{path}")),
             )
