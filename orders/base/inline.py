@@ -30,6 +30,7 @@ def planned_for_a_page() -> Iterator[None]:
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute(
             "SELECT set_config('plan_cache_mode', 'force_custom_plan', true),"
+            " set_config('jit', 'off', true),"  # subqueries that rarely run inflate the cost
             " set_config('enable_seqscan', 'off', true),"
             " set_config('enable_hashjoin', 'off', true),"
             " set_config('enable_mergejoin', 'off', true)"

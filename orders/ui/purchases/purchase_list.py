@@ -47,6 +47,7 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         shown, links, count = _page_beside(filters, request)
         rows = purchase_rows(shown, viewer)
         tabs = tabs_of(filters, merchant=form.given.get("merchant", ""))
+        hides_tests = _hides_tests(form, filters)
     context |= {
         "tabs": tabs,
         "count": count,
@@ -56,7 +57,7 @@ def purchases(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         "is_first": not (request.GET.get("after") or request.GET.get("before")),
         "queue": filters.queue,
         "chips": form.chips,
-        "test_query": form.query_with(mode="test") if _hides_tests(form, filters) else "",
+        "test_query": form.query_with(mode="test") if hides_tests else "",
     }
     return viewer.page(request, "people/purchases.html", context, section="orders")
 

@@ -81,6 +81,7 @@ class TestALiveMerchant:
             assert buyers(manager.see(f"/orders/?{query}")) == expected, query
             exported = lines(manager.client.post(f"/orders/export?{query}"))
             assert {row["buyer_name"] for row in exported} == expected, query
+        assert 'href="?mode=test"' in manager.see("/orders/")
         finance = staff_of("finance")
         for mode, expected in {"": {live, unknown}, "test": {test}}.items():
             file = finance.client.post(f"/admin/export/orders/?merchant={acme.id}&mode={mode}")
