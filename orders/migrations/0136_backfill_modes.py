@@ -45,9 +45,8 @@ GO_LIVE = (
     WHERE o.merchant_id = %s AND NOT o.livemode AND o.status <> 'cancelled'
         AND h.checkout_id = o.checkout_id AND h.store_id IS NOT NULL""",
     """UPDATE orders_reservation r SET held = 0, spent = 0, late = 0, updated_at = now()
-    FROM orders_operation o WHERE o.merchant_id = %s AND NOT o.livemode AND r.operation_id = o.id""",
-    "DELETE FROM orders_dailyrollup WHERE merchant_id = %s",
-    "DELETE FROM orders_attemptrollup WHERE merchant_id = %s",
+    FROM orders_operation o
+    WHERE o.merchant_id = %s AND NOT o.livemode AND r.operation_id = o.id""",
 )
 
 

@@ -222,7 +222,8 @@ class TestEarlierReleases:
         merchant.update(is_live=True)  # so that nothing is released yet
         go_live(acme)
         go_live(acme, "shop_pay")
-        paypal, shopify = acme.buy(handler="paypal"), acme.buy(handler="shop_pay")
+        paypal, token = acme.buy(handler="paypal"), acme.token(handler="shop_pay")
+        shopify = acme.complete(acme.checkout(), "k", token, handler="shop_pay").json()["order_id"]
         merchant.update(is_live=False)
         for model in (Order, Operation):
             model.objects.update(livemode=None)
