@@ -63,6 +63,7 @@ SYSTEM = (
     "tests/adversarial/test_fifty_in_each_protocol.py",
     "tests/adversarial/test_fifty_spends.py",
     "tests/adversarial/test_histories.py",
+    "tests/adversarial/test_mixed_histories.py",
     "tests/adversarial/test_money_races.py",
     "tests/adversarial/test_production_limits.py",
     "tests/orders/handlers/test_connections.py",

@@ -30,7 +30,8 @@ WHERE id > %s AND type NOT IN ('capture', 'refund', 'void') ORDER BY id LIMIT %s
 """
 # Captures, voids and refunds take their order's mode. Each statement is its own transaction.
 SET_MODE = (
-    "UPDATE orders_order SET livemode = %(mode)s WHERE id = ANY(%(orders)s) AND livemode IS NULL",
+    """UPDATE orders_order SET livemode = %(mode)s
+    WHERE order_id = ANY(%(orders)s) AND livemode IS NULL""",
     """UPDATE orders_operation SET livemode = %(mode)s
     WHERE (id = ANY(%(ids)s) OR order_id = ANY(%(orders)s)) AND livemode IS NULL""",
 )
@@ -40,7 +41,8 @@ GO_LIVE = (
     WHERE o.merchant_id = %s AND NOT o.livemode AND o.status <> 'cancelled'
         AND c.id = o.checkout_id""",
     """DELETE FROM orders_storeorder s USING orders_order o
-    WHERE o.merchant_id = %s AND NOT o.livemode AND s.order_id = o.id AND s.stored_id = ''""",
+    WHERE o.merchant_id = %s AND NOT o.livemode AND s.order_id = o.order_id
+        AND s.stored_id = ''""",
     """DELETE FROM orders_stockhold h USING orders_order o
     WHERE o.merchant_id = %s AND NOT o.livemode AND o.status <> 'cancelled'
         AND h.checkout_id = o.checkout_id AND h.store_id IS NOT NULL""",
