@@ -9,7 +9,14 @@ from django.db.models.functions import Now
 from orders.handlers.modes import provider_mode, with_credentials
 from orders.handlers.registry import schema_of
 from orders.merchants.lookup import find_merchant
-from orders.models import CheckoutSession, Merchant, Order, Reservation, StockHold, StoreOrder
+from orders.models import (
+    CheckoutSession,
+    Merchant,
+    Operation,
+    Order,
+    Reservation,
+    StockHold,
+)
 from orders.models.secrets import SecretUnreadable
 
 
@@ -48,19 +55,21 @@ def _has_live_provider(merchant: Merchant) -> bool:
 
 
 def _release_test_orders(merchant: Merchant) -> None:
-    """Free their order numbers, stock and budgets, and drop their unsent copies for the store.
+    """Free their order numbers, stock and budgets.
 
-    The rows are locked in the order in which payments and store syncs lock them.
+    The rows are locked in the order in which payments lock them.
     """
     orders = Order.objects.filter(merchant=merchant, livemode=False)
     # A cancelled order holds nothing, and its checkout may have been paid again.
     checkouts = orders.exclude(status=Order.Status.CANCELLED).values("checkout")
     CheckoutSession.objects.filter(id__in=checkouts).update(pays_merchant_order=None)
-    StoreOrder.objects.filter(order__in=orders, stored_id="").delete()
     sold = merchant.products.filter(test_sold__gt=0)
     locked = list(sold.select_for_update(no_key=True).order_by("sku").values_list("id", flat=True))
     sold.filter(id__in=locked).update(stock=F("stock") + F("test_sold"), test_sold=0)
     StockHold.objects.filter(checkout__in=checkouts).delete()
+    charges = merchant.operations.filter(type=Operation.Type.CHARGE, livemode=False)
+    unresolved = charges.exclude(status__in=Operation.FINAL).values("checkout")
+    StockHold.objects.filter(checkout__in=unresolved).delete()
     reservations = Reservation.objects.filter(mandate__merchant=merchant, operation__livemode=False)
     reservations.update(held=0, spent=0, late=0, updated_at=Now())
 

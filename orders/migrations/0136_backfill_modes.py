@@ -40,9 +40,6 @@ GO_LIVE = (
     """UPDATE orders_checkoutsession c SET pays_merchant_order = NULL FROM orders_order o
     WHERE o.merchant_id = %s AND NOT o.livemode AND o.status <> 'cancelled'
         AND c.id = o.checkout_id""",
-    """DELETE FROM orders_storeorder s USING orders_order o
-    WHERE o.merchant_id = %s AND NOT o.livemode AND s.order_id = o.order_id
-        AND s.stored_id = ''""",
     """DELETE FROM orders_stockhold h USING orders_order o
     WHERE o.merchant_id = %s AND NOT o.livemode AND o.status <> 'cancelled'
         AND h.checkout_id = o.checkout_id AND h.store_id IS NOT NULL""",

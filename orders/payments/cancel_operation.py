@@ -82,7 +82,14 @@ def cancel_for_mandate(
     operation: Operation, error: MandateError, *, actor: str, now: datetime
 ) -> None:
     """Cancel a locked, accepted operation that its mandate no longer allows."""
-    operation.error_code, operation.error_message = error.code, f"Not sent. {error.reason}"
+    cancel_unsent(operation, code=error.code, reason=error.reason, actor=actor, now=now)
+
+
+def cancel_unsent(
+    operation: Operation, *, code: str, reason: str, actor: str, now: datetime
+) -> None:
+    """Cancel a locked, accepted operation that must no longer be sent."""
+    operation.error_code, operation.error_message = code, f"Not sent. {reason}"
     claim = Claim(
         merchant=operation.merchant_id,
         key="",

@@ -8,7 +8,7 @@ from datetime import datetime
 from audit.record import new_mutation_id
 from idempotency.rows import Rows
 from orders.core import audit_lines, events
-from orders.core.rules.provider_rules import refuse_unoffered_provider
+from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode, refuse_unoffered_provider
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.handlers.base import Handler
 from orders.handlers.modes import livemode_of
@@ -21,6 +21,7 @@ from orders.payments.approvals import use_approval
 from orders.payments.effects.reservations import reserve
 from orders.payments.plans import Plan, Turn
 from orders.payments.provider_time import begin_sending
+from orders.payments.retries.keys import KeyReused
 
 
 def plan_operation(
@@ -106,6 +107,11 @@ def _link_retry(earlier: Operation, operation: Operation, plan: Plan) -> None:
     operation.root_id, operation.reference = earlier.root_id, earlier.contradicted_by
     operation.handler_key = earlier.handler_key or operation.handler_key
     operation.prepared = earlier.prepared
+    if operation.reference and earlier.livemode is not None:
+        operation.livemode = earlier.livemode
+    elif plan.type == Operation.Type.PAYOUT and has_other_mode(operation, earlier.livemode):
+        # Unlike a payment token, an email address works in both modes.
+        raise KeyReused(f"{MODE_CHANGED} Nothing was sent. Use a new key for a new payout.")
     # Omit the metadata if the first attempt was sent without any, or was lost from the database.
     metadata = earlier.handler_request.get("metadata")
     operation.handler_request = {

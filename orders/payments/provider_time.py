@@ -38,7 +38,7 @@ def begin_sending(
         raise TimeNotAsked(handler)
     operation.begin()
     operation.submitted_at, operation.credentials = at, handler.credentials
-    if operation.order_id is None:  # the credentials may have changed since it was queued
+    if operation.livemode is None and operation.order_id is None:  # as an earlier release queues it
         operation.livemode = livemode_of(handler)
     credential = ProviderCredential.of(operation.merchant, operation.handler)
     operation.provider_credential_id = credential.pk

@@ -16,6 +16,7 @@ from orders.clock import Stopwatch, database_now
 from orders.core import locks
 from orders.core.responses import under_way
 from orders.core.rules.mandate_rules import why_unusable
+from orders.core.rules.provider_rules import MODE_CHANGED, has_other_mode
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.handlers.base import (
     KEY_SPENT,
@@ -26,10 +27,11 @@ from orders.handlers.base import (
 )
 from orders.handlers.calls import provider_call
 from orders.handlers.look_up_request import LookUpRequest
+from orders.handlers.modes import livemode_of
 from orders.handlers.registry import handler_for
 from orders.models import Operation
 from orders.payments import look_up
-from orders.payments.cancel_operation import cancel_for_mandate
+from orders.payments.cancel_operation import cancel_for_mandate, cancel_unsent
 from orders.payments.movements import MOVEMENTS, SUBJECT_MOVEMENTS
 from orders.payments.outcomes import absences
 from orders.payments.plans import AskFirst, Intent
@@ -181,7 +183,8 @@ def submit_queued(queued: Operation) -> bool:
 
     Committing `submitting` is the point of no return: among concurrent workers and cancellations,
     exactly one finds the operation `accepted`. That transaction holds the mandate's lock, and an
-    operation whose mandate has stopped or expired is cancelled instead.
+    operation whose mandate has stopped or expired, or whose provider has changed its mode, is
+    cancelled instead.
 
     Raises:
         ClosedAfterRestore: the operation may have been sent before a database restore, and must
@@ -217,6 +220,10 @@ def _begin(queued: Operation) -> Intent | None:
     if movement and not movement.is_ready(operation):
         return None
     handler = handler_for(operation.handler, operation.merchant)
+    if has_other_mode(operation, livemode_of(handler)):
+        actor, now = "system:provider-mode", database_now()
+        cancel_unsent(operation, code=OTHER_KEY.code, reason=MODE_CHANGED, actor=actor, now=now)
+        return None
     begin_sending(operation, handler, at=later())
     write([operation])
     return Intent(operation=operation, handler=handler, begun_at=begun_at)

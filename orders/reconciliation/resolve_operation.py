@@ -311,6 +311,7 @@ def _outcome(operation: Operation, verdict: str, reference: str, outcome: Outcom
         captured_amount=captured_amount,
         payment_method=outcome.payment_method,
         details=outcome.details,
+        livemode=outcome.livemode,
         currency=operation.currency,
         response=response,
     )

@@ -80,7 +80,7 @@ class _Sync:
         if stored.status == StoredStatus.OPEN and order.is_cancelled:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
-            stored = self._write("pay", partial(connector.record_payment, order, stored))
+            stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))
         refunds = unrecorded_refunds(order, stored)
         for refund in refunds:
             name = f"refund {refund.reference}"
@@ -136,5 +136,5 @@ def _preference(copy: StoredOrder) -> tuple[bool, bool]:
 def _visible_writes(stored: StoredOrder) -> set[str]:
     names = {writes.CREATE, *(f"refund {refund.reference}" for refund in stored.refunds)}
     if stored.is_paid:
-        names.add("pay")
+        names.add(writes.PAY)
     return names | {"cancel"} if stored.status == StoredStatus.CANCELLED else names

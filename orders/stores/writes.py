@@ -10,11 +10,11 @@ from django.db.models.functions import Coalesce, Now
 from orders.stores.leases import Lease
 from orders.stores.records import StoredOrder
 
-CREATE = "create"
+CREATE, PAY = "create", "pay"
 
 
 class LeaseLost(Exception):
-    """Another process is syncing the order now."""
+    """Another process is syncing the order now, or it is no longer synced."""
 
 
 def time_limit() -> timedelta:
@@ -24,7 +24,12 @@ def time_limit() -> timedelta:
 
 
 def announce(lease: Lease, name: str, stored: StoredOrder | None) -> None:
-    """Commit that a write is about to start. Raises `LeaseLost`."""
+    """Commit that a write is about to start. Raises `LeaseLost`.
+
+    A live merchant's store gets no test order to ship: the order stops syncing instead.
+    """
+    if name in (CREATE, PAY) and lease.row.order.livemode is False:
+        lease.own_row.filter(store__merchant__is_live=True).delete()
     copy = (
         {"stored_id": stored.id}
         if stored

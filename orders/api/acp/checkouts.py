@@ -102,7 +102,8 @@ def _client_data(request: Request, kept: dict[str, Any]) -> dict[str, Any]:
 
 def _check_handler(request: Request, handler: str) -> None:
     """A retry passes, because its payment may have been made before the handler was removed."""
-    if handler not in request.shop.handlers and request.used_key() is None:
+    is_configured = handler in (*request.shop.handlers, *request.shop.withheld)
+    if not is_configured and request.used_key() is None:
         names = ", ".join(request.shop.handlers)
         reason = f"Must be one of: {names}." if names else "The merchant has no payment provider."
         raise InvalidField("$.payment_data.handler_id", reason)

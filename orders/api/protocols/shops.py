@@ -26,6 +26,8 @@ class Shop:
     hosts: tuple[str, ...]
     links: Mapping[str, str]
     handlers: Mapping[str, PaymentSettings]
+    # Configured but not offered. The core rejects a payment at one, unless it has been made.
+    withheld: tuple[str, ...] = ()
 
 
 _shops: ExpiringCache[str, Shop] = ExpiringCache()
@@ -66,6 +68,7 @@ def _read_shop(merchant_id: str) -> Shop:
         hosts=tuple(merchant.hosts.order_by("id").values_list("host", flat=True)),
         links=stored.links,
         handlers={name: values for name, values in configured.items() if name in offered},
+        withheld=tuple(name for name in configured if name not in offered),
     )
 
 

@@ -55,7 +55,7 @@ def read_payment(body: Any, shop: Shop) -> dict[str, Any]:
     if any(credential[name].value for name in CARD_FIELDS):
         raise credential.error("Must be a payment token. Raw card data is not accepted.")
     handler_id, token = selected[0]["handler_id"].text(200, required=True), _token(credential)
-    if handler_id in shop.handlers:
+    if handler_id in (*shop.handlers, *shop.withheld):
         return {"payment": {"handler": handler_id, "token": token}}
     if handler_id == GOOGLE_PAY_ID and (gateway := _google_pay_gateway(shop)):
         token = _braintree_nonce(token) if gateway[0] == "braintree" else token

@@ -11,12 +11,19 @@ from orders.models.operations import CREATIONS
 NEW_BUSINESS = (Operation.Type.CHARGE, *CREATIONS)
 # The actors who can use a live merchant's test providers.
 TESTERS = ("merchant:", "operator:", "staff:")
+MODE_CHANGED = "The merchant has switched between test and live credentials."
 
 
 class ProviderNotOffered(Invalid):
     """The merchant does not take this payment through this provider."""
 
     code = "payment_method_unusable"
+
+
+def has_other_mode(operation: Operation, livemode: bool | None) -> bool:
+    """Whether sending it in `livemode` would turn test money into real money, or the reverse."""
+    is_new = operation.type in NEW_BUSINESS and not operation.reference
+    return is_new and {operation.livemode, livemode} == {True, False}
 
 
 def refuse_unoffered_provider(operation: Operation, credential: ProviderCredential) -> None:

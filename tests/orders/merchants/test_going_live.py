@@ -1,6 +1,7 @@
 """A merchant tests with Stripe and goes live with PayPal. A mug costs 15.00."""
 
 from dataclasses import replace
+from functools import partial
 from importlib import import_module
 from types import SimpleNamespace
 
@@ -12,6 +13,7 @@ from django.utils import timezone
 
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, Operation, Order, ProviderAccount, ProviderCredential, Store
+from orders.payments.submit import submit_accepted
 from orders.stores.catalogue.entries import update_entry
 from orders.stores.catalogue.importer import import_products
 from orders.stores.connect import set_store
@@ -56,7 +58,7 @@ def test_an_agent_can_no_longer_pay_with_a_test_card(acme, entry_point):
 
     go_live(acme)
 
-    assert agent.complete(checkout).code != "paid"
+    assert b"Stripe is in test mode" in agent.complete(checkout).response.content
     assert len(acme.provider().payments()) == 1
     assert b"stripe" not in agent.read(checkout).response.content
     assert agent.complete(earlier, key="before").response.content == paid.response.content
@@ -74,6 +76,33 @@ def test_an_agent_cannot_pay_a_supplier_with_test_money(acme):
 
     assert response.status == 400
     assert "test mode" in response.json()["detail"]
+
+
+def test_an_unsent_test_payout_is_never_sent_with_real_money(stripe):
+    shop = open_shop("acme", handlers=("paypal",))
+    supplier = new_beneficiary(shop)
+    mandate = new_mandate(shop, beneficiaries=[supplier])
+    pay = partial(execute, shop, mandate, supplier)
+    queued = pay(headers={"Prefer": "respond-async"}).json()
+    shop.provider().fault("rate_limited", method="POST")
+    assert pay(key="unsent", reference="INV-1").status == 503
+    go_live(shop)
+
+    submit_accepted(queued["id"])
+
+    assert pay(key="unsent", reference="INV-1").json()["code"] == "idempotency_key_reused"
+    assert [row["status"] for row in shop.operations()] == ["failed", "cancelled"]
+    assert pay(reference="INV-1").json()["livemode"] is True
+
+
+def test_a_test_order_cannot_be_confirmed_or_shipped(acme):
+    before = acme.bought()
+    go_live(acme)
+    after = acme.complete(acme.checkout(), new_key(), role="merchant").json()["order_id"]
+
+    for response in (acme.ask(before, "ship"), acme.ask(after, "confirm")):
+        assert response.status == 409
+        assert "test order" in response.json()["detail"]
 
 
 def test_a_managers_test_purchase_still_works(acme):
@@ -148,6 +177,7 @@ def test_a_test_payment_in_progress_ends_as_a_test_order(acme):
     acme.provider().fault("drop_after", kind=["charge"])
     assert acme.complete(checkout, "lost", mandate=mandate).status == 202
     go_live(acme)
+    assert stock_of(acme) == (10, 0)
     acme.let_time_pass(120)
 
     assert acme.complete(checkout, "lost", mandate=mandate).json()["livemode"] is False
@@ -164,6 +194,17 @@ def test_only_the_live_order_reaches_the_store(acme, store):
 
     [copy] = store.orders()
     assert acme.order(real["order_id"])["merchant_order_id"] == str(copy["number"])
+
+
+def test_capturing_a_test_order_does_not_mark_its_copy_as_paid(acme, store):
+    order = buy_mugs(acme, capture="manual")
+    sync_due(acme.id)
+    go_live(acme)
+
+    assert acme.ask(order["order_id"], "capture").status == 200
+    sync_due(acme.id)
+
+    assert [copy["date_paid"] for copy in store.orders()] == [None]
 
 
 def test_a_test_payment_does_not_pay_the_shops_order(acme):
