@@ -35,6 +35,21 @@ SET_MODE = (
     """UPDATE orders_operation SET livemode = %(mode)s
     WHERE (id = ANY(%(ids)s) OR order_id = ANY(%(orders)s)) AND livemode IS NULL""",
 )
+# Rebuilding these rollups would lose the retries of pruned requests.
+COUNT_TEST_ATTEMPTS = """
+UPDATE orders_attemptrollup r SET (test_succeeded, test_declined, test_retries) = (
+    SELECT least(r.succeeded, count(*) FILTER (WHERE NOT livemode AND status = 'succeeded')),
+        least(r.declined, count(*) FILTER (
+            WHERE NOT livemode AND status = 'failed' AND mismatch_amount IS NULL
+                AND error_code NOT IN ('not_sent', 'settled_by_hand')
+        )),
+        CASE WHEN bool_and(livemode IS FALSE) THEN r.retries ELSE 0 END
+    FROM orders_operation o
+    WHERE o.merchant_id = r.merchant_id AND o.currency = r.currency AND o.type = 'charge'
+        AND o.created_at >= r.begins_at AND o.created_at < r.begins_at + interval '15 minutes'
+        AND NOT coalesce(r.unfinished ? o.id, false)
+) WHERE r.merchant_id IN (SELECT merchant_id FROM orders_operation WHERE NOT livemode)
+"""
 GO_LIVE = (
     "UPDATE orders_merchant SET is_live = true WHERE id = %s",
     """UPDATE orders_checkoutsession c SET pays_merchant_order = NULL FROM orders_order o
@@ -86,6 +101,7 @@ def backfill(apps: Any, schema_editor: Any) -> None:
                     for statement in SET_MODE:
                         cursor.execute(statement, {"mode": mode, **batch})
             last = rows[-1][0]
+        cursor.execute(COUNT_TEST_ATTEMPTS)
         for merchant_id in sorted(live_merchants):
             with transaction.atomic():
                 for statement in GO_LIVE:

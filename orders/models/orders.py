@@ -362,6 +362,11 @@ class Order(ConcurrentTransitionMixin, models.Model):
         return self.id
 
     @property
+    def is_excluded(self) -> bool:
+        """Whether it is a live merchant's test order."""
+        return self.livemode is False and self.merchant.is_live
+
+    @property
     def is_free(self) -> bool:
         """Whether the total is zero. Such an order has no operation, handler or payment id."""
         return self.amount_total == 0

@@ -31,6 +31,8 @@ WORDS = {
     "all_captured_money_back": "the captured amount has not been fully refunded",
 }
 
+EXCLUDED = "This is a test order, so no real money was paid."
+
 # Each action's target status. Refund is absent: only a full refund changes the status.
 LEADS_TO: dict[str, str] = {
     "confirm": Order.Status.CONFIRMED,
@@ -160,7 +162,7 @@ def obstacles(order: Order, verb: str) -> list[str]:
     """
     rules = MONEY_RULES.get(verb)
     if rules is None:
-        return can_transition(order, LEADS_TO[verb])
+        return [EXCLUDED] if order.is_excluded else can_transition(order, LEADS_TO[verb])
     if order.is_free:
         return [f"The order is free, so there is no payment to {verb}."]
     # Report only the first failure. The others follow from it and would be confusing.

@@ -42,7 +42,7 @@ def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Row
     order.amount_captured, order.captured_at = amount, origin.now
     order.tell_payment_status()
     steps: Rows = []
-    confirm = confirm and not order.merchant.excludes(order.livemode)
+    confirm = confirm and not order.is_excluded
     if confirm and is_in_stock(order) and not all_money_is_back(order):
         steps.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=origin))
     receipt = mail_events.payment_captured(order, traceparent=origin.traceparent)

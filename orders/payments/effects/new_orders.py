@@ -45,7 +45,7 @@ def create_order(
     order.payment_status = Order.Payment.CAPTURED if is_paid else Order.Payment.AUTHORIZED
     checkout.complete()
     rows: Rows = [order, checkout]
-    is_excluded, store_id = order.merchant.excludes(order.livemode), None
+    is_excluded, store_id = order.is_excluded, None
     if is_excluded:
         checkout.pays_merchant_order = None
         if checkout.pricing is not None:

@@ -87,7 +87,7 @@ def follow_late_payment(charge: Operation, payment: ProviderPayment) -> Rows:
 def follow_order(order: Order) -> None:
     """Save a locked order's capture, void or refund in its charge's reservation."""
     assert order.mandate is not None, "only an order under a mandate has a reservation"
-    if order.merchant.excludes(order.livemode):
+    if order.is_excluded:
         return
     charge = order.operations.filter(type=Operation.Type.CHARGE, status=Operation.Status.SUCCEEDED)
     is_authorised = order.payment_status == Order.Payment.AUTHORIZED

@@ -1,6 +1,7 @@
 """A merchant tests with Stripe and goes live with PayPal. A mug costs 15.00."""
 
 from dataclasses import replace
+from datetime import timedelta
 from functools import partial
 from importlib import import_module
 from types import SimpleNamespace
@@ -12,8 +13,17 @@ from django.db import connection
 from django.utils import timezone
 
 from orders.merchants.credentials import save_credentials
-from orders.models import Merchant, Operation, Order, ProviderAccount, ProviderCredential, Store
+from orders.models import (
+    AttemptRollup,
+    Merchant,
+    Operation,
+    Order,
+    ProviderAccount,
+    ProviderCredential,
+    Store,
+)
 from orders.payments.submit import submit_accepted
+from orders.reports.attempt_rollups import roll_up
 from orders.stores.catalogue.entries import update_entry
 from orders.stores.catalogue.importer import import_products
 from orders.stores.connect import set_store
@@ -84,7 +94,7 @@ def test_an_unsent_test_payout_is_never_sent_with_real_money(stripe):
     mandate = new_mandate(shop, beneficiaries=[supplier])
     pay = partial(execute, shop, mandate, supplier)
     queued = pay(headers={"Prefer": "respond-async"}).json()
-    shop.provider().fault("rate_limited", method="POST")
+    shop.provider().fault("unauthorized", kind=["payout"])
     assert pay(key="unsent", reference="INV-1").status == 503
     go_live(shop)
 
@@ -268,6 +278,7 @@ class TestEarlierReleases:
         merchant.update(is_live=False)
         for model in (Order, Operation):
             model.objects.update(livemode=None)
+        roll_up(merchant.get(), now=timezone.now() + timedelta(days=2))
 
         migration = import_module("orders.migrations.0136_backfill_modes")
         migration.backfill(apps, SimpleNamespace(connection=connection))
@@ -278,3 +289,4 @@ class TestEarlierReleases:
         assert set(Operation.objects.values_list("order", "livemode")) == set(modes.items())
         assert (is_live(acme), is_live(rival)) == (True, False)
         assert spent_and_held(acme, mandate) == (0, 0)
+        assert sum(row.test_succeeded for row in AttemptRollup.objects.all()) == 1
