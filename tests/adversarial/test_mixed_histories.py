@@ -17,7 +17,7 @@ from orders.models import Merchant, Operation
 from orders.payments.look_up import look_up
 from orders.reconciliation.check_mandates import check_mandates
 from tests.adversarial.test_histories import check_nothing_is_left, seeds
-from tests.mandates import new_mandate, spent_and_held
+from tests.mandates import new_mandate, set_limits, spent_and_held
 from tests.modes import go_live
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key, open_shop
@@ -43,6 +43,11 @@ class MixedHistory:
             self.purchase: 8, self.pay_again: 2, self.retry: 3, self.refund: 2,
             self.change_limit: 3, self.switch_provider: 1, self.catch_up: 1,
         }  # fmt: skip
+        self.change_limit(room=[4 * PRICE])
+        for _ in range(2):  # so that every history sells in both modes
+            self._pay(
+                self._entry_point(), handler=self.random.choice(self._offered()), how="succeed"
+            )
         for action in self.random.choices(list(actions), list(actions.values()), k=steps):
             action()
 
@@ -53,14 +58,12 @@ class MixedHistory:
         for handler in handlers:
             provider = self.shop.provider(handler)
             self.test_payments |= {payment.reference for payment in provider.payments()}
-            if handler == "shop_pay":
-                provider.configure(test_mode=False)
             go_live(self.shop, handler)
         self.live = set(handlers)
         self.log.append(f"live with {handlers}")
 
     def purchase(self):
-        self._pay(self.random.choice(list(ENTRY_POINTS.values())))
+        self._pay(self._entry_point())
 
     def pay_again(self):
         if self.requests:
@@ -79,11 +82,9 @@ class MixedHistory:
             self.log.append(f"refund {order['order_id']} {body}: {response.status}")
             assert response.status in (200, 202, 409), response.content
 
-    def change_limit(self):
-        self.limit = max(self._used() + self.random.choice([-700, PRICE, 4 * PRICE, 6 * PRICE]), 1)
-        path = f"/merchants/{self.shop.id}/mandates/{self.mandate}"
-        body = {"max_total": self.limit}
-        assert self.shop.call("POST", path, body, role="merchant", key=new_key()).status == 200
+    def change_limit(self, room=(-700, PRICE, 4 * PRICE, 6 * PRICE)):
+        self.limit = max(self._used() + self.random.choice(room), 1)
+        assert set_limits(self.shop, self.mandate, max_total=self.limit).status == 200
         self.log.append(f"limit {self.limit}")
 
     def switch_provider(self):
@@ -104,16 +105,22 @@ class MixedHistory:
         self.shop.take_up_events()
         self.log.append(f"catch up with {handlers}")
 
+    def _entry_point(self):
+        return self.random.choice(list(ENTRY_POINTS.values()))
+
+    def _offered(self):
+        return sorted((self.live or set(HANDLERS)) - self.disabled)
+
     def _used(self):
         return sum(spent_and_held(self.shop, self.mandate))
 
-    def _pay(self, entry_point, checkout=""):
+    def _pay(self, entry_point, checkout="", *, handler="", how=""):
         on_hand, held = stock_of(self.shop)
         if not checkout and on_hand <= held:
             return
-        handler = self.random.choice([*HANDLERS, *sorted(self.live) * 2])
+        handler = handler or self.random.choice([*HANDLERS, *self._offered() * 4])
         agent = entry_point(replace(self.shop, handlers=(handler,)))
-        behaviour = self.random.choice(["succeed"] * 3 + ["lost"] * 2 + ["decline"])
+        behaviour = how or self.random.choice(["succeed"] * 3 + ["lost"] * 2 + ["decline"])
         token = agent.shop.token(behaviour.replace("lost", "succeed"), amount=PRICE)
         self.requests.append((agent, checkout or agent.open(), token, new_key()))
         if behaviour == "lost":
@@ -127,10 +134,9 @@ class MixedHistory:
         result = agent.complete(checkout, token, key=key, header=self.mandate)
         self.log.append(f"{type(agent).__name__} {checkout} {key} at {handler}: {result.code}")
         assert result.response.status < 500, result.response.content
-        is_offered = handler in (self.live or set(HANDLERS)) - self.disabled
         fits = used + PRICE <= self.limit
         if provider.summary().charges > charges:
-            assert is_offered, "a provider that is not offered was charged"
+            assert handler in self._offered(), "a provider that is not offered was charged"
             assert fits, "the limit in force was exceeded"
         assert not (fits and result.code == "mandate_limit_exceeded")
 

@@ -31,7 +31,7 @@ KEY_SECONDS = 7 * 24 * 3600
 class AdyenSimulator(Simulator):
     behaviours = ("succeed", "decline", "slow_refund", "fraud", "challenge")
     # The merchant account's capture setting, which a request can override.
-    options: ClassVar[Mapping[str, Any]] = {"manual_capture": False}
+    options: ClassVar[Mapping[str, Any]] = {"manual_capture": False, "test_mode": True}
 
     def credentials(self, account: Account) -> dict[str, Any]:
         return {

@@ -95,5 +95,6 @@ def notify(account: Account, item: dict[str, Any], extra: dict[str, str] | None 
     )
     digest = hmac.digest(bytes.fromhex(hmac_key(account)), ":".join(signed).encode(), "sha256")
     item["additionalData"] = {**(extra or {}), "hmacSignature": b64encode(digest).decode()}
-    body = {"live": "false", "notificationItems": [{"NotificationRequestItem": item}]}
+    live = "false" if account.options.get("test_mode", True) else "true"
+    body = {"live": live, "notificationItems": [{"NotificationRequestItem": item}]}
     account.emit(item["eventCode"], orjson.dumps(body))

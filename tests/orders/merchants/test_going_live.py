@@ -94,8 +94,9 @@ def test_an_unsent_test_payout_is_never_sent_with_real_money(stripe):
     mandate = new_mandate(shop, beneficiaries=[supplier])
     pay = partial(execute, shop, mandate, supplier)
     queued = pay(headers={"Prefer": "respond-async"}).json()
-    shop.provider().fault("unauthorized", kind=["payout"])
-    assert pay(key="unsent", reference="INV-1").status == 503
+    shop.provider().configure(payouts=False)
+    assert pay(key="unsent", reference="INV-1").status == 502
+    shop.provider().configure(payouts=True)
     go_live(shop)
 
     submit_accepted(queued["id"])
@@ -137,8 +138,8 @@ def test_declines_and_refunds_have_a_mode(acme):
 @pytest.mark.parametrize("is_test", [True, False])
 def test_shopifys_response_overrides_the_merchants_setting(stripe, is_test):
     shop = open_shop("acme", handlers=("shop_pay",))
-    shop.provider().configure(test_mode=is_test)
     go_live(shop, "shop_pay")
+    shop.provider().configure(test_mode=is_test)
     add_product(shop)
     mandate = new_mandate(shop)
 
