@@ -31,7 +31,7 @@ WORDS = {
     "all_captured_money_back": "the captured amount has not been fully refunded",
 }
 
-EXCLUDED = "This is a test order, so no real money was paid."
+EXCLUDED = "Do not ship this test order: no real money was paid."
 
 # Each action's target status. Refund is absent: only a full refund changes the status.
 LEADS_TO: dict[str, str] = {

@@ -11,7 +11,6 @@ from django.utils.functional import cached_property
 from idempotency.responses import Answer, Claim
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.core.money import is_settling, money_position
-from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
 from orders.core.rules.transitions import obstacles
 from orders.core.wording import (
@@ -362,11 +361,9 @@ class Ship(OrderStep):
         return [self.warning() or "You cannot undo this, but you can edit the tracking later."]
 
     def notice(self) -> str:
-        """Highlight a test order, a failed capture and likely duplicates as well."""
+        """Highlight a failed capture and likely duplicates as well."""
         failed_capture = self.warning() if self.row.capture_failed else ""
-        excluded = EXCLUDED if self.row.merchant.excludes(self.row.livemode) else ""
-        notices = [excluded, failed_capture, super().notice(), self.duplicate_notice]
-        return " ".join(filter(None, notices))
+        return " ".join(filter(None, [failed_capture, super().notice(), self.duplicate_notice]))
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         return ship_order(
