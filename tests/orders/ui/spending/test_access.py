@@ -141,6 +141,7 @@ class TestLists:
             # Not counted: opening and closing the page's snapshot.
             return sum(not query["sql"].startswith(("BEGIN", "SET", "COMMIT")) for query in queries)
 
+        populate(acme, ids["mandate_id"])  # its payout is a likely duplicate, which pages show
         manager.see(pages["mandates"])
         before = {name: count(url) for name, url in pages.items()}
         populate(acme, ids["mandate_id"])
