@@ -1,8 +1,8 @@
 """Work out the limits that the provider enforces even if it cannot ask Sarvex.
 
 Each is the mandate's limit plus the card's spending that the provider may count and the mandate
-does not: refunded payments, and payments of an earlier period of the mandate. So the provider never
-declines a payment that the mandate allows.
+does not: refunded payments, and payments of an earlier period of the mandate. So the provider does
+not decline a payment that the mandate allows.
 """
 
 from __future__ import annotations
@@ -55,14 +55,17 @@ def next_review_at(mandate: Mandate, *, now: datetime) -> datetime | None:
 def _uncounted(card: Card, first_day: date, provider_start: datetime) -> int:
     """Return the most that the provider's period counts beyond the mandate's.
 
-    The provider may count a capture on its own date, and an earlier hold can be captured any time.
+    The provider may count a capture on its own date. A hold from before its period is added only
+    once it is captured, because open holds would otherwise multiply the limit.
     """
     captures = card.transactions.filter(is_refund=False, amount__gt=0)
     captured = captures.filter(created_at__gte=provider_start).aggregate(
         sum=Sum("amount", default=0)
     )
     reserved = Reservation.objects.filter(operation__card=card).aggregate(
-        held_earlier=Sum("held", filter=Q(day__lt=first_day), default=0),
+        held_earlier=Sum(
+            "held", filter=Q(day__lt=first_day, created_at__gte=provider_start), default=0
+        ),
         counted=Sum("spent", filter=Q(day__gte=first_day), default=0),
     )
     return max(int(captured["sum"] + reserved["held_earlier"] - reserved["counted"]), 0)

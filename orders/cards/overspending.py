@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import date, datetime
+from datetime import UTC, date, datetime, time
 
 import structlog
 
@@ -30,22 +30,25 @@ def implausible_excess(total: int, *, approved: int) -> str:
 
 
 def breached_limit(
-    mandate: Mandate, *, total: int, added: int, day: date = date.max, now: datetime
+    mandate: Mandate, authorization: CardAuthorization, *, added: int, day: date, now: datetime
 ) -> str:
-    """Describe a limit that is crossed by adding to a purchase, or return an empty string.
+    """Describe a limit that is breached by adding to a purchase, or return an empty string.
 
-    `added` is the part of `total` that is not counted yet, and counts on `day` if that is not
-    today. A limit that was exceeded before, as after lowering it, is not crossed.
+    `added` is the part of the purchase that is not counted yet, and counts on `day`. A tip does not
+    breach a limit that was exceeded before, as after lowering it. Capturing a released hold does.
     """
-    later_periods = {
-        name for name, (start, _) in periods(now, mandate.time_zone).items() if day < start
-    }
+    total = authorization.held + authorization.captured
+    spans = periods(datetime.combine(day, time(), UTC))
     for limit in limits_of(mandate, read_usage(mandate.id, now=now)):
         used = total - added if limit.type == PER_PURCHASE else limit.held + limit.spent
+        if limit.type in spans:
+            start, end = spans[limit.type]
+            days = mandate.days.filter(day__gte=start, day__lt=end)
+            used = sum(row.held + row.spent for row in days)
         if limit.type == PURCHASES:
-            if added == total and used == limit.limit:
+            if added == total and used >= limit.limit:
                 return "That exceeds the number of purchases that the mandate allows."
-        elif limit.type not in later_periods and used <= limit.limit < used + added:
+        elif used + added > limit.limit and (used <= limit.limit or authorization.released):
             allowed = format_amount(limit.limit, mandate.currency)
             period = PERIODS.get(limit.type, "per purchase")
             return f"That exceeds the mandate's limit of {allowed} {period}."

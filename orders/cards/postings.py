@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime
 
 from django.db import transaction
 
@@ -13,6 +13,7 @@ from orders.cards import amounts, backstop, overspending
 from orders.cards.authorizations import lock_authorization, next_read_at
 from orders.cards.internal_keys import internal_claim
 from orders.clock import database_now
+from orders.core.mandate_usage import day_of
 from orders.core.rules.mandate_rules import Spend
 from orders.errors import Refusal
 from orders.handlers.issuing import ProviderTransaction
@@ -132,7 +133,7 @@ def _check_increase(
     if not reason and (extra := _unapproved_operation(card, authorization.reference)):
         day = extra.reservation.day
         reason = overspending.breached_limit(
-            card.mandate, total=total, added=added, day=day, now=now
+            card.mandate, authorization, added=added, day=day, now=now
         )
     return (
         overspending.raise_alarm(card, authorization, reason, actor=actor, now=now)
@@ -158,22 +159,25 @@ class _Unapproved:
     actor: str
     now: datetime
 
-    def read(self, turn: Turn) -> tuple[Turn, Card, CardAuthorization, Rows]:
+    def read(self, turn: Turn) -> tuple[Turn, Card, CardAuthorization, date, Rows]:
         """Check the limits under the mandate's lock, so that concurrent excesses add up."""
         card, now = card_status.lock_card(self.card_id), self.now
         authorization = lock_authorization(card, self.reference, now=now)
-        total, added = authorization.held + authorization.captured, authorization.unapproved
+        added, approvals = authorization.unapproved, _approvals(authorization)
+        day = approvals[-1].reservation.day if approvals else day_of(now, card.mandate.time_zone)
         rows: Rows = []
         if added and authorization.is_tolerated:
-            reason = overspending.breached_limit(card.mandate, total=total, added=added, now=now)
+            reason = overspending.breached_limit(
+                card.mandate, authorization, added=added, day=day, now=now
+            )
             if reason:
                 rows = overspending.raise_alarm(
                     card, authorization, reason, actor=self.actor, now=now
                 )
-        return turn, card, authorization, rows
+        return turn, card, authorization, day, rows
 
-    def decide(self, seen: tuple[Turn, Card, CardAuthorization, Rows]) -> Plan:
-        turn, card, authorization, rows = seen
+    def decide(self, seen: tuple[Turn, Card, CardAuthorization, date, Rows]) -> Plan:
+        turn, card, authorization, day, rows = seen
         covered = authorization.held + authorization.captured - authorization.unapproved
         return Plan(
             type=Operation.Type.CARD_SPEND,
@@ -185,7 +189,7 @@ class _Unapproved:
             changed=rows,
             subject=card,
             mandate=turn.mandate,
-            spend=Spend(increases=covered, is_unapproved=True),
+            spend=Spend(increases=covered, is_unapproved=True, day=day),
             inbound=True,
         )
 

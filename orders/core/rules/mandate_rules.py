@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime
 from typing import Any
 
 from orders.base.json_documents import time_text
@@ -34,6 +34,7 @@ class Spend:
     # The money has already moved, so it is recorded without any check.
     is_unapproved: bool = False
     seller: str = ""  # of a card payment
+    day: date | None = None  # of the purchase that unapproved spending adds to; otherwise today
 
 
 class MandateError(Refusal):

@@ -44,7 +44,7 @@ def reserve(
     reservation = Reservation(
         operation_id=operation.id,
         mandate_id=operation.mandate.id,
-        day=day_of(now, operation.mandate.time_zone),
+        day=spend.day or day_of(now, operation.mandate.time_zone),
         amount=operation.amount,
         held=0 if operation.is_excluded else operation.amount,
         is_purchase=not spend.increases,
