@@ -13,7 +13,7 @@ from idempotency.rows import Rows
 from orders.checkouts.offers import Offer, new_quoter, read_offer, take_offer, withdraw_quote
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.seen_totals import Seen, mark_seen
-from orders.checkouts.terms import keep_mandate, refuse_other_total
+from orders.checkouts.terms import refuse_other_total
 from orders.checkouts.unlocked_checkout import read_unlocked_checkout
 from orders.core import access, locks
 from orders.core.charge_details import Payment, describe
@@ -178,7 +178,7 @@ class Charge:
             refuse_after_declines(checkout, agent_wait=self.agent_wait, now=self.now)
         holds = take_offer(checkout, seen.offer) if seen.offer else []
         mark_seen(checkout, actor=seen.actor)
-        keep_mandate(checkout, actor=seen.actor, mandate_id=self.mandate_id)
+        checkout.keep_mandate(seen.actor, self.mandate_id)
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id
         return self._plan(seen, holds)

@@ -96,12 +96,6 @@ def _is_used_up(mandate: Mandate, usage: Usage) -> bool:
     return authorised.aggregate(total=Sum("held"))["total"] == usage.total.held
 
 
-def keep_mandate(checkout: CheckoutSession, *, actor: str, mandate_id: str) -> None:
-    """Set the mandate of the actor's last attempt on a locked checkout."""
-    if mandate_id:
-        checkout.last_mandates = (checkout.last_mandates or {}) | {actor: mandate_id}
-
-
 @contextmanager
 def keep_mandate_on_error(claim: Claim, mandate_id: str) -> Iterator[None]:
     """Save the mandate that a rejected request named, so that a retry gets no other."""
@@ -119,7 +113,7 @@ def keep_mandate_on_error(claim: Claim, mandate_id: str) -> Iterator[None]:
         if mandate_id:
             with suppress(NotFound), transaction.atomic(durable=True):
                 checkout = access.locked_checkout(claim)
-                keep_mandate(checkout, actor=claim.actor, mandate_id=mandate_id)
+                checkout.keep_mandate(claim.actor, mandate_id)
                 write([checkout])
         raise
 

@@ -69,9 +69,10 @@ def change_limits(
             refuse_if_stale(mandate, {name: seen[name] for name in changed})
         is_widened = any(is_wider(value, than=before[name]) for name, value in changed.items())
         if is_widened or (confirmation and confirmation.intent_id):
-            rows = _confirm(mandate, claim, confirmation, now=now)
+            write(_confirm(mandate, claim, confirmation, now=now))
+        if is_widened:
             summary = f"raised limits of the mandate {mandate.id} of the agent “{mandate.agent}”"
-            write([*rows, *spending_notice(claim, summary, now=now)])
+            write(spending_notice(claim, summary, now=now))
         if changed:
             _apply(mandate, changed, usage, claim, now=now)
         # A request that changes nothing uses its key too, so its retry cannot undo a later change.

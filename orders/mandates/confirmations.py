@@ -121,7 +121,7 @@ def reject_confirmation(*, claim: Claim, now: datetime) -> Answer:
         if status == Status.REJECTED:
             return _unchanged(intent, now=now)
         if status == Status.USED:
-            reason = "This request was approved and has already been carried out."
+            reason = "The approval has already been used."
             raise CannotDecide(reason, violations=[reason])
         remembered(intent).reject()
         if intent.is_payment:

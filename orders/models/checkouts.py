@@ -177,6 +177,11 @@ class CheckoutSession(ConcurrentTransitionMixin, models.Model):
             return self.Status.EXPIRED
         return str(self.status)
 
+    def keep_mandate(self, actor: str, mandate_id: str) -> None:
+        """Set the mandate of the actor's last attempt. The checkout must be locked."""
+        if mandate_id:
+            self.last_mandates = (self.last_mandates or {}) | {actor: mandate_id}
+
     def queue_for_indexing(self) -> None:
         """Drop the search terms. The indexer rebuilds them from the checkout and its charges."""
         self.search = ""

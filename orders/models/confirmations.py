@@ -22,7 +22,9 @@ APPROVAL_PATH = "/orders/confirmations/{}"
 
 
 def _failed_operations() -> models.QuerySet[Operation]:
-    return Operation.objects.filter(status=Operation.Status.FAILED, contradicted_by="")
+    """Return the attempts that moved no money. A person's unconfirmed verdict is not proof."""
+    failed = Operation.objects.filter(status=Operation.Status.FAILED, contradicted_by="")
+    return failed.exclude(may_complete_late=True, error_code="settled_by_hand")
 
 
 def new_confirmation_id() -> str:

@@ -21,7 +21,7 @@ from orders.core.payment_approvals import deadline_of
 from orders.core.rules.mandate_rules import ApprovalRejected, ApprovalRequired, Spend
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, ConfirmationIntent, Mandate, Operation
-from orders.models.confirmations import APPROVAL_PATH, PAYMENT_LIFETIME
+from orders.models.confirmations import APPROVAL_PATH, PAYMENT_LIFETIME, REJECTION_LIFETIME
 from orders.payments.plans import AskFirst
 
 Action, Status = ConfirmationIntent.Action, ConfirmationIntent.Status
@@ -39,13 +39,18 @@ def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now
         ApprovalRequired, ApprovalRejected, AskFirst
     """
     mandate = operation.mandate
-    if spend is None or mandate is None or mandate.approval_above is None:
+    if spend is None or mandate is None or spend.is_unapproved or operation.reference:
         return []
-    has_moved = spend.is_unapproved or operation.reference
-    if has_moved or spend.increases + operation.amount <= mandate.approval_above:
+    threshold = mandate.approval_above
+    is_above = threshold is not None and spend.increases + operation.amount > threshold
+    # A rejection also holds if the threshold has been raised since.
+    was_changed = mandate.updated_at > max(mandate.created_at, now - REJECTION_LIFETIME)
+    if not (is_above or was_changed):
         return []
     request = _describe(operation, spend, mandate)
     intent = _lock_newest(request, claim, now=now)
+    if not (is_above or (intent and intent.status == Status.REJECTED)):
+        return []
     if intent is None or intent.status_at(now) == Status.USED:
         raise ApprovalNotRequested(request, claim, mandate, intent, now)
     if intent.status == Status.PENDING:
@@ -109,7 +114,8 @@ class ApprovalNotRequested(AskFirst):
         # The store confirms the price again at payment. A merchant's own deadline is kept.
         if checkout.pricing and checkout.pricing["agent"] and not checkout.pricing.get("is_shared"):
             checkout.expires_at = max(checkout.expires_at, self.now + 2 * PAYMENT_LIFETIME)
-            write([checkout])
+        checkout.keep_mandate(self.claim.actor, self.mandate.id)
+        write([checkout])
         ConfirmationIntent.objects.filter(
             subject=self.mandate.id,
             expires_at__gt=self.now,
@@ -134,6 +140,8 @@ def _describe(operation: Operation, spend: Spend, mandate: Mandate) -> Confirmat
     else:
         action, body = Action.CARD_PAYMENT, {"card": operation.card_id, "seller": spend.seller}
     body |= {"amount": spend.increases + operation.amount, "currency": operation.currency}
+    if operation.livemode is False:
+        body["livemode"] = False
     return Confirmation(action=action.value, subject=mandate.id, body=body)
 
 

@@ -50,7 +50,7 @@ def test_earlier_holds_do_not_loosen_todays_limit_at_stripe(acme):
 def test_capturing_a_released_hold_breaches_a_lowered_limit(acme):
     card = new_card(acme, max_total=50_000)
     hotel = card.pay(50_000)
-    card.issuing.expire(hotel)
+    card.issuing.expire_authorization(hotel)
     acme.deliver_events()
     CardAuthorization.objects.filter(card=card.id).update(hold_ends_at=database_now())
     run_periodic_sync(acme)

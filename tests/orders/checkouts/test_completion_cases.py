@@ -289,6 +289,15 @@ class TestApproval:
         assert (complete().code, complete().code, charges(acme)) == ("paid", "paid", [1500])
         assert [intent["status"] for intent in intents(acme)] == ["used"]
 
+    @only(lambda entry_point: entry_point.fills_terms)
+    def test_keeps_the_default_mandate(self, acme, agent):
+        mandate, checkout_id = new_mandate(acme, approval_above=0, enforce=True), agent.open()
+        assert agent.complete(checkout_id).code == "approval_required"
+        change_mandate(acme, mandate, "revoke")
+        new_mandate(acme)
+
+        assert (agent.complete(checkout_id).code, charges(acme)) == ("mandate_revoked", [])
+
     def test_survives_a_decline(self, acme, complete):
         decide_newest(acme, "approve")
 

@@ -183,7 +183,7 @@ class TestUse:
 
         intent = read_intent(shop, header[HEADER])
         assert (intent["status"], intent["used_for"]) == ("used", response.json()["id"])
-        with pytest.raises(CannotDecide, match="already been carried out"):
+        with pytest.raises(CannotDecide, match="already been used"):
             decide(shop, header[HEADER], "reject")
 
     def test_happens_once_among_simultaneous_requests(self, shop):

@@ -10,15 +10,18 @@ from orders.mandates.confirmations import CannotDecide, NotAPerson
 from orders.models import CheckoutSession, ConfirmationIntent, Mandate
 from tests.cards import new_card
 from tests.confirmations import decide, decide_newest, intents, post_intent
-from tests.mandates import change_mandate, new_mandate, purchase, spent_and_held
+from tests.mandates import change_mandate, new_mandate, purchase, set_limits, spent_and_held
+from tests.modes import go_live
 from tests.orders.api.late_money import give_up, take_back
 from tests.orders.erasure.scans import erase
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_notices import received, with_address
 from tests.orders.mandates.test_reservations import late_charge
+from tests.orders.payouts.test_paypal import resolve, unknown
 from tests.orders.ui.spending.pages import BASE, text
 from tests.payouts import Payee, connect, new_beneficiary, new_payee
 from tests.people import member_of
+from tests.shop import open_shop
 from tests.stores import add_product, change_cart, open_cart
 from tests.threads import at_once
 
@@ -133,6 +136,31 @@ class TestPayout:
 
         assert code(payee.pay()) == "approval_rejected"
         assert statuses(acme) == ["rejected", "expired", "expired"]
+
+    def test_stays_rejected_when_the_threshold_is_removed(self, acme, payee):
+        payee.pay()
+        decide_newest(acme, "reject")
+        set_limits(acme, payee.mandate, approval_above=None)
+
+        assert [code(payee.pay()), code(payee.pay("INV-2"))] == ["approval_rejected", "paid"]
+
+    def test_approved_as_a_test_sends_no_real_money(self):
+        shop = open_shop("acme", handlers=("paypal",))
+        payee = new_payee(shop, approval_above=0)
+        payee.pay()
+        decide_newest(shop, "approve")
+        go_live(shop)
+
+        assert code(payee.pay()) == REQUIRED
+
+    def test_needs_a_new_approval_after_an_unproven_failure(self):
+        shop = open_shop("acme", handlers=("paypal",))
+        payee = new_payee(shop, approval_above=0)
+        payee.pay()
+        decide_newest(shop, "approve")
+        resolve(shop, unknown(payee, "drop_after"), "failed")
+
+        assert code(payee.pay()) == REQUIRED
 
     def test_cannot_flood_the_managers(self, acme, payee):
         problems = [payee.pay(f"INV-{number}").json() for number in range(21)]
