@@ -38,7 +38,7 @@ class AgentScenario(Scenario):
                 name,
                 f"{self.base}/mandates/{self.mandate}/executions",
                 {"beneficiary": self.beneficiary, "amount": 1250, "reference": reference},
-                status=200,
+                status=200 if name == "payout" else None,  # only 0.3.0 pays the duplicate
                 headers=self.headers(name, "agent"),
             )
         cardholder = self.issuing.create_cardholder()

@@ -44,6 +44,9 @@ def test_every_route_still_serves_its_methods(old, today, interface):
         before = served[method, path]
         if method == "GET" and before.status == 200 and "Location" in after.headers:
             after = today.request(method, path, user=user_for(path))
+        if path.endswith("/secret") and after.status == 422:
+            assert b'type="password"' in after.content  # showing a secret now needs the password
+            continue
         is_rejected = after.status in (401, 403, 404, 405) or after.status >= 500
         if after.status != before.status and (is_rejected or before.status == 200):
             breaks.append(f"{method} {path}: {before.status} became {after.status}")
@@ -56,6 +59,9 @@ def response_changes(before, after):
     for name, exchange in after.exchanges.items():
         old, new = before.exchanges[name].response, exchange.response
         if name.endswith("bodiless") and old.status == 400:
+            continue
+        if name == "duplicate-payout":
+            assert (old.status, new.json()["code"]) == (200, "payout_reference_used")
             continue
         if old.status != new.status:
             yield f"{name}: {old.status} became {new.status}"

@@ -46,7 +46,10 @@ def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     document = orjson.loads(response.body)
     if document.get("object") == "order":
         if response.replayed:
-            return _earlier_order(caller, checkout_id, document["order_id"])
+            result = _earlier_order(caller, checkout_id, document["order_id"])
+            if "livemode" not in document:  # replay an earlier release's result unchanged
+                result.get("order", {}).pop("livemode", None)
+            return result
         return _completed(caller, document)
     if response.status == ACCEPTED:
         return pending(checkout_id, next_action=document.get("next_action"))

@@ -84,7 +84,11 @@ class TestAComment:
         form = {"comment_id": f"com_{'0' * 32}", "text": "Hello"}
         response = reader.send(path, form)
         assert response.status_code == 403
-        who_may = "staff of the group finance or support" if face.is_staff else "Only managers"
+        who_may = (
+            "staff of the group finance or support"
+            if face.is_staff
+            else "Only shippers and managers"
+        )
         assert who_may in response.text
 
 
