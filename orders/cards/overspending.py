@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from datetime import UTC, date, datetime, time
+from zoneinfo import ZoneInfo
 
 import structlog
 
 from idempotency.rows import Rows
 from orders.core import audit_lines
+from orders.core.limit_history import limit_at
 from orders.core.mandate_usage import PER_PURCHASE, PURCHASES, limits_of, periods, read_usage
 from orders.core.rules.mandate_rules import PERIODS
 from orders.currencies import format_amount
@@ -41,15 +43,18 @@ def breached_limit(
     spans = periods(datetime.combine(day, time(), UTC))
     for limit in limits_of(mandate, read_usage(mandate.id, now=now)):
         used = total - added if limit.type == PER_PURCHASE else limit.held + limit.spent
+        most: int | None = limit.limit
         if limit.type in spans:
             start, end = spans[limit.type]
             days = mandate.days.filter(day__gte=start, day__lt=end)
             used = sum(row.held + row.spent for row in days)
+            ends_at = datetime.combine(end, time(), ZoneInfo(mandate.time_zone))
+            most = limit_at(mandate, limit.type, ends_at)
         if limit.type == PURCHASES:
             if added == total and used >= limit.limit:
                 return "That exceeds the number of purchases that the mandate allows."
-        elif used + added > limit.limit and (used <= limit.limit or authorization.released):
-            allowed = format_amount(limit.limit, mandate.currency)
+        elif most and used + added > most and (used <= most or authorization.released):
+            allowed = format_amount(most, mandate.currency)
             period = PERIODS.get(limit.type, "per purchase")
             return f"That exceeds the mandate's limit of {allowed} {period}."
     return ""

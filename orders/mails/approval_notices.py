@@ -45,6 +45,7 @@ def _letter(intent: ConfirmationIntent) -> Letter:
     return Letter(
         kind=Mail.Kind.APPROVAL_REQUESTED,
         subject=f"{payment} needs approval ({merchant.name})",
+        is_test=body.get("livemode") is False,
         context={
             "paragraphs": [
                 (

@@ -49,8 +49,12 @@ def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now
         return []
     request = _describe(operation, spend, mandate)
     intent = _lock_newest(request, claim, now=now)
-    if not (is_above or (intent and intent.status == Status.REJECTED)):
-        return []
+    if not is_above:
+        if intent is None or intent.status_at(now) == Status.USED:
+            return []
+        if intent.status == Status.PENDING:  # nothing is left to decide
+            remembered(intent).expires_at = now
+            return [intent]
     if intent is None or intent.status_at(now) == Status.USED:
         raise ApprovalNotRequested(request, claim, mandate, intent, now)
     if intent.status == Status.PENDING:

@@ -7,6 +7,7 @@ from datetime import timedelta
 from django.conf import settings
 from django.db.models.functions import Coalesce, Now
 
+from orders.stores.base import WriteRejected
 from orders.stores.leases import Lease
 from orders.stores.records import StoredOrder
 
@@ -24,12 +25,16 @@ def time_limit() -> timedelta:
 
 
 def announce(lease: Lease, name: str, stored: StoredOrder | None) -> None:
-    """Commit that a write is about to start. Raises `LeaseLost`.
+    """Commit that a write is about to start. Raises `LeaseLost` or `WriteRejected`.
 
-    A live merchant's store gets no test order to ship: the order stops syncing instead.
+    A live merchant's store gets no test order to ship. One without a copy stops syncing.
     """
-    if name in (CREATE, PAY) and lease.row.order.livemode is False:
-        lease.own_row.filter(store__merchant__is_live=True).delete()
+    if lease.row.order.livemode is False:
+        excluded = lease.own_row.filter(store__merchant__is_live=True)
+        if name == CREATE:
+            excluded.delete()
+        elif name == PAY and excluded.exists():
+            raise WriteRejected("Sarvex does not mark a test order as paid. Cancel and refund it.")
     copy = (
         {"stored_id": stored.id}
         if stored

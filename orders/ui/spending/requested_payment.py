@@ -16,6 +16,8 @@ from orders.ui.viewer import Viewer
 def payment_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
     body, mandate = intent.body, Mandate.objects.get(id=intent.subject)
     facts: Facts = [("Amount", format_amount(body["amount"], body["currency"]))]
+    if body.get("livemode") is False:
+        facts.append(("Mode", "Test"))
     if checkout := checkout_of(intent):
         facts.append(("Seller", intent.merchant.name))
         if checkout.version == body["version"]:

@@ -28,13 +28,14 @@ def test_a_tip_counts_on_the_day_of_the_meal(acme, captured, today, is_active):
     meal = paid_yesterday(card, 4000)
     run_periodic_sync(acme)
     card.pay(today)
+    card.change_limits(max_per_day=4600)
 
     card.issuing.capture(meal, amount=captured)
     acme.deliver_events()
 
     assert (card.read()["status"] == "active") == is_active
     mandate = acme.get(f"{{m}}/mandates/{card.read()['mandate_id']}").json()
-    assert (mandate["spent"], mandate["left"]) == (captured, 5000 - today)
+    assert (mandate["spent"], mandate["left"]) == (captured, 4600 - today)
 
 
 def test_earlier_holds_do_not_loosen_todays_limit_at_stripe(acme):

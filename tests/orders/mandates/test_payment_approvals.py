@@ -79,7 +79,7 @@ class TestPayout:
         assert {(response.status, code(response)) for response in responses} == {(409, REQUIRED)}
         assert (connect(acme).transfers(), payee.spent_and_held()) == ([], (0, 0))
         [intent], [mail] = intents(acme), received(mails, email)
-        assert mail.startswith("Payout of 25.00 USD needs approval")
+        assert mail.startswith("[Test] Payout of 25.00 USD needs approval")
         assert responses[0].json()["approval_url"] == intent["approval_url"]
         assert intent["approval_url"] in mail
         form = f"{BASE}/approvals/{intent['id']}/approve"
@@ -143,6 +143,15 @@ class TestPayout:
         set_limits(acme, payee.mandate, approval_above=None)
 
         assert [code(payee.pay()), code(payee.pay("INV-2"))] == ["approval_rejected", "paid"]
+
+    def test_leaves_no_open_intent_when_it_passes_a_raised_threshold(self, acme, payee):
+        payee.pay()
+        decide_newest(acme, "approve")
+        payee.pay("INV-2")
+        set_limits(acme, payee.mandate, approval_above=3000)
+
+        assert [code(payee.pay()), code(payee.pay("INV-2"))] == ["paid", "paid"]
+        assert statuses(acme) == ["expired", "used"]
 
     def test_approved_as_a_test_sends_no_real_money(self):
         shop = open_shop("acme", handlers=("paypal",))

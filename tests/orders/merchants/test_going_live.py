@@ -216,6 +216,7 @@ def test_capturing_a_test_order_does_not_mark_its_copy_as_paid(acme, store):
     sync_due(acme.id)
 
     assert [copy["date_paid"] for copy in store.orders()] == [None]
+    assert "test order" in Order.objects.get(id=order["order_id"]).store_order.detail
 
 
 def test_a_test_payment_does_not_pay_the_shops_order(acme):
