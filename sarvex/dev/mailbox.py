@@ -1,6 +1,7 @@
 """The mail server of `make run`: it sends nothing on, and prints every mail that Sarvex sends.
 
-`python -m sarvex.dev.mailbox PORT`. Notices about the sample purchases go to its log instead.
+`python -m sarvex.dev.mailbox PORT`. Security notices, which setting up the demo causes, and
+notices about the sample purchases go to its log instead.
 """
 
 from __future__ import annotations
@@ -24,7 +25,8 @@ class Mailbox:
     async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
         text = text_of(envelope)
         notice = re.match(r"mail to demo-manager@.* for order (\d+) ", text)
-        if notice and int(notice[1]) in STORIES:
+        is_security_notice = re.match(r"mail to \S+: +Security notice ", text)
+        if is_security_notice or (notice and int(notice[1]) in STORIES):
             print(text, file=sys.stderr)
         else:
             show(text)
