@@ -6,6 +6,7 @@ tables, which the append-only triggers would rightly refuse.
 
 from __future__ import annotations
 
+import math
 import secrets
 from collections.abc import Iterator
 from datetime import UTC, datetime
@@ -21,7 +22,7 @@ from django.test.client import ClientHandler
 from hypothesis.internal.conjecture import providers
 from pytest_django.plugin import DjangoDbBlocker
 
-from idempotency import replay_cache
+from idempotency import replay_cache, timeline
 from orders.api import authentication
 from orders.api.protocols import caches
 from orders.clock import Stopwatch
@@ -165,6 +166,14 @@ def web(database: str, stripe_url: str, tmp_path_factory: pytest.TempPathFactory
         **LONG_DATABASE_WAITS,
     ) as url:
         yield url
+
+
+@pytest.fixture
+def no_cache_expiry(monkeypatch):
+    """Keep the API key and the timeline id cached, so that no periodic refresh adds a query."""
+    monkeypatch.setattr(authentication, "REMEMBERED_FOR", math.inf)
+    monkeypatch.setattr(timeline, "_cached", (timeline.timeline(), math.inf))
+    authentication.forget()
 
 
 @pytest.fixture(autouse=True)

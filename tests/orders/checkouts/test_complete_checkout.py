@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-import math
-
 import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from idempotency import timeline
 from idempotency.redis_client import redis_client
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import charges
@@ -81,6 +78,7 @@ class TestCompleteCheckout:
         assert charges(stripe, acme) == 1
 
     @pytest.mark.parametrize("metadata", [{}, {"merchant_order_id": "1001"}])
+    @pytest.mark.usefixtures("no_cache_expiry")
     def test_costs_one_read_two_commits_and_one_call(self, acme, stripe, metadata):
         acme.complete(acme.checkout(), new_key())  # the provider's time is known from here on
         checkout = acme.checkout(metadata=metadata)
@@ -90,15 +88,14 @@ class TestCompleteCheckout:
             assert acme.complete(checkout, new_key()).status == 200
 
         # Without BEGIN, each write commits by itself.
-        statements = [query["sql"] for query in captured if "apikey" not in query["sql"]]
+        statements = [query["sql"] for query in captured]
         assert [sql.split()[0] for sql in statements] == ["SELECT", "WITH", "WITH"]
         assert len(stripe.requests(account=acme.account)) == before + 1
 
+    @pytest.mark.usefixtures("no_cache_expiry")
     def test_replays_without_sql_from_the_cache_and_with_three_statements_without(
-        self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
+        self, acme: Shop, stripe: SandboxControl
     ) -> None:
-        # Asked for every few seconds, and not for a request.
-        monkeypatch.setattr(timeline, "_cached", ("00000001", math.inf))
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, key)
 

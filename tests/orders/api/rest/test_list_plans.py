@@ -75,6 +75,7 @@ class TestThePlan:
                 # An index over all merchants would read through everybody else's rows.
                 assert any("Index Cond" in line and crowded.id in line for line in lines), plan
 
+    @pytest.mark.usefixtures("no_cache_expiry")
     def test_of_a_page_takes_one_statement_however_many_rows(self, crowded: Shop) -> None:
         crowded.get("{m}/orders")  # the API key is known from here on
         for path in ("orders?limit=100", "operations?limit=100", "mutations?limit=100"):
