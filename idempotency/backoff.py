@@ -1,4 +1,4 @@
-"""Exponential backoff for failed outbox deliveries."""
+"""Exponential backoff for outbox deliveries and other background work."""
 
 from __future__ import annotations
 
@@ -22,3 +22,8 @@ def next_pause(*, attempts: int, age: timedelta, random: Random) -> timedelta | 
         return None
     delay = min(FIRST * 2 ** min(attempts - 1, 30), LONGEST)
     return min(delay * (0.5 + random.random() / 2), remaining)
+
+
+def delay_by_age(age: timedelta, *, shortest: timedelta, longest: timedelta) -> timedelta:
+    """Return a delay as long as the work has waited, which doubles without counting attempts."""
+    return min(max(age, shortest), longest)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 
+from idempotency.backoff import delay_by_age
 from idempotency.rows import remembered
 from orders.models import Card, CardAuthorization
 from orders.models.cards import new_card_authorization_id
@@ -47,4 +48,6 @@ def next_read_at(authorization: CardAuthorization, *, now: datetime) -> datetime
     is_empty = not (authorization.total_held or authorization.unapproved)
     if is_empty and now - authorization.created_at > CAPTURE_WINDOW:
         return None
-    return now + min(max(now - authorization.updated_at, FIRST_READ), MAX_READ_INTERVAL)
+    return now + delay_by_age(
+        now - authorization.updated_at, shortest=FIRST_READ, longest=MAX_READ_INTERVAL
+    )

@@ -18,6 +18,7 @@ from django.conf import settings
 from django.db import IntegrityError, InterfaceError, OperationalError, connection, transaction
 from prometheus_client import Counter
 
+from idempotency.backoff import delay_by_age
 from idempotency.claims import answered, released
 from idempotency.guarded import Guard, NeedsLocks, without_queries, write_guarded
 from idempotency.responses import Answer
@@ -222,7 +223,7 @@ def pause_before_look(age: timedelta) -> timedelta:
 
     It depends only on the age, so extra look-ups by clients do not lengthen it.
     """
-    return min(max(age, FIRST_LOOK), LATEST_LOOK)
+    return delay_by_age(age, shortest=FIRST_LOOK, longest=LATEST_LOOK)
 
 
 def _mismatch_outcome(operation: Operation, outcome: Outcome) -> Outcome:

@@ -8,6 +8,7 @@ from datetime import datetime, timedelta
 from django.db import transaction
 from django.utils import timezone
 
+from idempotency.backoff import delay_by_age
 from orders.clock import database_now
 from orders.handlers.base import Outcome, ProviderEventData, Result
 from orders.models import Merchant, ProviderEvent
@@ -113,7 +114,7 @@ def end(event: ProviderEvent, *, effect: str) -> None:
 def put_off(event: ProviderEvent, *, why: str) -> None:
     """Have an event taken up again, after a pause that grows with its age."""
     now = database_now()
-    pause = min(max(now - event.received_at, SHORTEST_PAUSE), LONGEST_PAUSE)
+    pause = delay_by_age(now - event.received_at, shortest=SHORTEST_PAUSE, longest=LONGEST_PAUSE)
     ProviderEvent.objects.filter(id=event.id, processed_at=None).update(
         due_at=now + pause, effect=f"waits: {why}"[:LONGEST_EFFECT]
     )

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from datetime import datetime, timedelta
 
+from idempotency.backoff import delay_by_age
 from idempotency.rows import Rows, as_saved, later, remembered
 from orders.core import events, mail_events
 from orders.core.api_objects.card_documents import IN_FLIGHT, card_document
@@ -154,7 +155,7 @@ def limits_wait(card: Card, *, now: datetime) -> timedelta:
         return READ_INTERVAL
     if card.limits_due_at > now:
         return min(card.limits_due_at - now, READ_INTERVAL)
-    return min(max(now - card.limits_due_at, FIRST_RETRY), MAX_RETRY)
+    return delay_by_age(now - card.limits_due_at, shortest=FIRST_RETRY, longest=MAX_RETRY)
 
 
 def schedule(card: Card, *, is_busy: bool, now: datetime) -> None:
