@@ -113,18 +113,18 @@ class BackOffice(AdminSite):
     def password_change(
         self, request: HttpRequest, extra_context: dict[str, Any] | None = None
     ) -> Any:
-        """Change one's own password, which stands in the trail."""
+        """Change the user's own password, and record that in the audit log."""
         with transaction.atomic():
             if request.method == "POST":
                 hold_account(request.user)  # type: ignore[arg-type]  # staff only come here
-            told = PasswordChangeView.as_view(
+            response = PasswordChangeView.as_view(
                 form_class=partial(ChangePasswordForm, request=request),
                 success_url=reverse("admin:password_change_done"),
                 extra_context=self.each_context(request) | (extra_context or {}),
             )(request)
-            if isinstance(told, HttpResponseRedirect):
+            if isinstance(response, HttpResponseRedirect):
                 password_changed(f"staff:{request.user.get_username()}", now=timezone.now())
-        return told
+        return response
 
     def admin_view(self, view: Any, cacheable: bool = False) -> Any:
         """Serve the view to staff; who owes a second factor is led to set it up."""

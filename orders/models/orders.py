@@ -363,8 +363,8 @@ class Order(ConcurrentTransitionMixin, models.Model):
 
     @property
     def is_excluded(self) -> bool:
-        """Whether it is a live merchant's test order."""
-        return self.livemode is False and self.merchant.is_live
+        """Whether it is a live merchant's test order. Only a test order loads its merchant."""
+        return self.livemode is False and self.merchant.excludes(self.livemode)
 
     @property
     def is_free(self) -> bool:

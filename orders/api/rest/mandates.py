@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from django.http import HttpResponse
 from django.urls import path
@@ -12,6 +12,7 @@ from drf_spectacular.utils import extend_schema, extend_schema_view
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from idempotency.responses import Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.idempotent import claim_from, confirmation_from, reply, required_key
 from orders.api.openapi import mandate_schemas as schemas
@@ -22,6 +23,7 @@ from orders.api.validation.mandate_inputs import limits_from, terms_from
 from orders.clock import database_now
 from orders.core import access
 from orders.core.api_objects.mandate_documents import mandate_document, reservation_document
+from orders.core.confirmations import Confirmation
 from orders.core.mandate_usage import read_usage, read_usages
 from orders.core.paging import page
 from orders.mandates.change_limits import CHANGE_MANDATE, change_limits
@@ -29,6 +31,23 @@ from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, change_manda
 from orders.mandates.create_mandate import create_mandate
 
 EVERYONE = frozenset({AGENT, MERCHANT, OPERATOR})
+
+
+def _claim_change(
+    view: Endpoint, route: str, mandate_id: str, *, key: str, body: dict[str, Any]
+) -> tuple[Claim, Confirmation]:
+    """Return the claim and the confirmation of a request that changes a mandate."""
+    request = view.request._request
+    claim = claim_from(
+        request,
+        view.principal,
+        key=key,
+        route=route,
+        subject=mandate_id,
+        path={"mandate_id": mandate_id},
+        body=body,
+    )
+    return claim, confirmation_from(request, action=route, subject=mandate_id, body=body)
 
 
 class Mandates(Endpoint):
@@ -85,18 +104,7 @@ class ReadMandate(Endpoint):
         """
         body, key = self.body, required_key(request._request)
         limits = limits_from(body)
-        claim = claim_from(
-            request._request,
-            self.principal,
-            key=key,
-            route=CHANGE_MANDATE,
-            subject=mandate_id,
-            path={"mandate_id": mandate_id},
-            body=body,
-        )
-        confirmation = confirmation_from(
-            request._request, action=CHANGE_MANDATE, subject=mandate_id, body=body
-        )
+        claim, confirmation = _claim_change(self, CHANGE_MANDATE, mandate_id, key=key, body=body)
         response = change_limits(
             claim=claim, limits=limits, confirmation=confirmation, now=timezone.now()
         )
@@ -135,18 +143,7 @@ class ChangeMandate(Endpoint):
             f"{self.change}_mandate",
         )
         validated(NothingInput, body)
-        claim = claim_from(
-            request._request,
-            self.principal,
-            key=key,
-            route=route,
-            subject=mandate_id,
-            path={"mandate_id": mandate_id},
-            body=body,
-        )
-        confirmation = confirmation_from(
-            request._request, action=route, subject=mandate_id, body=body
-        )
+        claim, confirmation = _claim_change(self, route, mandate_id, key=key, body=body)
         response = change_mandate(
             claim=claim, action=self.change, confirmation=confirmation, now=timezone.now()
         )
