@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from django import forms
 from django.db.models import QuerySet
+from django.http import HttpRequest
 from django.utils import timezone
 
 from orders.admin.lists import Column, Filters, PurchaseList, merchant_field, one_of
-from orders.admin.showing import moment, money, state
+from orders.admin.showing import mark_test, moment, money, state
 from orders.models import CheckoutSession
+from orders.purchases.purchase_conditions import IS_TEST_CHECKOUT
 from orders.search.lookups import named_by
 
 
@@ -46,4 +50,9 @@ class Checkouts(PurchaseList):
         "Buyer", lambda row: str(row.buyer.get("email") or row.buyer.get("name") or "")
     )
     total = column("Total", lambda row: money(row.amount_total, row.currency))
-    status_word = column("Status", lambda row: state(row.status_at(timezone.now())))
+    status_word = Column[Any](
+        "Status", lambda row: mark_test(state(row.status_at(timezone.now())), is_test=row.is_test)
+    )
+
+    def get_queryset(self, request: HttpRequest) -> QuerySet[Any]:
+        return super().get_queryset(request).annotate(is_test=IS_TEST_CHECKOUT)

@@ -63,11 +63,9 @@ def state(word: str) -> SafeString:
     return format_html('<span class="state {}">{}</span>', tone, word.replace("_", " "))
 
 
-def _marked(html: SafeString, row: Order | Operation) -> SafeString:
-    """Append the Test badge for a test order or operation."""
-    if row.livemode is False:
-        return format_html('{} <span class="state test">Test</span>', html)
-    return html
+def mark_test(html: SafeString, *, is_test: bool) -> SafeString:
+    """Append the Test badge if `is_test`."""
+    return format_html('{} <span class="state test">Test</span>', html) if is_test else html
 
 
 def status_of(order: Order) -> SafeString | str:
@@ -81,10 +79,10 @@ def status_of(order: Order) -> SafeString | str:
 def end_of(operation: Operation) -> SafeString:
     """Return what has become of an operation, and never that it failed where money moved."""
     if operation.is_waiting:
-        return _marked(state(f"waiting_for_{operation.waiting_for}"), operation)
-    return _marked(
-        state("contradicted" if operation.contradicted_by else operation.status), operation
-    )
+        word = f"waiting_for_{operation.waiting_for}"
+    else:
+        word = "contradicted" if operation.contradicted_by else operation.status
+    return mark_test(state(word), is_test=operation.livemode is False)
 
 
 def outcome_of(entry: MutationAttempt) -> SafeString:
@@ -169,7 +167,8 @@ def link_to(row: Model | None) -> SafeString | str:
 def order_number(order: Order) -> SafeString:
     """Return a link to an order, labelled with the merchant's own number if it has one."""
     number = order.merchant_order_id or order.id
-    return _marked(format_html('<a href="{}">{}</a>', page_of(order), number), order)
+    html = format_html('<a href="{}">{}</a>', page_of(order), number)
+    return mark_test(html, is_test=order.livemode is False)
 
 
 def buyer_of(order: Order) -> SafeString | str:

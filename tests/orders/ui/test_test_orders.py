@@ -54,7 +54,10 @@ def test_a_test_order_is_marked_before_the_merchant_is_live(acme):
     page = manager.see(f"/orders/{order.id}")
     assert MARK in page
     assert "Ship the order." in page
-    assert MARK in staff_of("finance").see(f"/admin/orders/operation/?merchant={acme.id}&mode=test")
+    finance = staff_of("finance")
+    assert MARK in finance.see(f"/admin/orders/operation/?merchant={acme.id}&mode=test")
+    acme.checkout()  # an unpaid checkout has no mode
+    assert finance.see(f"/admin/orders/checkoutsession/?merchant={acme.id}").count(MARK) == 1
     link = buyer_url(order.checkout_id, actor=order.actor, base_url="http://testserver")
     assert "This is a test order" in Client().get(link).text
     for file in ("orders", "operations", "money-movements"):

@@ -41,6 +41,7 @@ class TestCreate:
 
         expected = {"enforce": True, "time_zone": "America/Los_Angeles", "approval_above": 2000}
         assert mandates(shop)[0].items() >= expected.items()
+        assert "midnight UTC" not in manager.see(f"{BASE}/mandates")
 
     def test_stores_every_term_once_without_an_approval(self, stripe):
         shop = open_shop("nord", time_zone="Europe/Stockholm")
