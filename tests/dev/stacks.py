@@ -34,6 +34,12 @@ time.sleep(600)
 """
 
 
+def environment_for(home):
+    """Return an environment that uses the home's servers and secret key instead of the suite's."""
+    names = os.environ.keys() - {"DATABASE_URL", "REDIS_URL", "SECRET_KEY"}
+    return {name: os.environ[name] for name in names} | {"SARVEX_HOME": str(home)}
+
+
 class RunningStack:
     """One `python -m sarvex.dev.run`, and what it has printed so far."""
 
@@ -50,10 +56,8 @@ class RunningStack:
         self.home = home
         home.mkdir(parents=True, exist_ok=True)
         self.port = environment.get("PORT") or str(ports.port_for(home, "test-web"))
-        # The tests' own servers are not this stack's.
-        outer = {k: v for k, v in os.environ.items() if k not in {"DATABASE_URL", "REDIS_URL"}}
+        outer = environment_for(home)
         words: list[str | Path] = [*under, sys.executable, "-m", "sarvex.dev.run"]
-        outer["SARVEX_HOME"] = str(home)
         if installed:
             words, outer = [installed, "run"], {"PATH": os.defpath}
         if verbose:

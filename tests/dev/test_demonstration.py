@@ -311,7 +311,8 @@ class TestDemonstration:
         assert "37.54 USD" in page()
         [number] = re.findall(r"Complete order (\d+)", page())
         assert "completed" in requests.post(dashboard, {"order": number}, timeout=PATIENCE).text
-        assert manage(stack.home, "sync_stores", "demo-woo").returncode == 0
+        synced = manage(stack.home, "sync_stores", "demo-woo")
+        assert (synced.returncode, synced.stderr) == (0, "")
         merchant = Api(stack.url, printed["merchant"])
 
         def listed():

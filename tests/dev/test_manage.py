@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import signal
 import subprocess
 import sys
@@ -15,19 +14,16 @@ from sarvex.dev import postgres, servers
 from sarvex.dev.places import places_of
 from sarvex.dev.procfile import DEVELOPMENT
 from tests.dev.conftest import clear_away, copy_home, short_folder
-from tests.dev.stacks import RunningStack, stand_in_procfile
+from tests.dev.stacks import RunningStack, environment_for, stand_in_procfile
 from tests.patience import PATIENCE
-
-NAMES = {"DATABASE_URL", "REDIS_URL", "SECRET_KEY"}
 
 
 def manage(home: Path, *words: str, **environment: str) -> subprocess.CompletedProcess[str]:
     """Run a command with a home of its own and none of the tests' servers."""
-    outer = {name: value for name, value in os.environ.items() if name not in NAMES}
     return subprocess.run(
         [sys.executable, "manage.py", *words],
         cwd=servers.CHECKOUT,
-        env=outer | {"SARVEX_HOME": str(home)} | environment,
+        env=environment_for(home) | environment,
         capture_output=True,
         text=True,
         timeout=PATIENCE,
