@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 import re
+from pathlib import Path
 
 from celery.schedules import crontab
 from django.core.exceptions import ImproperlyConfigured
@@ -398,7 +399,13 @@ TIME_ZONE = "UTC"
 USE_I18N = False
 USE_TZ = True
 STATIC_URL = "static/"
-STATICFILES_DIRS = [RESOURCES / "static"]
+STATICFILES_DIRS = [
+    RESOURCES / "static",
+    *(
+        (f"sarvex/handlers/{folder.parent.name}", folder)
+        for folder in Path(__file__).resolve().parent.parent.glob("orders/handlers/*/browser")
+    ),
+]
 STATIC_ROOT = env.str("STATIC_ROOT", default="") or None
 WHITENOISE_USE_FINDERS = True
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from datetime import datetime
 from typing import Any
 
@@ -192,6 +192,8 @@ class Charge:
             "hand_off_url": seen.hand_off_url,
             "description": describe(checkout, seen.planned_order_id),
             "checkout_version": checkout.version,
+            "order_reference": checkout.merchant_order_id or seen.planned_order_id,
+            "browser": self.payment.browser and asdict(self.payment.browser),
         }
         request: dict[str, Any] = {"token": self.payment.token}
         request |= {name: value for name, value in details.items() if value}

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Any
 
+from orders.handlers.payment_forms import Browser, OrderDetails
 from orders.models import CheckoutSession
 
 MAX_DESCRIPTION_LENGTH = 250
@@ -17,6 +19,9 @@ class Payment:
     token: str
     method: str = "card"
     return_url: str = ""
+    browser: Browser | None = None  # only from the buyer's page
+    # The provider confirmed that the method was entered on that page, so no mandate applies.
+    is_buyers_own: bool = False
 
 
 def describe(checkout: CheckoutSession, order_id: str) -> str:
@@ -29,3 +34,20 @@ def describe(checkout: CheckoutSession, order_id: str) -> str:
     if len(description) <= MAX_DESCRIPTION_LENGTH:
         return description
     return f"{description[: MAX_DESCRIPTION_LENGTH - 1]}…"
+
+
+def order_details(checkout: CheckoutSession, buyer: dict[str, Any], reference: str) -> OrderDetails:
+    return OrderDetails(
+        reference=reference,
+        buyer={name: buyer[name] for name in ("email", "name", "phone") if buyer.get(name)},
+        line_items=checkout.line_items,
+        shipping_amount=checkout.shipping_amount,
+        tax_amount=checkout.tax_amount,
+        discount_amount=checkout.discount_amount,
+    )
+
+
+def shipping_details(checkout: CheckoutSession, buyer: dict[str, Any]) -> dict[str, str] | None:
+    """Return the shipping address, with the buyer's name and phone unless it has its own."""
+    recipient = {field: buyer[field] for field in ("name", "phone") if field in buyer}
+    return recipient | checkout.shipping_address if checkout.shipping_address else None

@@ -21,6 +21,7 @@ from orders.handlers.credentials import CredentialSchema
 from orders.handlers.declarations import PAYMENT_METHODS as PAYMENT_METHODS
 from orders.handlers.declarations import Capabilities, Proof
 from orders.handlers.look_up_request import LookUpRequest
+from orders.handlers.payment_forms import Browser, OrderDetails, PaymentForm
 
 # Values of `Outcome.code` that Sarvex acts on.
 
@@ -129,6 +130,9 @@ class ChargeRequest:
     # An address as the API takes it; `name` and `phone` fall back to the buyer's.
     shipping: dict[str, str] | None = None
     prepared: str = ""  # the id that `prepare_charge` returned, for this or an earlier attempt
+    # None if an earlier release made the first attempt: then send only what that release sent.
+    order: OrderDetails | None = None
+    browser: Browser | None = None  # only for a payment on the buyer's page
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -399,6 +403,12 @@ class Handler(Protocol):
         (empty for none), or an `Outcome` to skip `charge`. A failure here is `NOT_SENT`.
         """
         return ""
+
+    def payment_form(self, public: Mapping[str, str]) -> PaymentForm | None:
+        """Return the handler's part of the buyer's page, without sending a request. `public` has
+        the merchant's public keys. With None (the default), the page does not offer the handler.
+        """
+        return None
 
     def read_events(self, request: EventRequest) -> Sequence[ProviderEventData]:
         """Verify a webhook and return all its events. Raise `ForgedEvent` (400), or

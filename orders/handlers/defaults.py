@@ -34,7 +34,13 @@ OPTIONAL_ATTRIBUTES = {
     "supports_partial_capture": "capture",
 }
 # Methods whose default is right for most providers, so a complete handler may inherit them.
-INHERITED_METHODS = ("listed_until", "prepare_charge", "read_events", "uses_live_account")
+INHERITED_METHODS = (
+    "listed_until",
+    "payment_form",
+    "prepare_charge",
+    "read_events",
+    "uses_live_account",
+)
 # Each declaration counts only if it has this type.
 DECLARATIONS = {
     "amounts": AmountRules,

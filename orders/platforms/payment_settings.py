@@ -45,7 +45,16 @@ FIELDS: dict[str, tuple[CredentialField, ...]] = {
         ),
         GOOGLE_PAY,
     ),
-    "adyen": (GOOGLE_PAY,),
+    "adyen": (
+        _field(
+            name="publishable_key",
+            label="Client key",
+            pattern=r"(test|live)_[A-Za-z0-9]{32}",
+            hint="Must be test_ or live_ and 32 letters and digits. Never enter an API key here.",
+            help="The buyer's page needs it. Add Sarvex's URL to its allowed origins at Adyen.",
+        ),
+        GOOGLE_PAY,
+    ),
     "braintree": (
         _field(
             name="publishable_key",

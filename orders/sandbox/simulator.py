@@ -102,6 +102,11 @@ class Simulator(ABC):
     def credentials(self, account: Account) -> dict[str, Any]:
         """Return the JSON that `set_provider` takes, derived from `account.name`."""
 
+    @action
+    def public_keys(self, account: Account) -> dict[str, str]:
+        """Return the public settings that the buyer's page needs, derived from `account.name`."""
+        return {}
+
     def public(self, request: Request) -> Response | None:
         """Serve what needs no account, such as a certificate. Faults and the log skip it."""
         return None

@@ -9,10 +9,12 @@ from django.conf import settings
 from idempotency.rows import Rows, write
 from orders.core import events
 from orders.core.api_objects.documents import order_document
+from orders.core.charge_details import order_details, shipping_details
 from orders.core.rules.decline_limits import count_decline
 from orders.handlers.base import ChargeRequest, Handler, Outcome
 from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
+from orders.handlers.payment_forms import Browser
 from orders.models import CheckoutSession, Operation, Order
 from orders.payments.effects import balance, reservations
 from orders.payments.effects.merchant_orders import follow_money
@@ -24,31 +26,31 @@ from orders.payments.prepared_charges import prepare_and_charge
 def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> Outcome:
     """Charge the request's payment method, or only authorise it if capture is manual."""
     details, link = operation.handler_request, operation.hand_off_url
+    checkout, reference = operation.purchase, details.get("order_reference")
+    buyer = checkout.buyer | operation.buyer
+    browser = Browser(**details["browser"]) if "browser" in details else None
     request = ChargeRequest(
         handler_key=operation.handler_key,
         amount=operation.amount,
         currency=operation.currency,
         token=details["token"],
-        capture=operation.purchase.capture == CheckoutSession.Capture.AUTOMATIC,
+        capture=checkout.capture == CheckoutSession.Capture.AUTOMATIC,
         metadata=operation.provider_metadata,
         begin_within=begin_within,
         method=details.get("method", "card"),
-        customer=operation.purchase.provider_customers.get(operation.handler, ""),
+        # A link alone must not reach the saved methods of the merchant's customer.
+        customer="" if browser else checkout.provider_customers.get(operation.handler, ""),
         return_url=f"{link}/return" if link else "",
         description=details.get("description", ""),
-        # Earlier releases sent no description or shipping, and their requests must not change.
-        shipping=_shipping(operation) if "description" in details else None,
+        # Earlier releases sent fewer details, and their requests must not change.
+        shipping=shipping_details(checkout, buyer) if "description" in details else None,
+        order=order_details(checkout, buyer, reference) if reference else None,
+        browser=browser,
         prepared=operation.prepared,
     )
     if implements(handler, "prepare_charge"):
         return prepare_and_charge(operation, handler, request)
     return handler.charge(request)
-
-
-def _shipping(operation: Operation) -> dict[str, str] | None:
-    address, buyer = operation.purchase.shipping_address, operation.purchase.buyer | operation.buyer
-    recipient = {field: buyer[field] for field in ("name", "phone") if field in buyer}
-    return recipient | address if address else None
 
 
 def look_up(handler: Handler, request: LookUpRequest) -> Outcome:

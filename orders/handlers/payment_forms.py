@@ -1,0 +1,104 @@
+"""A handler's part of the buyer's page. The browser only obtains a token, and moves no money."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+
+
+class FormUnavailable(Exception):
+    """The provider did not respond, or rejected the merchant's setup. The message is logged."""
+
+
+class TokenRejected(Exception):
+    """The token cannot pay on the buyer's page. The message is shown to the buyer."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OrderDetails:
+    """Optional data for the provider. Omit a value that the provider would reject."""
+
+    reference: str  # the merchant's order number, or else Sarvex's id; it can repeat
+    buyer: dict[str, str] = field(default_factory=dict)  # any of `email`, `name` and `phone`
+    line_items: list[dict[str, Any]] = field(default_factory=list)  # as in the API
+    shipping_amount: int = 0
+    tax_amount: int = 0
+    discount_amount: int = 0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Browser:
+    """The buyer's browser. Only `origin` and `wants_challenge` are trusted."""
+
+    origin: str  # of the page
+    ip_address: str = ""
+    user_agent: str = ""
+    risk: dict[str, Any] = field(default_factory=dict)  # as the handler's script returned it
+    # The link belongs to an agent that needs a mandate, so ask the bank to challenge the buyer.
+    wants_challenge: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Visit:
+    """One visit to the buyer's page, and the purchase that it shows."""
+
+    id: str  # 32 hex digits that nobody knew before `opened_at`
+    opened_at: datetime  # by Sarvex's clock
+    merchant_name: str
+    amount: int
+    currency: str
+    capture: bool
+    order: OrderDetails  # `reference` falls back to the checkout's id
+    shipping: dict[str, str] | None = None  # as in `ChargeRequest`
+    wants_challenge: bool = False  # as in `Browser`
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CardFields:
+    """Everything that the page loads to show the provider's fields."""
+
+    module: str  # the static path of a JavaScript module that exports `mount`
+    config: dict[str, Any]  # public JSON for `mount`
+    scripts: tuple[str, ...]  # the provider's URLs, loaded in order before the module
+    styles: tuple[str, ...] = ()
+    # The sources to add to the page's content security policy, by directive.
+    policy: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Redirect:
+    """The provider's approval page, and the token that pays once the buyer has approved."""
+
+    url: str
+    token: str
+
+
+class PaymentForm(ABC):
+    """The base of `CardForm` and `RedirectForm`. Any method can raise `FormUnavailable`."""
+
+    # Whether `check_token` rejects every token that was not created for this visit. If it does
+    # not, the payment is subject to the mandate of the link's agent, who may have sent the token.
+    verifies_entry: bool = False
+
+    @abstractmethod
+    def check_token(self, token: str, visit: Visit) -> None:
+        """Raise `TokenRejected` for a saved, delegated or older token. It must move no money."""
+
+
+class CardForm(PaymentForm):
+    """The buyer enters a card in the provider's fields."""
+
+    @abstractmethod
+    def fields(self, visit: Visit) -> CardFields:
+        """Return the scripts and settings for one page view."""
+
+
+class RedirectForm(PaymentForm):
+    """The buyer approves the payment on the provider's page."""
+
+    @abstractmethod
+    def start(self, visit: Visit, *, return_url: str, cancel_url: str) -> Redirect:
+        """Create a payment to approve. Approval alone must neither charge nor hold money."""
