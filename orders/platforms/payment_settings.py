@@ -6,11 +6,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
 
+import structlog
+
 from orders.handlers.credentials import CredentialField
-from orders.handlers.registry import capabilities_of, configured_handlers
+from orders.handlers.modes import with_credentials
+from orders.handlers.payment_forms import PaymentForm
+from orders.handlers.registry import capabilities_of, configured_handlers, handler_for
 from orders.merchants.credentials import readable_values
 from orders.merchants.providers import modes_of
-from orders.models import Merchant, ProviderCredential
+from orders.models import AgentSettings, Merchant, ProviderCredential
+
+log = structlog.get_logger(__name__)
 
 # Every pattern is narrow, so that a secret pasted by mistake is rejected and not published.
 _field = partial(CredentialField, required=False, secret=False)
@@ -109,6 +115,22 @@ def payment_settings_of(
         )
         for handler in configured_handlers(merchant.id)
     }
+
+
+def payment_forms_of(merchant: Merchant) -> dict[str, PaymentForm]:
+    """Return the form of each configured handler that has one, whether it is offered or not."""
+    merchant, stored = with_credentials(merchant), AgentSettings.of(merchant.id).payment
+    forms = {}
+    for name in configured_handlers(merchant.id):
+        try:
+            form = handler_for(name, merchant).payment_form(stored.get(name, {}))
+        except Exception:
+            # A faulty third-party handler must not hide the others.
+            log.exception("payment_form_failed", merchant=merchant.id, handler=name)
+            continue
+        if isinstance(form, PaymentForm):
+            forms[name] = form
+    return forms
 
 
 def _gateway_merchant_id(merchant: Merchant, handler: str) -> str:

@@ -14,7 +14,7 @@ from django.http.request import split_domain_port
 from orders.api.protocols.caches import ExpiringCache
 from orders.handlers.modes import offered_handlers
 from orders.models import AgentSettings, Merchant, MerchantHost
-from orders.platforms.payment_settings import PaymentSettings, payment_settings_of
+from orders.platforms.payment_settings import PaymentSettings, payment_forms_of, payment_settings_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,6 +28,7 @@ class Shop:
     handlers: Mapping[str, PaymentSettings]
     # Configured but not offered. The core rejects a payment at one, unless it has been made.
     withheld: tuple[str, ...] = ()
+    takes_buyer_payments: bool = False  # an offered handler has a form on the buyer's page
 
 
 _shops: ExpiringCache[str, Shop] = ExpiringCache()
@@ -69,6 +70,7 @@ def _read_shop(merchant_id: str) -> Shop:
         links=stored.links,
         handlers={name: values for name, values in configured.items() if name in offered},
         withheld=tuple(name for name in configured if name not in offered),
+        takes_buyer_payments=not payment_forms_of(merchant).keys().isdisjoint(offered),
     )
 
 
