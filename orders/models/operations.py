@@ -181,6 +181,10 @@ class Operation(ConcurrentTransitionMixin, models.Model):
     pending_reason = models.CharField(max_length=64, blank=True, default="", db_default="")
     # When the hand-off to the buyer expires, by the database's clock.
     action_expires_at = models.DateTimeField(null=True)
+    # The encrypted URL of the challenge, if the handler has `continue_charge`. Empty once final.
+    action_url_sealed = models.TextField(blank=True, default="", db_default="", editable=False)
+    # Committed before each `continue_charge`, and reset if that call provably had no effect.
+    continued_at = models.DateTimeField(null=True)
     # The provider responded with an internal error, and may complete the request hours later.
     may_complete_late = models.BooleanField(default=False, db_default=False)
     misconfigured = models.BooleanField(default=False)
