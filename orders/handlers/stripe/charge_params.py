@@ -17,6 +17,8 @@ from orders.handlers.base import ChargeRequest
 CARD_TOKEN, SHARED_TOKEN = "tok_", "spt_"
 WALLETS = ("google_pay", "apple_pay")
 MAX_DESCRIPTION, MAX_NAME, MAX_PHONE = 1000, 200, 20
+# Stripe reduces it to 25 letters and digits for the card networks, so it must have one.
+ORDER_REFERENCE = re.compile(r"(?=.*[A-Za-z0-9])[ -~]{1,255}")
 ADDRESS_LIMITS = {
     "line1": 200,
     "line2": 200,
@@ -81,6 +83,16 @@ def intent_params(request: ChargeRequest, payment_method: str) -> dict[str, Any]
         params["description"] = description
     if request.shipping and (shipping := _shipping(request.shipping)):
         params["shipping"] = shipping
+    # Link and shared payment tokens may stand for something other than a card.
+    return params if is_shared or request.method == "link" else params | _card_params(request)
+
+
+def _card_params(request: ChargeRequest) -> dict[str, Any]:
+    params: dict[str, Any] = {}
+    if request.order and ORDER_REFERENCE.fullmatch(request.order.reference):
+        params["payment_details"] = {"order_reference": request.order.reference}
+    if request.browser and request.browser.wants_challenge:
+        params["payment_method_options"] = {"card": {"request_three_d_secure": "challenge"}}
     return params
 
 

@@ -32,6 +32,7 @@ from orders.handlers.declarations import Capabilities
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.stripe import lazy
 from orders.handlers.stripe.documents import CHARGE_IDS, REFUND_IDS
+from orders.handlers.stripe.form import StripeForm
 from orders.handlers.stripe.rejections import misconfigured
 from orders.handlers.transport import clock_at
 from orders.models import Merchant, ProviderCredential
@@ -138,6 +139,15 @@ class StripeHandler(Handler):
     def uses_live_account(self) -> bool:
         """Whether the key is anything but a test key."""
         return not self._key.startswith(("sk_test_", "rk_test_"))
+
+    def payment_form(self, public: Mapping[str, str]) -> StripeForm | None:
+        """Return the card form, given a publishable key in the secret key's mode."""
+        publishable_key = public.get("publishable_key", "")
+        prefix = "pk_live_" if self.uses_live_account() else "pk_test_"
+        if not self._key or not publishable_key.startswith(prefix):
+            return None
+        simulator_url = "" if self._address.rstrip("/") == API else self._address
+        return StripeForm(publishable_key, simulator_url, self.client_to_read)
 
     def read_account(self) -> str:
         """Retrieve the key's account, of which the live and the test payments are two."""

@@ -19,6 +19,7 @@ __all__ = [
     "key_check",
     "look_ups",
     "movements",
+    "payment_methods",
     "payments",
 ]
 
@@ -37,6 +38,7 @@ if TYPE_CHECKING:
         key_check,
         look_ups,
         movements,
+        payment_methods,
         payments,
     )
 else:

@@ -25,7 +25,7 @@ def attempt(
 
     Raises: Refused 402 for a decline.
     """
-    if not stored_card(method.card).needs_authentication:
+    if not (stored_card(method.card).needs_authentication or intent.requests_three_d_secure):
         charge_card(call, intent, stored_card(method.card), method)
     elif confirmation.off_session:
         raise _declined(
@@ -101,7 +101,7 @@ def charge_card(
     """Capture or authorise, without a challenge. Raises: Refused 402 for a decline."""
     method = method or PaymentMethod(card.name, call.now, card=card.name)
     charge = _new_charge(call, intent, method)
-    charge.authenticated = card.needs_authentication
+    charge.authenticated = card.needs_authentication or intent.requests_three_d_secure
     if card.decline is not None:
         raise _declined(call, intent, charge, method, card.decline)
     intent.payment_method = method.id

@@ -49,7 +49,8 @@ IGNORED_HASHES = {
 }
 CONFIRM_ONLY = ("error_on_requires_action", "off_session", "return_url")
 _COMMON = names(
-    "capture_method payment_method payment_method_data receipt_email shipping",
+    "capture_method payment_method payment_method_data payment_method_options",
+    "receipt_email shipping",
     ALLOWED,
     EXCLUDED,
     LEGACY_TYPES,
@@ -101,11 +102,20 @@ def apply(call: Call, intent: PaymentIntent) -> None:
         intent.receipt_email = string(form, "receipt_email")
     if "shipping" in form:
         intent.shipping = _shipping(form)
+    if preference := _three_d_secure(form):
+        intent.requests_three_d_secure = preference != "automatic"
     _apply_types(form, intent)
     method = filled(form, "payment_method") or payment_methods.inline_card(form)
     intent.payment_method = method or intent.payment_method
     if customer := filled(form, "customer"):
         intent.customer = payment_methods.find_customer(call.account, customer).id
+
+
+def _three_d_secure(form: Form) -> str | None:
+    options = qualified(form, "payment_method_options", ("card",))
+    card = qualified(options, "payment_method_options[card]", ("request_three_d_secure",))
+    name = "payment_method_options[card][request_three_d_secure]"
+    return one_of(card, name, ("any", "automatic", "challenge"))
 
 
 def _shipping(form: Form) -> dict[str, Any] | None:

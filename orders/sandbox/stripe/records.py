@@ -46,6 +46,7 @@ class PaymentIntent:
     shipping: dict[str, Any] | None = None
     challenged_method: str | None = internal()  # outlives a failed 3-D Secure challenge
     return_url: str | None = internal()
+    requests_three_d_secure: bool = internal(False)
     # Only journals of version 0.1.0 set these.
     confirmation_method: str = "automatic"
     setup_future_usage: str | None = None

@@ -13,7 +13,17 @@ from ..simulator import TokenRequest
 from ..state import DEMO, checked_name, derived_secret
 from ..summary import Payment, Summary
 from ..world import World
-from . import actions, api, challenge_page, control, dashboard, journal_entries, refunds, summaries
+from . import (
+    actions,
+    api,
+    browser,
+    challenge_page,
+    control,
+    dashboard,
+    journal_entries,
+    refunds,
+    summaries,
+)
 from .accounts import Account, Accounts
 from .authentication import identify
 from .charging import CHALLENGE_PATH
@@ -51,6 +61,10 @@ class StripeSimulator(Provider[Account]):
             return await challenge_page.serve(self.world, request)
         if path.startswith(ONBOARDING_PATH):
             return await onboarding_page.serve(self.world, request)
+        if path == browser.SCRIPT_PATH:
+            return browser.script()
+        if (request.method, path) == ("POST", browser.PAYMENT_METHODS_PATH):
+            return await browser.create_payment_method(self.world, request)
         return web.Response(status=404, body=NOT_FOUND, content_type="application/json")
 
     def account(self, name: str) -> Account:
@@ -116,6 +130,9 @@ class StripeSimulator(Provider[Account]):
     def credentials(self, account: Account) -> dict[str, Any]:
         return {"secret_key": account.key, "webhook_secret": self._webhook_secret(account)}
 
+    def public_keys(self, account: Account) -> dict[str, str]:
+        return {"publishable_key": browser.publishable_key(self.world, account)}
+
     def _webhook_secret(self, account: Account) -> str:
         """The demo merchant has the secret of its first endpoint, from the command line."""
         for endpoint in self.world.webhooks.endpoints if account.key == self.world.demo_key else ():
@@ -144,4 +161,4 @@ class StripeSimulator(Provider[Account]):
 
     def actions(self) -> dict[str, Callable[..., Any]]:
         functions = (*actions.ACTIONS, *connect_actions.ACTIONS, *issuing_actions.ACTIONS)
-        return {function.__name__: function for function in functions}
+        return {function.__name__: function for function in (*functions, self.public_keys)}

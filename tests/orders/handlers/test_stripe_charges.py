@@ -11,6 +11,7 @@ import pytest
 
 from orders.handlers import connections
 from orders.handlers.base import Result
+from orders.handlers.payment_forms import OrderDetails
 from tests.orders.handlers.acts import Act
 from tests.patience import PATIENCE
 from tests.shop import new_key
@@ -74,6 +75,23 @@ class TestParameters:
 
         assert outcome.result is Result.SUCCEEDED
         assert sent(till)[0]["shipping"]["address"].get("country") == expected
+
+    def test_have_the_order_reference_only_where_stripe_supports_it(self, till, stripe):
+        account = till.shop.account
+        for reference, changes in (
+            ("#1001-A", {}),
+            ("注文\ud800", {}),
+            ("---", {}),
+            ("1" * 256, {}),
+            ("1001", {"token": stripe.payment_method(account, type="link"), "method": "link"}),
+            ("1001", {"token": stripe.shared_token(account, max_amount=3500)}),
+        ):
+            outcome = Act(till, "charge").send(order=OrderDetails(reference=reference), **changes)
+            assert outcome.result is Result.SUCCEEDED
+
+        first, *others = (params.get("payment_details") for params in sent(till))
+        assert first == {"order_reference": "#1001-A"}
+        assert not any(others)
 
 
 class TestTokenExchange:

@@ -1,0 +1,79 @@
+"""Stripe's card fields on the buyer's page."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from django.utils import timezone
+
+from orders.handlers.payment_forms import CardFields, CardForm, TokenRejected, Visit
+from orders.handlers.stripe import lazy
+from orders.handlers.stripe.documents import member
+
+if TYPE_CHECKING:
+    import stripe
+
+SCRIPT_ORIGIN, SCRIPT_PATH = "https://js.stripe.com", "/endive/stripe.js"
+POLICY: dict[str, tuple[str, ...]] = {
+    "script-src": (SCRIPT_ORIGIN, "https://*.js.stripe.com"),
+    "frame-src": (SCRIPT_ORIGIN, "https://*.js.stripe.com", "https://hooks.stripe.com"),
+    "connect-src": ("https://api.stripe.com",),
+}
+VISIT_KEY = "sarvex_visit"
+PAYMENT_METHOD_ID = re.compile(r"pm_\w{1,250}", re.ASCII)
+CLOCK_TOLERANCE = timedelta(minutes=2)
+NOT_ENTERED = "This card could not be verified. Enter it again on this page."
+
+
+@dataclass
+class StripeForm(CardForm):
+    """The Payment Element, which writes the visit's id into each PaymentMethod's metadata."""
+
+    publishable_key: str
+    simulator_url: str  # empty for Stripe itself
+    get_client: Callable[[], stripe.StripeClient]
+
+    verifies_entry = True
+
+    def fields(self, visit: Visit) -> CardFields:
+        origin, policy = SCRIPT_ORIGIN, POLICY
+        if self.simulator_url:
+            url = urlsplit(self.simulator_url)
+            origin = f"{url.scheme}://{url.netloc}"
+            policy = {"script-src": (origin,), "connect-src": (origin,)}
+        return CardFields(
+            module="sarvex/handlers/stripe/form.js",
+            config={
+                "publishableKey": self.publishable_key,
+                "amount": visit.amount,
+                "currency": visit.currency,
+                "captureMethod": "automatic" if visit.capture else "manual",
+                "metadata": {VISIT_KEY: visit.id},
+            },
+            scripts=(origin + SCRIPT_PATH,),
+            policy=policy,
+        )
+
+    def check_token(self, token: str, visit: Visit) -> None:
+        """Accept only an unsaved card, outside any wallet, that was created for this visit."""
+        if not PAYMENT_METHOD_ID.fullmatch(token):
+            raise TokenRejected(NOT_ENTERED)
+        found = lazy.payment_methods.read_with_age(self.get_client(), token)
+        if found is None:
+            raise TokenRejected(NOT_ENTERED)
+        method, age = found
+        if (
+            method["type"] != "card"
+            or method.get("customer")
+            or method.get("customer_account")
+            or member(method, "card").get("wallet")
+            or member(method, "metadata").get(VISIT_KEY) != visit.id
+            # Each age is measured on one clock, so Stripe's and ours may differ.
+            or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
+        ):
+            raise TokenRejected(NOT_ENTERED)

@@ -1,0 +1,112 @@
+"""Stripe's card form accepts only the cards that were entered in it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from datetime import timedelta
+
+import pytest
+
+from orders.handlers.base import Result
+from orders.handlers.payment_forms import (
+    Browser,
+    FormUnavailable,
+    TokenRejected,
+)
+from orders.handlers.stripe.client import client_for
+from orders.handlers.stripe.key_check import check_key
+from tests.orders.handlers.acts import Act
+from tests.stripe_fields import enter_card, new_visit
+
+
+@pytest.fixture
+def form(till):
+    return till.handler.payment_form(till.simulator.act("public_keys"))
+
+
+@pytest.fixture
+def visit():
+    return new_visit()
+
+
+@pytest.fixture
+def token(stripe, form, visit):
+    return enter_card(stripe.base_url, form.fields(visit).config)
+
+
+def test_needs_a_publishable_key_in_the_same_mode(till):
+    assert till.handler.payment_form({}) is None
+    assert till.handler.payment_form({"publishable_key": "pk_live_1"}) is None
+
+
+def test_loads_from_either_stripe_or_the_simulator(stripe, form, visit):
+    simulated, real = form.fields(visit), replace(form, simulator_url="").fields(visit)
+
+    assert simulated.scripts == (f"{stripe.base_url}/endive/stripe.js",)
+    assert set(simulated.policy.values()) == {(stripe.base_url,)}
+    assert real.scripts == ("https://js.stripe.com/endive/stripe.js",)
+    assert "https://js.stripe.com" in real.policy["script-src"]
+
+
+def test_entered_card_pays_even_if_stripes_clock_is_behind(till, stripe, form, visit):
+    stripe.shift_clock(-3600)
+    try:
+        token = enter_card(stripe.base_url, form.fields(visit).config)
+        form.check_token(token, visit)
+    finally:
+        stripe.right_clock()
+
+    assert Act(till, "charge", token=token).send().result is Result.SUCCEEDED
+
+
+@pytest.mark.parametrize("wants_challenge", [True, False])
+def test_requests_a_challenge_only_if_wanted(till, token, wants_challenge):
+    browser = Browser(origin="https://pay.example", wants_challenge=wants_challenge)
+
+    outcome = Act(till, "charge", token=token).send(browser=browser, return_url=browser.origin)
+
+    assert outcome.result is (Result.UNKNOWN if wants_challenge else Result.SUCCEEDED)
+    assert bool(outcome.action_url) == wants_challenge
+
+
+def test_rejects_every_other_token(till, stripe, form, visit, token):
+    account, methods = till.shop.account, till.handler.client.v1.payment_methods
+    customer, saved = stripe.saved_card(account)
+    bound = {"metadata": form.fields(visit).config["metadata"]}
+    wallet = {"type": "card", "card": {"token": stripe.wallet_token(account)}}
+    for other in (
+        "pm_card_visa",
+        "pm_unknown",
+        f"{token}?",
+        "tok_visa",
+        saved,
+        stripe.shared_token(account, max_amount=3500),
+        stripe.payment_method(account),
+        enter_card(stripe.base_url, form.fields(new_visit()).config),
+        methods.create(wallet | bound).id,
+        methods.create({"type": "link"} | bound).id,
+        methods.attach(token, {"customer": customer}).id,
+    ):
+        with pytest.raises(TokenRejected):
+            form.check_token(other, visit)
+
+
+def test_rejects_a_card_that_is_older_than_the_visit(form, visit, token):
+    with pytest.raises(TokenRejected):
+        form.check_token(token, replace(visit, opened_at=visit.opened_at + timedelta(minutes=10)))
+
+
+def test_is_unavailable_if_stripe_cannot_be_read(till, stripe, form, visit, token):
+    for action in ("drop_before", "error_before", "empty", "rate_limited"):
+        stripe.fault(action, account=till.shop.account, method="GET", path="/v1/payment_methods/*")
+        with pytest.raises(FormUnavailable):
+            form.check_token(token, visit)
+
+
+def test_names_a_missing_permission(till, stripe, form, visit, token):
+    key = stripe.restricted_key(till.shop.account, without=["payment_methods:read"])
+    client = client_for(key, stripe.base_url)
+
+    with pytest.raises(FormUnavailable, match="rak_payment_method_read"):
+        replace(form, get_client=lambda: client).check_token(token, visit)
+    assert "PaymentMethods: read (for the buyer's page)" in check_key(client, key).problems[0]

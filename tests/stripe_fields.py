@@ -1,0 +1,34 @@
+"""Enter a card in Stripe's simulated fields without a browser."""
+
+from __future__ import annotations
+
+import secrets
+from datetime import UTC, datetime
+
+import urllib3
+
+from orders.handlers.payment_forms import OrderDetails, Visit
+from orders.sandbox.stripe.browser import PAYMENT_METHODS_PATH
+
+
+def new_visit():
+    return Visit(
+        id=secrets.token_hex(16),
+        opened_at=datetime.now(UTC),
+        merchant_name="Acme",
+        amount=3500,
+        currency="usd",
+        capture=True,
+        order=OrderDetails(reference="1001"),
+    )
+
+
+def enter_card(sandbox_base_url, config, behaviour="succeed"):
+    """Return the token of a card that will `succeed`, `decline` or `challenge`."""
+    fields = {"key": config["publishableKey"], "behaviour": behaviour}
+    fields |= {f"metadata[{name}]": value for name, value in config["metadata"].items()}
+    with urllib3.PoolManager(retries=False, timeout=30) as pool:
+        url = sandbox_base_url + PAYMENT_METHODS_PATH
+        response = pool.request("POST", url, fields=fields, encode_multipart=False)
+    assert response.status == 200, response.data
+    return response.json()["id"]
