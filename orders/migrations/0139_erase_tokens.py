@@ -14,7 +14,7 @@ previous = import_module("orders.migrations.0125_erasure")
 # The token of a charge that has ended can be erased, but not exchanged for another.
 REQUEST_CHANGE = """
     NEW.handler_request IS DISTINCT FROM OLD.handler_request
-    AND NOT (OLD.status <> NEW.status AND NEW.status IN ('succeeded', 'failed')
+    AND NOT (OLD.status <> NEW.status AND NEW.status IN ('succeeded', 'failed', 'cancelled')
         AND NEW.handler_request - 'token' - 'browser' = OLD.handler_request - 'token' - 'browser')
     AND NOT (is_erasing() AND OLD.status IN ('succeeded', 'failed', 'cancelled')
         AND NEW.handler_request - ARRAY['buyer', 'reason', 'return_url', 'token', 'browser']
