@@ -3,6 +3,7 @@ SHELL := /bin/sh
 PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
+SCRIPTS := requirements/scripts
 # System tests often wait for other processes, so they get three workers even on two CPUs.
 WORKERS = $(if $(filter test-system,$@),3,logical --maxprocesses=3)
 PYTEST = -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
@@ -11,7 +12,7 @@ INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etc
 INSTALL_PATRONI = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
 	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
 .DEFAULT_GOAL := help
-.PHONY: help run test test-system coverage check lint system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots lock
+.PHONY: help run test test-system coverage check lint check-scripts system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -42,9 +43,17 @@ coverage: ## Run the fast tests and report branch coverage of the payment core (
 
 check: lint test test-system ## Run lint, test and test-system
 
-lint: ## Check style, types, import layers, migrations and deployment settings
+lint: check-scripts ## Check style, types, import layers, migrations and deployment settings
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m sarvex.dev.lint
+
+check-scripts: $(SCRIPTS)/node_modules/.package-lock.json ## Type-check the payment scripts against the providers' declarations
+	@$(SCRIPTS)/node_modules/.bin/tsc --project $(SCRIPTS)
+	@echo "lint: scripts: ok"
+
+$(SCRIPTS)/node_modules/.package-lock.json: $(SCRIPTS)/package.json $(SCRIPTS)/package-lock.json
+	@sh sarvex/dev/package.sh npm
+	@cd $(SCRIPTS) && npm ci --include=dev --ignore-scripts --no-audit --no-fund --loglevel=error
 
 system-packages: ## Install the programs that test-system needs
 	@sh sarvex/dev/chromium.sh

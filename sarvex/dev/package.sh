@@ -1,5 +1,5 @@
 #!/bin/sh
-# Install a program that some tests need, unless it is there: package.sh PROGRAM [PACKAGE...]
+# Install a program that some checks need, unless it is there: package.sh PROGRAM [PACKAGE...]
 # By default it is in the Debian package of its name. Debian keeps some programs off the PATH.
 set -eu
 PATH=$PATH:/usr/sbin
@@ -11,7 +11,7 @@ refuse() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
 
 command -v "$name" >/dev/null 2>&1 && exit 0
 [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1 ||
-    refuse "the system tests need $name: install it (Debian: apt-get install $*)"
+    refuse "the checks need $name: install it (Debian: apt-get install $*)"
 
 # The tests start their own servers. This policy keeps the packages from starting system services.
 policy=/usr/sbin/policy-rc.d
@@ -22,7 +22,7 @@ if [ ! -e "$policy" ] && [ ! -L "$policy" ]; then
     chmod 755 "$policy"
 fi
 
-printf '%s\n' "sarvex: installing $name for the system tests (apt-get install $*)"
+printf '%s\n' "sarvex: installing $name (apt-get install $*)"
 log=.sarvex/$name-install.log
 mkdir -p .sarvex
 {
