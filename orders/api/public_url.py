@@ -11,9 +11,16 @@ from orders.errors import Invalid
 
 def public_url(request: HttpRequest) -> str:
     """Return the URL without a trailing slash. Raises `Invalid` if there is none."""
+    if url := optional_public_url(request):
+        return url
+    message = "Redirecting the buyer requires a public URL. Ask the operator to set SARVEX_URL."
+    raise Invalid(message, errors={"payment.return_url": [message]})
+
+
+def optional_public_url(request: HttpRequest) -> str:
+    """Return the URL without a trailing slash, or "" if there is none."""
     try:
         url: str = settings.SARVEX_URL or request.build_absolute_uri("/")
-    except DisallowedHost as error:
-        message = "Redirecting the buyer requires a public URL. Ask the operator to set SARVEX_URL."
-        raise Invalid(message, errors={"payment.return_url": [message]}) from error
+    except DisallowedHost:
+        return ""
     return url.rstrip("/")

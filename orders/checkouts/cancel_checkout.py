@@ -9,7 +9,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core import access, audit_lines
 from orders.core.api_objects.documents import checkout_document
-from orders.core.checkouts import read_checkout
+from orders.core.checkouts import read_checkout, with_buyer_url
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
@@ -20,7 +20,7 @@ from orders.payments.retries.keys import Change
 
 
 def cancel_checkout(
-    *, claim: Claim, respond: CheckoutResponder | None = None, now: datetime
+    *, claim: Claim, respond: CheckoutResponder | None = None, base_url: str = "", now: datetime
 ) -> Answer:
     """Close an open checkout for good; 200 with the session. Canceling twice changes nothing.
 
@@ -33,19 +33,23 @@ def cancel_checkout(
         KeyReused: the key stands for something else.
     """
 
+    def render(checkout: CheckoutSession) -> Answer:
+        document = checkout_document(checkout, now=now)
+        return done(with_buyer_url(document, actor=claim.actor, base_url=base_url))
+
     def cancel(key: ClaimedKey | None) -> Change:
         checkout = access.locked_checkout(claim)
         if checkout.status == CheckoutSession.Status.CANCELED:
             # Else whoever cancels a dead checkout again could use up the keys of others.
             request_log.remember(claim, "changed_nothing", now=now)
-            return Change(answer=done(checkout_document(checkout, now=now)), is_nothing=True)
+            return Change(answer=render(checkout), is_nothing=True)
         refuse_unless_open(read_checkout(checkout), actor=claim.actor, now=now)
         refuse_after_restore(checkout.merchant)
         checkout.cancel()
         line = audit_lines.of_checkout(
             claim, mutation_type="cancel_checkout", to_status="canceled", now=now
         )
-        answer = respond(checkout) if respond else done(checkout_document(checkout, now=now))
+        answer = respond(checkout) if respond else render(checkout)
         return Change(rows=[checkout, line], answer=answer, result_id=checkout.id)
 
     try:

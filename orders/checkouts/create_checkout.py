@@ -11,6 +11,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core import audit_lines
 from orders.core.api_objects.documents import checkout_document
+from orders.core.checkouts import with_buyer_url
 from orders.core.responses import CheckoutResponder, created
 from orders.currencies import refusal_for
 from orders.errors import Invalid
@@ -56,21 +57,25 @@ class Basket:
         return self.subtotal + extras
 
 
-def create_checkout(*, claim: Claim, basket: Basket, now: datetime) -> Answer:
+def create_checkout(*, claim: Claim, basket: Basket, base_url: str = "", now: datetime) -> Answer:
     """Open a checkout with a price that no longer changes; 201 with the session.
 
     An equal request under the same key gets the first one's answer; a claim whose key is empty
-    is not remembered.
+    is not remembered. `base_url` is the start of the response's `buyer_url`.
 
     Raises:
         AmountNotChargeable: the total is too large, or no whole step of the currency.
         KeyReused: the key stands for something else.
     """
     refuse_unchargeable(claim.merchant, basket.total, basket.currency)
-    return keys.respond_once(claim, partial(_open, claim, basket, now=now), now=now)
+    return keys.respond_once(
+        claim, partial(_open, claim, basket, base_url=base_url, now=now), now=now
+    )
 
 
-def _open(claim: Claim, basket: Basket, key: ClaimedKey | None, *, now: datetime) -> Change:
+def _open(
+    claim: Claim, basket: Basket, key: ClaimedKey | None, *, base_url: str, now: datetime
+) -> Change:
     checkout = CheckoutSession(
         merchant_id=claim.merchant,
         currency=basket.currency,
@@ -87,7 +92,7 @@ def _open(claim: Claim, basket: Basket, key: ClaimedKey | None, *, now: datetime
         provider_customers=basket.provider_customers,
         expires_at=now + basket.expires_in,
     )
-    return open_checkout(claim, checkout, now=now)
+    return open_checkout(claim, checkout, base_url=base_url, now=now)
 
 
 def open_checkout(
@@ -95,6 +100,7 @@ def open_checkout(
     checkout: CheckoutSession,
     *,
     respond: CheckoutResponder | None = None,
+    base_url: str = "",
     now: datetime,
 ) -> Change:
     """Give a new, priced checkout its id, audit entry and response."""
@@ -108,6 +114,7 @@ def open_checkout(
         answer = respond(checkout)
     else:
         document = checkout_document(checkout, now=now, for_merchant=True)
+        document = with_buyer_url(document, actor=claim.actor, base_url=base_url)
         answer = created(document, location=f"/checkout/{checkout.id}")
     return Change(rows=[checkout, line], answer=answer, result_id=checkout.id)
 

@@ -16,7 +16,7 @@ from orders.checkouts.create_checkout import DEFAULT_LIFETIME, open_checkout, re
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.seen_totals import mark_seen, seen_totals
 from orders.core import access, audit_lines
-from orders.core.checkouts import checkout_as_it_stands, read_checkout
+from orders.core.checkouts import checkout_as_it_stands, read_checkout, with_buyer_url
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import NotYourCart, refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
@@ -44,6 +44,7 @@ def create_store_checkout(
     claim: Claim,
     fields: Mapping[str, Any],
     respond: CheckoutResponder | None = None,
+    base_url: str = "",
     now: datetime,
 ) -> Answer:
     """Open a checkout at the store's prices; 201 with the session. `fields` are the API's.
@@ -74,7 +75,7 @@ def create_store_checkout(
         _price(checkout, Cart(items=()), fields, quoter=quoter)
         _assign(checkout, claim.actor)
         mark_seen(checkout, actor=claim.actor)
-        return open_checkout(claim, checkout, respond=respond, now=now)
+        return open_checkout(claim, checkout, respond=respond, base_url=base_url, now=now)
 
     return keys.respond_once(claim, create, now=now)
 
@@ -84,6 +85,7 @@ def update_checkout(
     claim: Claim,
     changes: Mapping[str, Any],
     respond: CheckoutResponder | None = None,
+    base_url: str = "",
     now: datetime,
 ) -> Answer:
     """Replace the given fields of an open checkout and price it again; 200 with the session.
@@ -126,7 +128,8 @@ def update_checkout(
         if respond:
             answer = respond(checkout)
         else:
-            answer = done(checkout_as_it_stands(checkout, actor=claim.actor, now=now))
+            document = checkout_as_it_stands(checkout, actor=claim.actor, now=now)
+            answer = done(with_buyer_url(document, actor=claim.actor, base_url=base_url))
         return Change(rows=rows, answer=answer, result_id=checkout.id)
 
     try:

@@ -48,6 +48,7 @@ def render_session(
     options, selected_id = render_options(checkout, quote)
     uses_discounts = kept.get("uses_discounts") or session.discount_codes or quote.discounts
     unused = sorted({*kept.get("unused", ()), *unused_fields(body)})
+    is_active = session.status in (Status.OPEN, Status.COMPLETING)
     optional = {
         "buyer": render_buyer(session.buyer, body.get("buyer") or kept.get("buyer")),
         "fulfillment_details": render_details(
@@ -66,7 +67,7 @@ def render_session(
         "locale": kept.get("locale"),
         "timezone": kept.get("timezone"),
         "metadata": orjson.loads(kept.get("metadata", "{}")),
-        "continue_url": (session.awaits_buyer or session.has_late_payment) and session.buyer_url,
+        "continue_url": (is_active or session.has_late_payment) and session.buyer_url,
         "order": session.order_id and _order(session),
     }
     return {

@@ -15,6 +15,7 @@ from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
 from orders.api.mcp.order_status import status_fields
 from orders.api.protocols.checkouts import has_late_payment, unless_lost
 from orders.api.protocols.shops import shop_of
+from orders.api.public_url import optional_public_url
 from orders.api.validation.cart_inputs import (
     CheckoutUpdateInput,
     StoreCheckoutInput,
@@ -25,6 +26,7 @@ from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
 from orders.checkouts.seen_totals import show_checkout
 from orders.core import access
+from orders.core.checkouts import with_buyer_url
 from orders.models import CheckoutSession, Operation
 
 Status = CheckoutSession.Status
@@ -97,6 +99,8 @@ def _result(caller: Caller, response: Answer) -> dict[str, Any]:
 
 
 def _with_next_step(caller: Caller, checkout: dict[str, Any]) -> dict[str, Any]:
+    base_url = optional_public_url(caller.request)
+    checkout = with_buyer_url(checkout, actor=caller.principal.actor, base_url=base_url)
     result = {"checkout_id": checkout["id"], **checkout}
     if checkout["status"] == Status.OPEN:
         result["payment_handlers"] = payment_handlers(caller.principal.merchant_id)

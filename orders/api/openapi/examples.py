@@ -149,7 +149,10 @@ _refunded_order = _order(amount_refunded=500, payment_status=Order.Payment.PARTI
 
 # --- What is answered ---------------------------------------------------------------------------
 
-OPEN_CHECKOUT = checkout_document(_checkout, now=AT)
+OPEN_CHECKOUT = {
+    **checkout_document(_checkout, now=AT),
+    "buyer_url": f"https://pay.example.com/buyer/{_checkout.id}_secret_{'0123456789abcdef' * 3}",
+}
 STORE_CHECKOUT = {
     **OPEN_CHECKOUT,
     "shipping_address": {"line1": "12 Mill Lane", "city": "Portland", "country": "US"},

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from datetime import timedelta
 
+import orjson
 from django.http import HttpResponse
 from django.utils import timezone
 from drf_spectacular.utils import extend_schema
@@ -11,11 +13,13 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from idempotency import request_log
+from idempotency.responses import Answer, Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR, Forbidden
 from orders.api.capacity import slow_request
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
 from orders.api.openapi import schemas
 from orders.api.protocols.pay import pay
+from orders.api.public_url import optional_public_url
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.api.validation.cart_inputs import (
     CheckoutUpdateInput,
@@ -29,7 +33,7 @@ from orders.checkouts.cancel_checkout import cancel_checkout
 from orders.checkouts.create_checkout import Basket, create_checkout
 from orders.checkouts.seen_totals import show_checkout
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
-from orders.core.checkouts import checkout_as_seen_by
+from orders.core.checkouts import checkout_as_seen_by, with_buyer_url
 from orders.core.key_aliases import resolve_alias
 from orders.errors import Invalid
 from orders.payments.retries import keys
@@ -63,12 +67,17 @@ class CreateCheckout(DirectEndpoint):
             path={},
             body=body,
         )
+        base_url = optional_public_url(request._request)
         if is_store_priced:
             with slow_request(claim.merchant):
-                return reply(create_store_checkout(claim=claim, fields=fields, now=now), key=key)
-        expires_in = timedelta(seconds=fields.pop("expires_in"))
-        basket = Basket(expires_in=expires_in, **fields)
-        return reply(create_checkout(claim=claim, basket=basket, now=now), key=key)
+                answer = create_store_checkout(
+                    claim=claim, fields=fields, base_url=base_url, now=now
+                )
+        else:
+            expires_in = timedelta(seconds=fields.pop("expires_in"))
+            basket = Basket(expires_in=expires_in, **fields)
+            answer = create_checkout(claim=claim, basket=basket, base_url=base_url, now=now)
+        return _checkout_reply(answer, claim, base_url=base_url)
 
 
 class ReadCheckout(DirectEndpoint):
@@ -82,7 +91,9 @@ class ReadCheckout(DirectEndpoint):
         if not self.principal.is_agent:
             request_log.flush_and_wait()
         read = checkout_as_seen_by if request.method == "HEAD" else show_checkout
-        return Response(read(self.principal, checkout_id, now=timezone.now()))
+        document = read(self.principal, checkout_id, now=timezone.now())
+        base_url = optional_public_url(request._request)
+        return Response(with_buyer_url(document, actor=self.principal.actor, base_url=base_url))
 
     @extend_schema(**schemas.UPDATE_CHECKOUT)
     def post(self, request: Request, checkout_id: str) -> HttpResponse:
@@ -98,8 +109,10 @@ class ReadCheckout(DirectEndpoint):
             path={"checkout_id": checkout_id},
             body=body,
         )
+        base_url = optional_public_url(request._request)
         with slow_request(claim.merchant):
-            return reply(update_checkout(claim=claim, changes=changes, now=now), key=key)
+            answer = update_checkout(claim=claim, changes=changes, base_url=base_url, now=now)
+        return _checkout_reply(answer, claim, base_url=base_url)
 
 
 class CompleteCheckout(DirectEndpoint):
@@ -166,4 +179,14 @@ class CancelCheckout(DirectEndpoint):
             path={"checkout_id": checkout_id},
             body=body,
         )
-        return reply(cancel_checkout(claim=claim, now=now), key=key)
+        base_url = optional_public_url(request._request)
+        answer = cancel_checkout(claim=claim, base_url=base_url, now=now)
+        return _checkout_reply(answer, claim, base_url=base_url)
+
+
+def _checkout_reply(answer: Answer, claim: Claim, *, base_url: str) -> HttpResponse:
+    """Add the link to a replay after its window, whose body the core has rebuilt without one."""
+    if answer.replayed and answer.expires_at and answer.expires_at <= timezone.now():
+        document = with_buyer_url(orjson.loads(answer.body), actor=claim.actor, base_url=base_url)
+        answer = replace(answer, body=orjson.dumps(document))
+    return reply(answer, key=claim.key)

@@ -335,6 +335,12 @@ class CheckoutSessionDocument(Document):
     created_at: datetime
     order_id: str | None = GIVEN
     operation: OperationDocument | None = GIVEN
+    buyer_url: Annotated[
+        str | None,
+        "The page where the buyer pays, if the merchant has set that up, and then sees the order."
+        " Its holder acts on this checkout as you, so give it only to the buyer. Null for an"
+        " operator's key, or if the installation has no public URL.",
+    ] = OPTIONAL
     provider_customers: Annotated[
         dict[str, str], "Present only if set. Not returned to agents."
     ] = OPTIONAL
