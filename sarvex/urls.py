@@ -8,7 +8,6 @@ from django.views.generic import RedirectView
 from drf_spectacular.views import SpectacularSwaggerSplitView
 
 from orders.admin.office import back_office
-from orders.api.buyer.buyer_page import buyer_page
 from orders.api.buyer.hand_offs import hand_off
 from orders.api.problems import refusal_response
 from orders.pages import errors as pages
@@ -35,7 +34,7 @@ urlpatterns = [
     path("", include("orders.api.acp.urls")),
     path("", include("orders.api.ucp.urls")),
     re_path(r"^pay/(?P<link>\w+)(?P<returning>/return)?$", hand_off),
-    re_path(r"^buyer(?:/(?P<link>[\s\S]*))?$", buyer_page),
+    path("", include("orders.api.buyer.urls")),
     path("healthz", health.healthz),
     path("readyz", health.readyz),
     path("metrics", metrics),

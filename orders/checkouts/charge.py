@@ -173,11 +173,13 @@ class Charge:
         refuse_unsupported_payment(checkout, self.payment)
         refuse_second_payment(checkout, seen.paid_by, actor=seen.actor)
         is_required = self.requires_mandate or is_enforced(checkout.merchant, seen.actor)
-        refuse_without_mandate(self.mandate_id, seen.mandate, is_required=is_required)
+        if not self.payment.is_buyers_own:
+            refuse_without_mandate(self.mandate_id, seen.mandate, is_required=is_required)
         if seen.earlier is None:
             refuse_after_declines(checkout, agent_wait=self.agent_wait, now=self.now)
         holds = take_offer(checkout, seen.offer) if seen.offer else []
-        mark_seen(checkout, actor=seen.actor)
+        if not self.payment.browser:  # the agent has not seen the buyer's page
+            mark_seen(checkout, actor=seen.actor)
         checkout.keep_mandate(seen.actor, self.mandate_id)
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id

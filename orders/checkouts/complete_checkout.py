@@ -42,6 +42,8 @@ def complete_for_caller(
     merchant's key pays the current total.
     """
     terms = fill_terms(requested, defaults_from, principal, now=now) if defaults_from else requested
+    if payment and payment.is_buyers_own:
+        terms = replace(terms, mandate_id="")
     complete = partial(
         complete_checkout,
         claim=claim,

@@ -86,11 +86,13 @@ def update_checkout(
     changes: Mapping[str, Any],
     respond: CheckoutResponder | None = None,
     base_url: str = "",
+    by_buyer: bool = False,
     now: datetime,
 ) -> Answer:
     """Replace the given fields of an open checkout and price it again; 200 with the session.
 
     Without changes it only takes over the store's current prices. Nothing else changes a price.
+    After a change `by_buyer`, the claim's actor must read the checkout before it can pay.
 
     Raises:
         NotFound: also for another agent's checkout.
@@ -105,7 +107,7 @@ def update_checkout(
         before = _terms(checkout)
         _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter)
         assert checkout.pricing is not None
-        checkout.pricing["updated_by"] = claim.actor  # read by 0.3.0 during an upgrade
+        checkout.pricing["updated_by"] = "" if by_buyer else claim.actor  # read by 0.3.0
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
             checkout.pricing["is_shared"] = True
         if changes:  # an earlier request's data may describe what was just replaced
@@ -124,7 +126,8 @@ def update_checkout(
                 "currency": checkout.currency,
             }
             rows.append(entry)
-        mark_seen(checkout, actor=claim.actor)
+        if not by_buyer:
+            mark_seen(checkout, actor=claim.actor)
         if respond:
             answer = respond(checkout)
         else:

@@ -48,7 +48,7 @@ def fill_terms(
     """Fill in the terms that a request leaves out. Call it before any lock is taken."""
     return replace(
         requested,
-        last_seen=seen_by(checkout, principal.actor) or Seen.of(checkout),
+        last_seen=requested.last_seen or seen_by(checkout, principal.actor) or Seen.of(checkout),
         mandate_id=requested.mandate_id or default_mandate(checkout, principal, now=now),
         buyer=checkout.buyer | requested.buyer if requested.buyer else None,
     )

@@ -27,10 +27,18 @@ class BuyerLink:
     def is_for(self, actor: str) -> bool:
         return self.actor_tag == _tag(actor)
 
+    @property
+    def segment(self) -> str:
+        secret = _secret(self.checkout_id, self.actor_tag, settings.SECRET_KEY)
+        return f"{self.checkout_id}{SEPARATOR}{secret}"
+
+    @property
+    def path(self) -> str:
+        return f"/buyer/{self.segment}"
+
 
 def buyer_url(checkout_id: str, *, actor: str, base_url: str) -> str:
-    secret = _secret(checkout_id, _tag(actor), settings.SECRET_KEY)
-    return f"{base_url.rstrip('/')}/buyer/{checkout_id}{SEPARATOR}{secret}"
+    return base_url.rstrip("/") + BuyerLink(checkout_id, _tag(actor)).path
 
 
 def read_link(segment: str) -> BuyerLink | None:

@@ -61,6 +61,11 @@ class BuyerStatus:
     authentication_url: str = ""
     order: Order | None = None
 
+    @property
+    def last_payment(self) -> str:
+        """For an open checkout: why its last payment made no order; empty if there was none."""
+        return self.message if self.tone == "bad" or self.message != words.NO_MONEY_TAKEN else ""
+
 
 CONFIRMING = BuyerStatus(
     code=Sign.BEING_CHECKED.value,

@@ -9,8 +9,10 @@ from django.utils import timezone
 from django.views.decorators.http import require_safe
 
 from audit.snapshot import one_moment
-from orders.api.buyer.buyer_responses import failure_page, page
-from orders.api.protocols.shops import shop_of
+from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
+from orders.api.buyer.buyer_responses import failure_page, page, shop_context
+from orders.api.buyer.open_purchases import read_open_purchase
+from orders.api.buyer.tickets import begin_visit
 from orders.core.buyer_links import BuyerLink, read_link
 from orders.core.wording import address_lines
 from orders.mails.receipts import basket_lines, receipt
@@ -18,16 +20,17 @@ from orders.models import CheckoutSession, Order
 from orders.purchases.buyer_status import buyer_status
 
 REFRESH_SECONDS = 10
-LINK_NAMES = {"terms": "Terms", "privacy": "Privacy policy", "returns": "Returns"}
 
 
 @require_safe
 def buyer_page(request: HttpRequest, link: str = "") -> HttpResponse:
-    """Show the purchase. A visit changes nothing and calls no provider."""
+    """Show the purchase, or redirect to its payment. It changes nothing and calls no provider."""
     verified = read_link(link)
     if verified is None:
         return page("not_found", status=404)
     try:
+        if read_open_purchase(verified, now=timezone.now()):
+            return begin_visit(request, verified, now=timezone.now())
         with one_moment():
             return _purchase_page(verified)
     except Exception as error:  # noqa: BLE001 (logged; a buyer must not get a problem document)
@@ -40,13 +43,11 @@ def _purchase_page(link: BuyerLink) -> HttpResponse:
     if checkout is None:  # the signature proves that it existed, so a restore has lost it
         return page("unavailable", status=503)
     status = buyer_status(checkout, link, now=timezone.now())
-    links = shop_of(checkout.merchant_id).links
     messages = checkout.pricing["messages"] if checkout.pricing and status.is_open else []
     context = {
-        "merchant": checkout.merchant,
+        **shop_context(checkout.merchant),
         "status": status,
         "problems": [message["message"] for message in messages],
-        "links": [(label, links[name]) for name, label in LINK_NAMES.items() if name in links],
         **(_order_details(status.order) if status.order else basket_lines(checkout)),
     }
     response = page("purchase", context)

@@ -2,12 +2,37 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from django.http import HttpRequest, HttpResponse
 from django.template.loader import render_to_string
 
 from orders.api.problems import response_for
+from orders.api.protocols.shops import shop_of
+from orders.models import Merchant
+
+Policy = Mapping[str, Sequence[str]]
+
+LINK_NAMES = {"terms": "Terms", "privacy": "Privacy policy", "returns": "Returns"}
+BASE_POLICY: Policy = {
+    "default-src": (),
+    "style-src": ("'self'",),
+    "font-src": ("'self'",),
+    "img-src": ("'self'",),
+    "form-action": (),
+    "frame-ancestors": (),
+    "base-uri": (),
+}
+
+
+def _policy_header(*additions: Policy) -> str:
+    merged: dict[str, list[str]] = {}
+    for policy in (BASE_POLICY, *additions):
+        for directive, sources in policy.items():
+            merged.setdefault(directive, []).extend(sources)
+    return "; ".join(" ".join([name, *(sources or ["'none'"])]) for name, sources in merged.items())
+
 
 # The URL is the only credential, so it must reach no cache, other site or search engine.
 HEADERS = {
@@ -16,18 +41,32 @@ HEADERS = {
     "X-Robots-Tag": "noindex",
     "X-Content-Type-Options": "nosniff",
     "X-Frame-Options": "DENY",
-    "Content-Security-Policy": (
-        "default-src 'none'; style-src 'self'; font-src 'self'; img-src 'self';"
-        " form-action 'none'; frame-ancestors 'none'; base-uri 'none'"
-    ),
+    "Content-Security-Policy": _policy_header(),
 }
 
 
 def page(
-    template: str, context: dict[str, Any] | None = None, *, status: int = 200
+    template: str,
+    context: dict[str, Any] | None = None,
+    *,
+    status: int = 200,
+    policies: Sequence[Policy] = (),
 ) -> HttpResponse:
+    """Render a page. `policies` add sources to its content security policy."""
     body = render_to_string(f"buyer/{template}.html", context)
-    return HttpResponse(body, status=status, headers=HEADERS)
+    headers = HEADERS | {"Content-Security-Policy": _policy_header(*policies)}
+    return HttpResponse(body, status=status, headers=headers)
+
+
+def redirect(url: str) -> HttpResponse:
+    return HttpResponse(status=303, headers=HEADERS | {"Location": url})
+
+
+def shop_context(merchant: Merchant) -> dict[str, Any]:
+    """Return the context of a page's header and footer."""
+    links = shop_of(merchant.id).links
+    labelled = [(label, links[name]) for name, label in LINK_NAMES.items() if name in links]
+    return {"merchant": merchant, "links": labelled}
 
 
 def failure_page(error: Exception, request: HttpRequest) -> HttpResponse:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -14,9 +14,11 @@ from idempotency.responses import Answer, Claim
 from orders.api.capacity import slow_request
 from orders.api.public_url import public_url
 from orders.checkouts.complete_checkout import Payment, complete_for_caller
+from orders.checkouts.seen_totals import Seen
 from orders.checkouts.terms import Terms, keep_mandate_on_error
 from orders.core.access import Principal
 from orders.errors import Invalid
+from orders.handlers.payment_forms import Browser
 from orders.handlers.registry import known_handlers
 from orders.models import CheckoutSession
 
@@ -28,6 +30,15 @@ MANDATE_REQUIRED = (
 )
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FromPage:
+    """The checkout as the buyer's page showed it, and the page's fields of the `Payment`."""
+
+    seen: Seen
+    browser: Browser
+    is_buyers_own: bool = False
+
+
 def pay(
     request: HttpRequest,
     principal: Principal,
@@ -37,6 +48,7 @@ def pay(
     defaults_from: CheckoutSession | None,
     default_return_url: str = "",
     respond_async: bool = False,
+    from_page: FromPage | None = None,
     now: datetime,
 ) -> Answer:
     """Complete the claim's checkout with a validated `CompleteInput`.
@@ -47,9 +59,12 @@ def pay(
     payment = payment_of(fields)
     if payment and default_return_url and not payment.return_url:
         payment = replace(payment, return_url=default_return_url)
+    if payment and from_page:
+        payment = replace(payment, browser=from_page.browser, is_buyers_own=from_page.is_buyers_own)
     requested = Terms(
+        last_seen=from_page.seen if from_page else None,
         expected_amount_total=fields.get("expected_amount_total"),
-        mandate_id=mandate_of(request, fields),
+        mandate_id="" if from_page else mandate_of(request, fields),
         buyer=fields.get("buyer"),
     )
     with keep_mandate_on_error(claim, requested.mandate_id), slow_request(claim.merchant, claim):

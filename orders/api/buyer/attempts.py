@@ -1,0 +1,177 @@
+"""Turn the buyer's attempt to pay into an ordinary completion, which decides everything else."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from hashlib import sha256
+from math import ceil
+from typing import Any
+from urllib.parse import urlencode
+
+import orjson
+from django.conf import settings
+from django.db import connection
+from django.http import HttpRequest
+from django.utils import timezone
+from rest_framework import serializers
+
+from idempotency.claims import read_key
+from idempotency.responses import Answer, Claim
+from orders.api.buyer.open_purchases import OpenPurchase, method_of
+from orders.api.buyer.tickets import Ticket, new_ticket
+from orders.api.capacity import slow_request
+from orders.api.protocols.pay import FromPage, pay
+from orders.api.public_url import public_url
+from orders.api.validation.card_data import has_card_data
+from orders.api.validation.inputs import (
+    Amount,
+    CompleteInput,
+    Email,
+    Integer,
+    Members,
+    Text,
+    validated,
+)
+from orders.base.client_address import client_address, counted_address
+from orders.base.text import single_line
+from orders.checkouts.seen_totals import Seen
+from orders.checkouts.terms import refuse_other_total
+from orders.core.rate_counters import REFUSED, Limit, RateCounter
+from orders.core.responses import done
+from orders.errors import RateLimited
+from orders.handlers.payment_forms import Browser, FormUnavailable, RedirectForm
+from orders.payments.retries import keys
+
+MAX_RISK_BYTES = 32 * 1024
+MAX_USER_AGENT_LENGTH = 500
+DECLINED = 402
+# One IP address can have as many declines as this many checkouts.
+CHECKOUTS_PER_ADDRESS = 3
+
+address_declines = RateCounter("address_declines")
+
+
+class AttemptInput(Members):
+    """One press of the pay button. `total` and `version` are those that the page showed."""
+
+    key = Text(most=100)
+    total = Amount()
+    version = Integer(least=0, most=2**31)
+    email = Email(max_length=254)
+    handler = Text(required=False, most=40, allow_blank=True)
+    token = Text(required=False, most=8192)
+    risk = serializers.DictField(required=False)
+
+    def validate_risk(self, risk: dict[str, Any]) -> dict[str, Any]:
+        """Drop data that must not be stored. It is optional, so it never fails a payment."""
+        text = orjson.dumps(risk).decode()
+        return {} if len(text) > MAX_RISK_BYTES or has_card_data(text) else risk
+
+
+def complete_attempt(
+    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, attempt: dict[str, Any]
+) -> Answer:
+    """Complete the checkout with a validated `AttemptInput`.
+
+    Raises:
+        FormUnavailable, TokenRejected, ValidationError, and the errors of `pay`.
+    """
+    checkout, handler, token = purchase.checkout, attempt.get("handler", ""), attempt.get("token")
+    page = FromPage(seen=_confirm_total(purchase, attempt), browser=_browser(request, purchase))
+    fields: dict[str, Any] = {"buyer": {"email": checkout.buyer.get("email") or attempt["email"]}}
+    if checkout.amount_total:
+        if (form := purchase.forms.get(handler)) is None:
+            raise FormUnavailable("The handler is not offered.")
+        payment = {"handler": handler, "token": token, "method": method_of(handler)}
+        fields |= validated(CompleteInput, {"payment": payment})
+        _refuse_after_declines(request, purchase)
+        connection.close()
+        with slow_request(checkout.merchant_id):
+            form.check_token(fields["payment"]["token"], purchase.visit(ticket))
+        browser = replace(page.browser, risk=attempt.get("risk", {}))
+        page = replace(page, browser=browser, is_buyers_own=form.verifies_entry)
+    key = sha256(orjson.dumps([attempt["key"], handler, token])).hexdigest()[:32]
+    response = pay(
+        request,
+        purchase.principal,
+        purchase.claim(request, "complete_checkout", key),
+        fields,
+        defaults_from=checkout,
+        default_return_url=public_url(request) + ticket.link.path,
+        from_page=page,
+        now=timezone.now(),
+    )
+    if response.status == DECLINED and (counter := _decline_counter(request, purchase)):
+        address_declines.add(*counter)
+    return response
+
+
+def start_redirect(
+    request: HttpRequest,
+    purchase: OpenPurchase,
+    ticket: Ticket,
+    attempt: dict[str, Any],
+    form: RedirectForm,
+) -> str:
+    """Create a payment for the buyer to approve, store its token, and return the provider's URL."""
+    _confirm_total(purchase, attempt)
+    _refuse_after_declines(request, purchase)
+    ticket = new_ticket(ticket.link, now=timezone.now())
+    url, email = public_url(request) + ticket.path, attempt["email"]
+    connection.close()
+    with slow_request(purchase.checkout.merchant_id):
+        redirect = form.start(
+            purchase.visit(ticket, email=email),
+            # Not stored: an erasure could not find the email of a buyer who never returns.
+            return_url=f"{url}/return?{urlencode({'email': email})}",
+            cancel_url=url,
+        )
+    stored = {name: attempt[name] for name in ("total", "version", "handler")}
+    change = keys.Change(answer=done(stored | {"key": ticket.id, "token": redirect.token}))
+    keys.change_once(_storage(request, purchase, ticket), lambda _: change, now=timezone.now())
+    return redirect.url
+
+
+def returned_attempt(
+    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket
+) -> dict[str, Any]:
+    """Return the attempt that `start_redirect` stored. A token in the URL is ignored."""
+    claim = _storage(request, purchase, ticket)
+    key = read_key(merchant=claim.merchant, key=claim.key)
+    stored = orjson.loads(key.answer.body) if key and key.answer else {}
+    return validated(AttemptInput, stored | {"email": request.GET.get("email")})
+
+
+def _storage(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Claim:
+    claim = purchase.claim(request, "store_response", f"redirect:{ticket.id}")
+    return replace(claim, subject="", sent_key="")
+
+
+def _confirm_total(purchase: OpenPurchase, attempt: dict[str, Any]) -> Seen:
+    """Fail before a provider is asked. The completion checks again, under its lock."""
+    seen = Seen(attempt["total"], attempt["version"])
+    refuse_other_total(purchase.checkout, actor=purchase.principal.actor, expected=None, seen=seen)
+    return seen
+
+
+def _browser(request: HttpRequest, purchase: OpenPurchase) -> Browser:
+    return Browser(
+        origin=public_url(request),
+        ip_address=client_address(request) or "",
+        user_agent=single_line(request.headers.get("User-Agent"))[:MAX_USER_AGENT_LENGTH],
+        wants_challenge=purchase.principal.requires_mandate,
+    )
+
+
+def _refuse_after_declines(request: HttpRequest, purchase: OpenPurchase) -> None:
+    """Stop a card tester who has many links. The core limits each checkout and agent."""
+    if (counter := _decline_counter(request, purchase)) and address_declines.wait(*counter):
+        REFUSED.labels(address_declines.name).inc()
+        raise RateLimited("Too many payments from this IP address were declined.")
+
+
+def _decline_counter(request: HttpRequest, purchase: OpenPurchase) -> tuple[str, Limit] | None:
+    address = counted_address(request)
+    amount = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_ADDRESS
+    limit = Limit(amount, ceil(settings.SARVEX_DECLINE_WINDOW.total_seconds()))
+    return (f"{purchase.checkout.merchant_id}/{address}", limit) if address and amount else None

@@ -1,0 +1,49 @@
+"""Explain an error to a buyer. The API's messages name fields and limits that are the agent's."""
+
+from __future__ import annotations
+
+import structlog
+from rest_framework.exceptions import ValidationError
+
+from orders.errors import Refusal
+from orders.handlers.payment_forms import FormUnavailable, TokenRejected
+
+log = structlog.get_logger(__name__)
+
+EXPECTED_ERRORS = (Refusal, ValidationError, FormUnavailable, TokenRejected)
+UNAVAILABLE = "This payment method is not available right now. Try again, or pay another way."
+NOT_ALLOWED = (
+    "Your assistant's spending rules do not allow this payment method for this purchase."
+    " Pay another way, or contact the shop."
+)
+MAY_BE_PAID = "Another payment for this purchase may have gone through. Do not pay again."
+MESSAGES = {
+    "amount_changed": "Your order has changed. Check it and its total before you pay.",
+    "approval_rejected": NOT_ALLOWED,
+    "approval_required": "The shop must approve this purchase first. Try again later.",
+    "checkout_in_progress": MAY_BE_PAID,
+    "idempotency_request_in_progress": MAY_BE_PAID,
+    "merchant_order_already_paid": "This order has already been paid. Do not pay again.",
+    "payment_method_unusable": UNAVAILABLE,
+    "rate_limited": "There have been too many attempts. Try again later.",
+    "service_unavailable": "The shop is busy. Try again in a moment.",
+    "store_unavailable": "The shop could not confirm its prices. Try again in a moment.",
+}
+
+
+def message_for(error: Exception) -> str:
+    """Return the message for one of `EXPECTED_ERRORS`."""
+    if isinstance(error, TokenRejected):
+        return str(error)
+    if isinstance(error, FormUnavailable):
+        log.warning("payment_form_unavailable", error=str(error))
+        return UNAVAILABLE
+    if isinstance(error, Refusal):
+        if error.code in ("out_of_stock", "checkout_not_ready"):
+            return error.detail
+        if error.code.startswith("mandate_"):
+            return NOT_ALLOWED
+        return MESSAGES.get(error.code, "The shop cannot accept this order. Contact the shop.")
+    if isinstance(error, ValidationError) and "email" in error.detail:
+        return "Enter a valid email address."
+    return "Check your details and try again."

@@ -1,0 +1,133 @@
+"""Decide whether a link can pay for its checkout, as which actor, and with which handlers."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+
+from django.http import HttpRequest
+
+from audit.snapshot import one_moment
+from idempotency.responses import Claim
+from orders.api.buyer.tickets import Ticket
+from orders.api.protocols.calls import Call
+from orders.api.protocols.shops import shop_of
+from orders.base.actor_names import PEOPLE
+from orders.core.access import Principal
+from orders.core.buyer_links import BuyerLink
+from orders.core.charge_details import Payment, order_details, shipping_details
+from orders.core.mandate_requirement import is_required
+from orders.core.rules.checkout_rules import refuse_unsupported_payment
+from orders.errors import Invalid
+from orders.handlers.payment_forms import CardForm, PaymentForm, Visit
+from orders.handlers.registry import capabilities_of
+from orders.merchants.providers import modes_of
+from orders.models import ApiKey, CheckoutSession, Member, Merchant
+from orders.platforms.payment_settings import payment_forms_of
+from orders.purchases.buyer_status import BuyerStatus, buyer_status
+
+PLATFORM = "Buyer's page"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class OpenPurchase:
+    """A checkout that its buyer can pay now. The first of `forms` is the default."""
+
+    checkout: CheckoutSession
+    status: BuyerStatus
+    principal: Principal
+    forms: dict[str, PaymentForm]
+
+    @property
+    def is_changeable(self) -> bool:
+        checkout = self.checkout
+        is_locked = checkout.is_merchants_own and self.principal.is_agent
+        return checkout.pricing is not None and not is_locked and not checkout.orders.exists()
+
+    def visit(self, ticket: Ticket, *, email: str = "") -> Visit:
+        checkout = self.checkout
+        buyer = checkout.buyer | ({"email": email} if email else {})
+        return Visit(
+            id=ticket.id,
+            opened_at=ticket.issued_at,
+            merchant_name=checkout.merchant.name,
+            amount=checkout.amount_total,
+            currency=checkout.currency,
+            capture=checkout.capture == CheckoutSession.Capture.AUTOMATIC,
+            order=order_details(checkout, buyer, checkout.merchant_order_id or checkout.id),
+            shipping=shipping_details(checkout, buyer),
+            wants_challenge=self.principal.requires_mandate,
+        )
+
+    def claim(self, request: HttpRequest, route: str, key: str = "") -> Claim:
+        """Return a claim in the name of the link's actor, with a key that no API client can use."""
+        call = Call(
+            request=request,
+            principal=self.principal,
+            protocol="buyer",
+            platform=PLATFORM,
+            render=lambda _: {},
+            sent_key=key,
+            key_scope=self.checkout.id,
+        )
+        return call.claim(route, self.checkout.id)
+
+
+def read_open_purchase(link: BuyerLink, *, now: datetime) -> OpenPurchase | None:
+    """Return None if the link can only show the purchase."""
+    with one_moment():
+        checkouts = CheckoutSession.objects.select_related("merchant")
+        checkout = checkouts.filter(id=link.checkout_id, status=CheckoutSession.Status.OPEN).first()
+        if checkout is None or not (status := buyer_status(checkout, link, now=now)).is_open:
+            return None
+    principal = _principal(checkout.merchant, link)
+    if principal is None or checkout.belongs_to_other_agent_than(principal.actor):
+        return None
+    forms = _forms(checkout, principal)
+    if checkout.amount_total and not forms:
+        return None
+    return OpenPurchase(checkout=checkout, status=status, principal=principal, forms=forms)
+
+
+def method_of(handler: str) -> str:
+    methods = capabilities_of(handler).payment_methods
+    return "card" if "card" in methods else methods[0]
+
+
+def _principal(merchant: Merchant, link: BuyerLink) -> Principal | None:
+    """Return the link's actor, while that actor can still complete checkouts."""
+    keys = merchant.api_keys.filter(revoked_at=None).exclude(role=ApiKey.Role.OPERATOR)
+    members = Member.objects.filter(merchant=merchant).values_list("user__username", flat=True)
+    actors = {key.actor for key in keys} | {f"merchant:{name}{PEOPLE}" for name in members}
+    for platform in merchant.platforms.all():
+        if not platform.is_enabled:
+            actors.discard(platform.actor)
+        elif platform.accepts_signature:
+            actors.add(platform.actor)
+    actor = next(filter(link.is_for, actors), None)
+    if actor is None:
+        return None
+    role, _, name = actor.partition(":")
+    return Principal(
+        merchant_id=merchant.id,
+        role=role,
+        actor=actor,
+        api_key_id=0,
+        requires_mandate=role == ApiKey.Role.AGENT and is_required(merchant, name),
+    )
+
+
+def _forms(checkout: CheckoutSession, principal: Principal) -> dict[str, PaymentForm]:
+    merchant = checkout.merchant
+    is_test_purchase = not principal.is_agent and principal.actor.endswith(PEOPLE)
+    offered = modes_of(merchant).test if is_test_purchase else shop_of(merchant.id).handlers
+    usable = []
+    for name, form in payment_forms_of(merchant).items():
+        with suppress(Invalid):
+            payment = Payment(handler=name, token="", method=method_of(name))
+            refuse_unsupported_payment(checkout, payment)
+            if name in offered:
+                usable.append((name, form))
+    usable.sort(key=lambda item: (not isinstance(item[1], CardForm), not item[1].verifies_entry))
+    return dict(usable)

@@ -1,0 +1,114 @@
+"""Render the payment page: the order, then its missing address or its delivery and payment."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.db import connection
+from django.http import HttpRequest, HttpResponse
+
+from orders.api.buyer.buyer_responses import page, shop_context
+from orders.api.buyer.delivery import AddressForm
+from orders.api.buyer.error_messages import message_for
+from orders.api.buyer.open_purchases import OpenPurchase
+from orders.api.buyer.pictures import pictures_of
+from orders.api.buyer.tickets import Ticket
+from orders.api.capacity import slow_request
+from orders.core.wording import address_lines
+from orders.currencies import format_amount
+from orders.errors import ServiceUnavailable
+from orders.handlers.modes import provider_mode
+from orders.handlers.payment_forms import CardFields, CardForm, FormUnavailable
+from orders.handlers.registry import label_of
+from orders.mails.receipts import basket_lines
+from orders.models import CheckoutSession
+from orders.stores.quotes import Message, Quote, address_required
+
+POLICY = {
+    "script-src": ("'self'",),
+    "connect-src": ("'self'",),
+    "form-action": ("'self'",),
+    "img-src": ("*",),  # product pictures
+}
+
+
+def payment_page(
+    request: HttpRequest,
+    purchase: OpenPurchase,
+    ticket: Ticket,
+    *,
+    notice: str = "",
+    address_form: AddressForm | None = None,
+) -> HttpResponse:
+    checkout = purchase.checkout
+    messages = [Message(**message) for message in (checkout.pricing or {}).get("messages", ())]
+    errors = [message for message in messages if message.type == "error"]
+    context = {
+        **shop_context(checkout.merchant),
+        **_summary(checkout),
+        "checkout": checkout,
+        "path": ticket.path,
+        "notice": notice or purchase.status.last_payment,
+        "is_changeable": purchase.is_changeable,
+        "needs_address": any(error.field.startswith("shipping_address") for error in errors),
+    }
+    if context["is_changeable"] and (
+        address_form or context["needs_address"] or "address" in request.GET
+    ):
+        context["address_form"] = address_form or AddressForm.of(checkout)
+        messages = [message for message in messages if message != address_required()]
+    elif not errors:
+        context |= _payment(purchase, ticket, request.GET.get("method", ""))
+    context["problems"] = [_problem(message) for message in messages]
+    fields: CardFields | None = context.get("fields")
+    response = page("pay", context, policies=(POLICY, fields.policy if fields else {}))
+    response.headers["Referrer-Policy"] = "strict-origin"  # providers' fields check the origin
+    return response
+
+
+def _summary(checkout: CheckoutSession) -> dict[str, Any]:
+    summary, pictures = basket_lines(checkout), pictures_of(checkout)
+    for item, sku in zip(summary["items"], checkout.skus, strict=True):
+        item["picture"] = pictures.get(sku)
+    if checkout.pricing:
+        quote = Quote.load(checkout.pricing["quote"])
+        summary["chosen_option"] = quote.shipping_option
+        summary["options"] = [
+            (rate, format_amount(rate.amount, checkout.currency) if rate.amount else "Free")
+            for rate in quote.shipping_options
+        ]
+    return summary | {"address": address_lines(checkout.shipping_address)}
+
+
+def _problem(message: Message) -> str:
+    is_option = message.code == "shipping_option_unavailable"
+    return "Choose another delivery option." if is_option else message.message
+
+
+def _payment(purchase: OpenPurchase, ticket: Ticket, chosen: str) -> dict[str, Any]:
+    checkout, forms = purchase.checkout, purchase.forms
+    if not checkout.amount_total:
+        return {"button": "Place order"}
+    handler = chosen if chosen in forms else next(iter(forms))
+    form = forms[handler]
+    context: dict[str, Any] = {
+        "handler": handler,
+        "methods": _method_labels(purchase),
+        "is_test": provider_mode(handler, checkout.merchant) is False,
+    }
+    if not isinstance(form, CardForm):
+        return context | {"button": f"Continue to {label_of(handler)}"}
+    connection.close()
+    try:
+        with slow_request(checkout.merchant_id):
+            fields = form.fields(purchase.visit(ticket))
+    except (FormUnavailable, ServiceUnavailable) as error:
+        return context | {"notice": message_for(error)}
+    total = format_amount(checkout.amount_total, checkout.currency)
+    return context | {"fields": fields, "button": f"Pay {total}"}
+
+
+def _method_labels(purchase: OpenPurchase) -> dict[str, str]:
+    labels = {name: label_of(name) for name in purchase.forms}
+    cards = [name for name, form in purchase.forms.items() if isinstance(form, CardForm)]
+    return labels | {name: f"Card ({labels[name]})" if cards[1:] else "Card" for name in cards}

@@ -1,0 +1,159 @@
+"""The views below /buyer/pay/. The URL is the only credential, so they need no CSRF token."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, NamedTuple
+from urllib.parse import urlencode
+
+import orjson
+from django.core import signing
+from django.http import HttpRequest, HttpResponse, JsonResponse
+from django.utils import timezone
+from django.views.decorators.http import require_GET, require_http_methods, require_POST
+
+from orders.api.bodies import read_body
+from orders.api.buyer import attempts
+from orders.api.buyer.buyer_responses import HEADERS, failure_page, page, redirect
+from orders.api.buyer.delivery import AddressForm, change_purchase
+from orders.api.buyer.error_messages import EXPECTED_ERRORS, UNAVAILABLE, message_for
+from orders.api.buyer.open_purchases import OpenPurchase, read_open_purchase
+from orders.api.buyer.payment_page import payment_page
+from orders.api.buyer.tickets import Ticket, read_ticket, remembered_link
+from orders.api.validation.inputs import validated
+from orders.checkouts.offers import PriceChanged
+from orders.core.rate_counters import REFUSED, Limit, RateCounter
+from orders.core.rules.checkout_rules import AmountChanged
+from orders.handlers.payment_forms import RedirectForm
+
+# For one checkout. Each request can reach a provider or the store.
+REQUEST_LIMIT = Limit(120, 60)
+
+page_requests = RateCounter("buyer_page")
+
+View = Callable[[HttpRequest, OpenPurchase, Ticket], HttpResponse]
+
+
+class Next(NamedTuple):
+    """Where the browser goes after an attempt, or the error with which it stays."""
+
+    url: str = ""
+    error: str = ""
+
+
+def _while_open(view: View) -> Callable[..., HttpResponse]:
+    """Run the view if its ticket can pay, and otherwise send the buyer to the purchase's status."""
+
+    def dispatch(request: HttpRequest, checkout_id: str, secret: str) -> HttpResponse:
+        ticket = read_ticket(checkout_id, secret, now=timezone.now())
+        if ticket is None:
+            link = remembered_link(request, checkout_id)
+            return _leave(request, link.path) if link else page("expired", status=404)
+        try:
+            purchase = read_open_purchase(ticket.link, now=timezone.now())
+            if purchase is None:
+                return _leave(request, ticket.link.path)
+            if page_requests.take(checkout_id, REQUEST_LIMIT):
+                REFUSED.labels(page_requests.name).inc()
+                return page("unavailable", status=429)
+            return view(request, purchase, ticket)
+        except Exception as error:  # noqa: BLE001 (logged; a buyer must not get a problem document)
+            return failure_page(error, request)
+
+    return dispatch
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+@_while_open
+def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
+    """Show the page. A POST saves the address or delivery option, or only updates the prices."""
+    if request.method != "POST":
+        return payment_page(request, purchase, ticket, notice=_read_notice(request, ticket))
+    form = AddressForm(request.POST) if "line1" in request.POST else None
+    if form and not form.is_valid():
+        return payment_page(request, purchase, ticket, address_form=form)
+    changes = form.changes(purchase.checkout) if form else {}
+    if "shipping_option" in request.POST:
+        changes["shipping_option"] = request.POST["shipping_option"]
+    try:
+        change_purchase(request, purchase, changes)
+    except EXPECTED_ERRORS as error:
+        return payment_page(request, purchase, ticket, notice=message_for(error), address_form=form)
+    return redirect(_page_url(ticket, method=request.GET.get("method", "")))
+
+
+@require_POST
+@_while_open
+def submit(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
+    """Take an attempt from the page's script, and respond with a `Next` as JSON."""
+    try:
+        attempt = validated(attempts.AttemptInput, read_body(request))
+        form = purchase.forms.get(attempt.get("handler", ""))
+        if isinstance(form, RedirectForm):
+            result = Next(attempts.start_redirect(request, purchase, ticket, attempt, form))
+        else:
+            result = _complete(request, purchase, ticket, attempt)
+    except EXPECTED_ERRORS as error:
+        result = _after_error(request, purchase, ticket, error)
+    return _json(result)
+
+
+@require_GET
+@_while_open
+def returned(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> HttpResponse:
+    """Complete the payment that the buyer has approved on the provider's page."""
+    try:
+        attempt = attempts.returned_attempt(request, purchase, ticket)
+        result = _complete(request, purchase, ticket, attempt)
+    except EXPECTED_ERRORS as error:
+        result = _after_error(request, purchase, ticket, error)
+    return redirect(result.url or _page_url(ticket, notice=result.error))
+
+
+def _complete(
+    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, attempt: dict[str, Any]
+) -> Next:
+    """Report a failure only if the purchase is still open: another payment may have begun."""
+    response = attempts.complete_attempt(request, purchase, ticket, attempt)
+    if action := orjson.loads(response.body).get("next_action"):
+        return Next(action["url"])
+    if current := read_open_purchase(ticket.link, now=timezone.now()):
+        return Next(error=current.status.last_payment or UNAVAILABLE)
+    return Next(ticket.link.path)
+
+
+def _after_error(
+    request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, error: Exception
+) -> Next:
+    if isinstance(error, PriceChanged):
+        try:
+            change_purchase(request, purchase, {})
+        except EXPECTED_ERRORS as not_repriced:
+            error = not_repriced
+    if read_open_purchase(ticket.link, now=timezone.now()) is None:
+        return Next(ticket.link.path)
+    if isinstance(error, AmountChanged):
+        return Next(_page_url(ticket, notice=message_for(error)))
+    return Next(error=message_for(error))
+
+
+def _page_url(ticket: Ticket, *, method: str = "", notice: str = "") -> str:
+    """Sign the notice, so that a link cannot put its own text on the page."""
+    values = {"method": method, "notice": notice and signing.dumps(notice, salt=ticket.id)}
+    query = urlencode({name: value for name, value in values.items() if value})
+    return f"{ticket.path}?{query}" if query else ticket.path
+
+
+def _read_notice(request: HttpRequest, ticket: Ticket) -> str:
+    with suppress(signing.BadSignature):
+        return str(signing.loads(request.GET.get("notice", ""), salt=ticket.id))
+    return ""
+
+
+def _leave(request: HttpRequest, url: str) -> HttpResponse:
+    return _json(Next(url)) if request.content_type == "application/json" else redirect(url)
+
+
+def _json(result: Next) -> HttpResponse:
+    return JsonResponse(result._asdict(), headers=HEADERS)

@@ -1,0 +1,137 @@
+"""An assistant without a token makes a cart, and its buyer pays for it on a phone."""
+
+import asyncio
+import re
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from orders.models import Product, ShippingOption, TaxRate
+from tests.buyer import EMAIL, add_public_keys
+from tests.protocols.mcp import official_client
+from tests.shop import open_shop
+from tests.stores import add_product, create_cart, items
+
+GOOD, DECLINED, CHALLENGED = "4242 4242 4242 4242", "4000 0000 0000 0002", "4000 0000 0000 3220"
+AT_PAYPAL = {
+    DECLINED: "Approve with a declined card",
+    CHALLENGED: "Approve with a card that needs confirmation",
+}
+
+
+@pytest.fixture
+def buyer(phone, stripe):
+    """A phone that may also reach the simulators."""
+    yield phone
+    simulators = f"asked elsewhere: {stripe.base_url}/"
+    phone.complaints[:] = [line for line in phone.complaints if not line.startswith(simulators)]
+
+
+def new_shop(url, *handlers):
+    shop = open_shop("acme", handlers=handlers).at(url)
+    add_public_keys(shop)
+    add_product(shop)
+    Product.objects.filter(merchant_id=shop.id).update(image_url=f"{url}/static/sarvex/mark.svg")
+    return shop
+
+
+def assistant(shop, tool, **arguments):
+    async def call():
+        headers = {"Authorization": f"Bearer {shop.keys['agent']}"}
+        async with official_client(f"{shop.url}/mcp", headers, mode="auto") as client:
+            return (await client.call_tool(tool, arguments)).structured_content
+
+    with ThreadPoolExecutor(1) as thread:  # the browser's event loop runs in this one
+        return thread.submit(asyncio.run, call()).result()
+
+
+def enter_card(buyer, number):
+    for label, value in (
+        ("Card number", number),
+        ("Expiry date", "1230"),
+        ("Security code", "123"),
+    ):
+        buyer.page.get_by_role("textbox", name=label).fill(value)
+
+
+def pay(buyer, handler, card):
+    if handler == "paypal":
+        buyer.press("Continue to PayPal")
+        buyer.press(AT_PAYPAL[card])
+    else:
+        enter_card(buyer, card)
+        buyer.press(re.compile("^Pay "))
+
+
+def charges(shop, handler=""):
+    shop.provider(handler).settle()
+    return [payment.captured for payment in shop.provider(handler).payments() if payment.captured]
+
+
+@pytest.mark.parametrize("handler", ["stripe", "adyen", "braintree", "paypal"])
+def test_a_cart_is_paid_after_a_decline_and_a_challenge(buyer, handler):
+    shop = new_shop(buyer.url, handler)
+    TaxRate.objects.create(merchant_id=shop.id, country="US", state="MA", percentage=10)
+    for name, amount in (("Standard", 500), ("Express", 1200)):
+        ShippingOption.objects.create(merchant_id=shop.id, name=name, amount=amount)
+    cart = assistant(shop, "create_checkout", line_items=items(MUG=2))
+
+    buyer.page.goto(cart["buyer_url"])
+    assert buyer.page.locator("main img").evaluate("picture => picture.naturalWidth")
+    buyer.choose("Country", "United States")
+    for label, value in {
+        "Email": EMAIL,
+        "Full name": "Ada Buyer",
+        "Address": "1 Main Street",
+        "City": "Boston",
+        "State or region": "Massachusetts",
+        "Postal code": "02134",
+    }.items():
+        buyer.fill(label, value)
+    if handler == "stripe":
+        buyer.examine()
+    buyer.press("Continue to payment")
+    buyer.press(re.compile("^Express"))
+    buyer.see("45.00 USD")
+    if handler == "stripe":
+        enter_card(buyer, "")
+        buyer.show("buyer-pay")
+
+    pay(buyer, handler, DECLINED)
+    buyer.page.get_by_role("alert").filter(has_text="No money").wait_for()
+    buyer.examine()
+    pay(buyer, handler, CHALLENGED)
+    buyer.press("Complete authentication")
+    buyer.see("Order confirmed")
+
+    order_id = assistant(shop, "get_checkout", checkout_id=cart["checkout_id"])["order_id"]
+    buyer.see(order_id)
+    assert shop.order(order_id)["buyer"] == {"email": EMAIL, "name": "Ada Buyer"}
+    assert charges(shop) == [4500]
+
+
+def test_another_method_a_double_click_a_lost_response_and_the_back_button(buyer):
+    shop, page, posted = new_shop(buyer.url, "stripe", "paypal"), buyer.page, []
+    page.goto(create_cart(shop).json()["buyer_url"])
+    buyer.follow("PayPal")
+    buyer.fill("Email", EMAIL)
+    pay(buyer, "paypal", DECLINED)
+    buyer.see("No money")
+
+    def lose_response(route):
+        posted.append(route.request.post_data)
+        route.fetch()
+        route.fulfill(status=502)
+
+    page.route("**/attempts", lose_response)
+    buyer.fill("Email", EMAIL)
+    enter_card(buyer, GOOD)
+    page.get_by_role("button", name="Pay 30.00 USD").dblclick()
+    buyer.see("It may have gone through")
+    buyer.follow("Check your payment")
+    buyer.see("Order confirmed")
+    page.go_back()
+    buyer.see("Order confirmed")
+
+    assert (charges(shop), charges(shop, "paypal")) == ([3000], [])
+    assert GOOD.replace(" ", "") not in "".join(posted).replace(" ", "")
