@@ -60,6 +60,7 @@ SYSTEM = (
     "tests/orders/reconciliation/test_after_restore.py",
     # These fuzz, repeat races or wait for real timeouts.
     "tests/adversarial/test_any_order.py",
+    "tests/adversarial/test_buyer_and_agent.py",
     "tests/adversarial/test_fifty_in_each_protocol.py",
     "tests/adversarial/test_fifty_spends.py",
     "tests/adversarial/test_histories.py",

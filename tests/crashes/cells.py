@@ -68,7 +68,7 @@ HAND_OFFS = {
     "hand-off paid at expiry": ENDING,
 }
 # Scenario → protocol. No protocol can queue a completion, so no worker submits one.
-PROTOCOLS = {f"protocol: {name}": name for name in ("mcp", "ucp", "ucp over mcp", "acp")}
+PROTOCOLS = {f"protocol: {name}": name for name in ("mcp", "ucp", "ucp over mcp", "acp", "page")}
 UNQUEUED = tuple(point for point in POINTS if point not in WORKER)
 
 

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import Any
 
 import requests
 
 from orders.models import Order
+from tests.buyer import Tab, add_public_keys
 from tests.crashes.cells import PROTOCOLS, Cell
 from tests.crashes.checks import check
 from tests.crashes.intentions import AMOUNT, VERBS, Intention
@@ -15,7 +17,28 @@ from tests.crashes.stack import CrashStack
 from tests.crashes.steps import come_to_rest, die, let_time_pass, wait_for
 from tests.protocols.buyers import BUYERS, PAID, PENDING, TOO_LATE, Outcome
 from tests.shop import Shop, new_key
-from tests.stores import add_product
+from tests.stores import add_product, open_cart
+
+
+class PageBuyer:
+    """Pays on the buyer's page. Each key is one press of the button, with its own card."""
+
+    def __init__(self, shop):
+        self.shop, self.cards = shop, {}
+        add_public_keys(shop)
+
+    def open(self):
+        cart = open_cart(self.shop)
+        self.tab = Tab(self.shop, cart)
+        return cart
+
+    def complete(self, checkout_id, key, _token):
+        if key not in self.cards:
+            self.cards[key] = self.tab.card()
+        result = self.tab.pay(self.cards[key], key=key)
+        assert not result["error"], result
+        order = re.search(r"Order number</dt><dd><code>(\w+)", Tab(self.shop, checkout_id).text)
+        return Outcome(PAID, result, order[1]) if order else Outcome(PENDING, result)
 
 
 @dataclass
@@ -41,7 +64,7 @@ class ProtocolPurchase(Intention):
 
 def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
     add_product(shop, price=AMOUNT // 2)
-    buyer = BUYERS[PROTOCOLS[cell.verb]](shop)
+    buyer = (BUYERS | {"page": PageBuyer})[PROTOCOLS[cell.verb]](shop)
     purchase = ProtocolPurchase(shop, VERBS["complete"], buyer.open(), buyer=buyer)
     die(stack, purchase, cell)
     let_time_pass(stack, shop)

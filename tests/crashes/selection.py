@@ -49,6 +49,8 @@ PROTOCOL_CELLS = (
     Cell("protocol: mcp", "web: provider acted", "new key"),
     Cell("protocol: ucp", "web: answered, not settled", "same key"),
     Cell("protocol: ucp over mcp", "web: settled, not answered", "same key"),
+    Cell("protocol: page", "web: provider acted", "new key"),
+    Cell("protocol: page", "web: accepted, not sent", "new key"),
     Cell("protocol: acp", "web: accepted, not sent", "same key"),
 )
 SAMPLED = 8
