@@ -22,6 +22,7 @@ TYPE_MODULES = (
     "declarations.py",
     "amounts.py",
     "credentials.py",
+    "payment_forms.py",
 )
 OUTCOME_CODE = re.compile(r'^# (`[A-Z_]+`: .+)\n\w+ = "(\w+)"', re.MULTILINE)
 
