@@ -15,8 +15,9 @@ from orders.handlers.base import (
     Outcome,
     Result,
 )
-from orders.handlers.braintree import errors, order_ids, queries
-from orders.handlers.braintree.client import Client
+from orders.handlers.braintree import errors, order_ids, queries, three_d_secure
+from orders.handlers.braintree.charge_details import optional_fields
+from orders.handlers.braintree.client import Client, Node
 from orders.handlers.braintree.errors import READ_ERRORS, Failure, declined
 from orders.handlers.braintree.outcomes import ANOTHER, absent, charge_outcome
 from orders.handlers.braintree.transactions import AMOUNTS, Transaction
@@ -42,19 +43,20 @@ def charge(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) 
         amount = AMOUNTS.to_text(request.amount, request.currency)
     except InexactAmount as error:
         return declined(AMOUNT_NOT_ALLOWED, str(error))
-    fields = {
+    account = accounts[request.currency]
+    fields: Node = {
         "paymentMethodId": request.token,
         "transaction": {
             "amount": amount,
-            "merchantAccountId": accounts[request.currency],
+            "merchantAccountId": account,
             "orderId": order_ids.pack(order_ids.CHARGE, request.metadata),
+            **optional_fields(request),
         },
     }
-    document = queries.CHARGE if request.capture else queries.AUTHORIZE
     metadata = order_ids.from_request(request.metadata)
     try:
         with begun_within(request.begin_within):
-            node = client.mutate(document, fields, key=request.handler_key)
+            node = _send(client, request, fields, account)
     except Failure as failure:
         return _rejected(client, metadata, failure)
     try:
@@ -75,6 +77,19 @@ def look_up_charge(client: Client, request: LookUpRequest) -> Outcome:
     if transaction.metadata.operation not in ("", request.operation_id):
         return ANOTHER
     return _outcome(client, [transaction])
+
+
+def _send(client: Client, request: ChargeRequest, fields: Node, account: str) -> Node:
+    try:
+        requires_3ds = three_d_secure.is_required(client, request, account)
+    except READ_ERRORS as error:
+        raise Failure(errors.before_sending(error)) from None
+    if requires_3ds:
+        document = queries.CHARGE_CARD if request.capture else queries.AUTHORIZE_CARD
+        fields = fields | {"options": {"threeDSecureAuthentication": {"required": True}}}
+    else:
+        document = queries.CHARGE if request.capture else queries.AUTHORIZE
+    return client.mutate(document, fields, key=request.handler_key)
 
 
 def _rejected(client: Client, metadata: order_ids.Metadata, failure: Failure) -> Outcome:

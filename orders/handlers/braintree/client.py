@@ -20,6 +20,7 @@ class Client:
     def __init__(self, address: str, secrets: Mapping[str, str]) -> None:
         self._address, self._secrets = address, secrets
         self.has_keys = secrets.get("api_request_key") == "true"
+        self.requires_3ds = secrets.get("require_three_d_secure") == "true"
         # Braintree's time at the first response.
         self.began_at: datetime | None = None
 

@@ -62,6 +62,15 @@ SCHEMA = CredentialSchema(
             help="One merchant account ID for each currency, such as USD=acme,EUR=acme_eur.",
         ),
         CredentialField(
+            name="require_three_d_secure",
+            label="Require 3-D Secure",
+            required=False,
+            secret=False,
+            choices=BOOLEAN,
+            help="Declines cards that skipped it, including agents' delegated tokens. Wallets and"
+            " your customers' saved cards are exempt.",
+        ),
+        CredentialField(
             name="api_request_key",
             label="The account has apiRequestKey",
             required=False,

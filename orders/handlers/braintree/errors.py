@@ -52,6 +52,10 @@ def misconfigured(message: str) -> Outcome:
     )
 
 
+def _unusable(message: str) -> Outcome:
+    return declined(PAYMENT_METHOD_UNUSABLE, message)
+
+
 UNREADABLE = unknown("unreadable", "Braintree's response could not be read.")
 SERVER_ERROR = unknown("provider_error", "Braintree reported an error.", may_complete_late=True)
 TAKEN = unknown(KEY_TAKEN, "Braintree has another request for this idempotency key.")
@@ -64,7 +68,7 @@ UNSETTLED = Outcome(
     ),
 )
 UNKNOWN_TOKEN = declined(PAYMENT_METHOD_UNKNOWN, "The nonce is unknown or has expired.")
-USED_TOKEN = declined(PAYMENT_METHOD_UNUSABLE, "The nonce has already been used.")
+USED_TOKEN = _unusable("The nonce has already been used.")
 ALREADY_REFUNDED = declined("charge_already_refunded", "The payment has already been refunded.")
 TOO_LARGE = declined("amount_too_large", "The amount is more than the payment has left.")
 NO_KEYS = misconfigured("Braintree rejected apiRequestKey. Set api_request_key to false.")
@@ -88,7 +92,14 @@ _BY_CODE = {
         ("91564 93107", USED_TOKEN),
         (
             "91517 91566 91567 91569 91577 91584 91585",
-            declined(PAYMENT_METHOD_UNUSABLE, "The nonce cannot be used for this payment."),
+            _unusable("The nonce cannot be used for this payment."),
+        ),
+        ("915266", _unusable("The amount is more than the delegated token allows.")),
+        ("915267", _unusable("The delegated token is for another currency.")),
+        ("91568 91570", _unusable("The card's 3-D Secure result is not valid for this payment.")),
+        (
+            "81604 81809 81813 91537 91548 91814 91826",
+            declined("invalid_request", "Braintree rejected the email, address or order number."),
         ),
         (
             "81503 81528 81531 815193",

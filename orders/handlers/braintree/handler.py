@@ -19,6 +19,7 @@ from orders.handlers.braintree import charges, events, key_check, lists, modific
 from orders.handlers.braintree.client import Client
 from orders.handlers.braintree.credentials import SCHEMA, merchant_accounts
 from orders.handlers.braintree.errors import READ_ERRORS, failed_look_up
+from orders.handlers.braintree.form import BraintreeForm
 from orders.handlers.braintree.transactions import AMOUNTS, LEGACY_ID
 from orders.handlers.declarations import Capabilities, Proof
 from orders.handlers.http_handler import HttpHandler
@@ -81,6 +82,12 @@ class BraintreeHandler(HttpHandler):
         if not self.secrets:
             return self.no_credentials
         return charges.charge(self._client(), request, merchant_accounts(self.secrets))
+
+    def payment_form(self, public: Mapping[str, str]) -> BraintreeForm | None:
+        """Return Hosted Fields, which need no public key."""
+        if not self.secrets:
+            return None
+        return BraintreeForm(self._client, merchant_accounts(self.secrets), self.api_base)
 
     def capture(self, request: ModificationRequest) -> Outcome:
         """Submit an authorisation for settlement."""

@@ -8,6 +8,7 @@ from orders.handlers.base import CredentialsRefused, KeyCheck
 from orders.handlers.braintree import queries
 from orders.handlers.braintree.client import Client
 from orders.handlers.braintree.errors import AUTHENTICATION, READ_ERRORS, Failure, failed_look_up
+from orders.handlers.braintree.three_d_secure import has_3ds
 
 
 def read_merchant(client: Client) -> str:
@@ -22,8 +23,9 @@ def read_merchant(client: Client) -> str:
 def check_key(client: Client, accounts: Mapping[str, str]) -> KeyCheck:
     """Check that each merchant account has its currency, and that the user can search."""
     try:
-        nodes = client.pages(queries.MERCHANT_ACCOUNTS, "viewer.merchant.merchantAccounts")
+        nodes = list(client.pages(queries.MERCHANT_ACCOUNTS, "viewer.merchant.merchantAccounts"))
         actual = {node["id"]: (node["currencyCode"].lower(), node["status"]) for node in nodes}
+        without_3ds = {node["id"] for node in nodes if not has_3ds(node)}
     except READ_ERRORS as error:
         _raise_if_refused(error)
         reason = failed_look_up(error).message
@@ -38,6 +40,12 @@ def check_key(client: Client, accounts: Mapping[str, str]) -> KeyCheck:
         elif actual[account][1] != "ACTIVE":
             problems.append(f"{name} is not active.")
     blocks_payments = bool(problems)
+    problems += [
+        f"The merchant account for {currency.upper()} has no 3-D Secure, so requiring it declines"
+        " cards."
+        for currency, account in accounts.items()
+        if client.requires_3ds and account in without_3ds
+    ]
     try:
         client.search(orderId={"is": "sarvex-key-check"})
     except READ_ERRORS as error:

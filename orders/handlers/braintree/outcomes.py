@@ -49,7 +49,7 @@ _DECLINE_CODES = {
     "THREE_D_SECURE": "authentication_required",
 }
 _BRANDS = {"AMERICAN_EXPRESS": "amex", "UNION_PAY": "unionpay"}
-_WALLETS = {"APPLE_PAY": "apple_pay", "GOOGLE_PAY": "google_pay", "SAMSUNG_PAY": "samsung_pay"}
+WALLETS = {"APPLE_PAY": "apple_pay", "GOOGLE_PAY": "google_pay", "SAMSUNG_PAY": "samsung_pay"}
 
 
 def charge_outcome(transaction: Transaction) -> Outcome:
@@ -62,6 +62,7 @@ def charge_outcome(transaction: Transaction) -> Outcome:
         outcome = _decline(transaction)
     else:
         outcome = _undecided(transaction)
+    outcome = replace(outcome, response=outcome.response | _authentication(transaction))
     return replace(_about(transaction, outcome), payment_method=_payment_method(transaction))
 
 
@@ -132,11 +133,15 @@ def _decline(transaction: Transaction) -> Outcome:
     reason = event.get("gatewayRejectionReason") or processor.get("legacyCode")
     code = _DECLINE_CODES.get(str(reason), GENERIC_CODE)
     needs_buyer = code == "authentication_required"
+    message = GENERIC_MESSAGE
+    if needs_buyer:
+        verb = "did not pass" if _authentication(transaction) else "requires"
+        message = f"The card {verb} 3D Secure authentication."
     return Outcome(
         result=Result.DECLINED,
         code=code if needs_buyer else "card_declined",
         decline_code=code,
-        message="The card requires 3D Secure authentication." if needs_buyer else GENERIC_MESSAGE,
+        message=message,
         requires_action=needs_buyer,
         response={"reason": reason},
     )
@@ -144,15 +149,27 @@ def _decline(transaction: Transaction) -> Outcome:
 
 def _payment_method(transaction: Transaction) -> dict[str, Any]:
     try:
-        card = transaction.node["paymentMethodSnapshot"]
-        if card["__typename"] != "CreditCardDetails":
-            return {}
+        card = _card(transaction)
         brand = card["brandCode"]
         return {
             "type": "card",
             "brand": brand and _BRANDS.get(brand, brand.lower()),
             "last4": card["last4"],
-            "wallet": _WALLETS.get((card["origin"] or {}).get("type", "")),
+            "wallet": WALLETS.get((card["origin"] or {}).get("type", "")),
         }
     except MALFORMED:
         return {}
+
+
+def _authentication(transaction: Transaction) -> dict[str, Any]:
+    """Return the result of 3-D Secure; empty if the card skipped it."""
+    try:
+        result = _card(transaction)["threeDSecure"]["authentication"]
+        return {"liability_shifted": result["liabilityShifted"]}
+    except MALFORMED:
+        return {}
+
+
+def _card(transaction: Transaction) -> Any:
+    snapshot = transaction.node["paymentMethodSnapshot"]
+    return snapshot.get("creditCard", snapshot)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 _MONEY = "{ value currencyCode }"
 _REFUND = f"legacyId status orderId createdAt source amount {_MONEY}"
+_CARD = "brandCode last4 origin { type } threeDSecure { authentication { liabilityShifted } }"
 _TRANSACTION = f"""
   id legacyId status orderId createdAt amount {_MONEY}
   statusHistory {{
@@ -15,7 +16,8 @@ _TRANSACTION = f"""
   refunds {{ {_REFUND} }}
   paymentMethodSnapshot {{
     __typename
-    ... on CreditCardDetails {{ brandCode last4 origin {{ type }} }}
+    ... on CreditCardDetails {{ {_CARD} }}
+    ... on CreditCardTransactionDetails {{ creditCard {{ {_CARD} }} }}
   }}
 """
 _DISPUTES = f"""
@@ -48,6 +50,10 @@ def _search(kind: str, selection: str) -> str:
 
 CHARGE = _mutation("chargePaymentMethod", f"transaction {{ {_TRANSACTION} }}")
 AUTHORIZE = _mutation("authorizePaymentMethod", f"transaction {{ {_TRANSACTION} }}")
+# Only these two can require 3-D Secure.
+CHARGE_CARD = _mutation("chargeCreditCard", f"transaction {{ {_TRANSACTION} }}")
+AUTHORIZE_CARD = _mutation("authorizeCreditCard", f"transaction {{ {_TRANSACTION} }}")
+CLIENT_TOKEN = _mutation("createClientToken", "clientToken")
 CAPTURE = _mutation("captureTransaction", f"transaction {{ {_TRANSACTION} }}")
 REFUND = _mutation("refundTransaction", f"refund {{ {_REFUND} }}")
 REVERSE = _mutation(
@@ -66,12 +72,23 @@ REFUND_GLOBAL_ID = "query ($id: ID!) { idFromLegacyId(legacyId: $id, type: REFUN
 REFUNDED = (
     "query ($id: ID!) { node(id: $id) { ... on Refund { refundedTransaction { legacyId } } } }"
 )
+PAYMENT_METHOD = """query ($id: ID!) {
+  node(id: $id) {
+    ... on PaymentMethod {
+      usage createdAt customer { legacyId }
+      details { __typename ... on CreditCardDetails { origin { type } } }
+    }
+  }
+}"""
 MERCHANT = "query { viewer { merchant { id } } }"
 MERCHANT_ACCOUNTS = f"""query ($after: String) {{
   viewer {{
     merchant {{
       merchantAccounts(first: 50, after: $after) {{
-        {_PAGE} edges {{ node {{ id currencyCode status }} }}
+        {_PAGE}
+        edges {{
+          node {{ id currencyCode status threeDSecure {{ v2 {{ supportedCardBrands }} }} }}
+        }}
       }}
     }}
   }}

@@ -12,7 +12,7 @@ import graphql
 
 from ..identifiers import new_id
 from ..simulator import Account, Request, Response
-from . import gateway, nodes, records
+from . import client_api, gateway, nodes, nonces, records
 from .records import MERCHANT_ACCOUNTS, ApiError, Record
 from .search import page, search
 
@@ -66,24 +66,37 @@ class Resolvers:
 
     def root(self) -> Record:
         account = self.account
-        merchant = {"id": f"merchant_{account.name}", "merchantAccounts": _merchant_accounts}
+        accounts = partial(_merchant_accounts, account)
+        merchant = {"id": f"merchant_{account.name}", "merchantAccounts": accounts}
+        charge = self._mutation("transaction", partial(self._sale, submit=True))
+        authorize = self._mutation("transaction", partial(self._sale, submit=False))
         return {
             "viewer": {"merchant": merchant},
             "search": {f"{kind}s": partial(search, account, kind) for kind in KINDS},
             "idFromLegacyId": lambda _, **given: nodes.global_id(
                 given["type"].lower(), given["legacyId"]
             ),
-            "node": lambda _, **given: nodes.render(
-                account, nodes.by_global_id(account, given["id"], *KINDS)
-            ),
-            "chargePaymentMethod": self._mutation("transaction", partial(self._sale, submit=True)),
-            "authorizePaymentMethod": self._mutation(
-                "transaction", partial(self._sale, submit=False)
-            ),
+            "node": lambda _, **given: self._node(given["id"]),
+            "createClientToken": lambda _, **given: self._client_token(given["input"]),
+            "chargePaymentMethod": charge,
+            "chargeCreditCard": charge,
+            "authorizePaymentMethod": authorize,
+            "authorizeCreditCard": authorize,
             "captureTransaction": self._mutation("transaction", self._capture),
             "reverseTransaction": self._mutation("reversal", self._reverse),
             "refundTransaction": self._mutation("refund", self._refund),
         }
+
+    def _node(self, node_id: str) -> Record:
+        account = self.account
+        if node_id.startswith(nonces.PREFIX) or node_id in nonces.TEST_NONCES:
+            return nodes.payment_method(account, node_id, nonces.find(account, node_id))
+        return nodes.render(account, nodes.by_global_id(account, node_id, *KINDS))
+
+    def _client_token(self, fields: Record) -> Record:
+        merchant_account = (fields.get("clientToken") or {}).get("merchantAccountId", "shop_usd")
+        token = client_api.client_token(self.account, self.request.origin, merchant_account)
+        return {"clientToken": token}
 
     def _mutation(self, field: str, run: Callable[[Record], Record]) -> Callable[..., Record]:
         def resolve(info: graphql.GraphQLResolveInfo[Any], **arguments: Any) -> Record:
@@ -115,8 +128,13 @@ class Resolvers:
         return records.find(account, *entry["object"])
 
     def _sale(self, fields: Record, *, submit: bool) -> Record:
-        details = self._skewed(fields["transaction"])
-        return gateway.sale(self.account, fields["paymentMethodId"], details, submit=submit)
+        nonce, details = fields["paymentMethodId"], self._skewed(fields["transaction"])
+        authentication = (fields.get("options") or {}).get("threeDSecureAuthentication") or {}
+        is_required = bool(authentication.get("required"))
+        sale = gateway.sale(self.account, nonce, details, submit=submit, requires_3ds=is_required)
+        # The schema allows either form of a card's snapshot, so the simulator uses both.
+        sale["is_card_mutation"] = "options" in fields
+        return sale
 
     def _capture(self, fields: Record) -> Record:
         transaction, options = self._transaction(fields), self._skewed(fields.get("transaction"))
@@ -141,8 +159,11 @@ class Resolvers:
         return details | {"amount": str(Decimal(details["amount"]) - Decimal(1).scaleb(-decimals))}
 
 
-def _merchant_accounts(_: object, **paging: Any) -> Record:
+def _merchant_accounts(account: Account, _: object, **paging: Any) -> Record:
+    brands = ["VISA", "MASTERCARD"] if account.options["three_d_secure"] else []
+    shared = {"status": "ACTIVE", "threeDSecure": {"v2": {"supportedCardBrands": brands}}}
+
     def to_node(name: str) -> Record:
-        return {"id": name, "currencyCode": MERCHANT_ACCOUNTS[name], "status": "ACTIVE"}
+        return {"id": name, "currencyCode": MERCHANT_ACCOUNTS[name], **shared}
 
     return page(list(MERCHANT_ACCOUNTS), to_node, **paging)

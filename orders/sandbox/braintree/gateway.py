@@ -1,4 +1,4 @@
-"""The rules for moving money: nonces, duplicate checking, and the settlement boundary."""
+"""The rules for moving money: 3-D Secure, duplicate checking, and the settlement boundary."""
 
 from __future__ import annotations
 
@@ -6,46 +6,47 @@ import re
 from decimal import Decimal
 
 from ..simulator import Account
-from . import records
+from . import nonces, records
+from .nonces import TEST_NONCES as TEST_NONCES
 from .records import DECIMALS, MERCHANT_ACCOUNTS, REFUNDABLE, SUBMITTED, ApiError, Record, move
+from .validation import validate
 
 DUPLICATE_WINDOW = 30  # seconds
 SETTLEMENT_DELAY = 5  # seconds, for accounts with the option `automatic`
-# Braintree's test nonces can be used any number of times.
-TEST_NONCES = {
-    "fake-valid-nonce": ("succeed", "card"),
-    "fake-android-pay-visa-nonce": ("succeed", "google_pay"),
-    "fake-apple-pay-visa-nonce": ("succeed", "apple_pay"),
-    "fake-processor-declined-visa-nonce": ("decline", "card"),
-    "fake-gateway-rejected-fraud-nonce": ("fraud", "card"),
-}
 
 
-def sale(account: Account, nonce: str, fields: Record, *, submit: bool) -> Record:
+def sale(
+    account: Account, nonce: str, fields: Record, *, submit: bool, requires_3ds: bool = False
+) -> Record:
     """Create a transaction. A decline is a status, not an error."""
     currency = MERCHANT_ACCOUNTS.get(fields.get("merchantAccountId", "shop_usd"))
     if currency is None:
         raise ApiError("The merchant account is invalid.", "91513")
-    if len(fields.get("orderId") or "") > 255:
-        raise ApiError("The order ID is too long.", "91501")
-    details = {
+    validate(fields)
+    details: Record = {
         "amount": _amount(fields["amount"], currency),
         "currency": currency,
         "order_id": fields.get("orderId"),
         "nonce": nonce,
     }
-    behaviour, method = _use_nonce(account, nonce)
+    card = nonces.use(account, nonce, details["amount"], currency)
+    behaviour, authenticated = card["behaviour"], card.get("authenticated")
     original = _duplicate_of(account, details)
-    transaction = _new_sale(account, details | {"behaviour": behaviour, "method": method}, submit)
+    details |= {"method": card["method"], "authenticated": authenticated}
+    transaction = _new_sale(account, details | {"behaviour": behaviour}, submit)
     if original:
         move(account, transaction, "GATEWAY_REJECTED", reason="DUPLICATE", original=original["id"])
+    elif authenticated is False or (requires_3ds and not authenticated):
+        move(account, transaction, "GATEWAY_REJECTED", reason="THREE_D_SECURE")
+    elif behaviour == "challenge" and not authenticated:
+        move(account, transaction, "PROCESSOR_DECLINED", code="2099")
     elif behaviour == "fraud":
         move(account, transaction, "GATEWAY_REJECTED", reason="FRAUD")
     elif behaviour == "decline":
         move(account, transaction, "PROCESSOR_DECLINED", code="2000")
     elif behaviour == "retried":
         move(account, transaction, "PROCESSOR_DECLINED", code="2000")
-        retry = _new_sale(account, details | {"behaviour": "succeed", "method": method}, submit)
+        retry = _new_sale(account, details | {"behaviour": "succeed"}, submit)
         transaction["retries"].append(retry["id"])
         authorize(account, retry)
     elif behaviour == "pending":
@@ -124,18 +125,6 @@ def _amount(text: object, currency: str) -> str:
     if not Decimal(str(text)):
         raise ApiError("The amount must be greater than zero.", "81531")
     return f"{Decimal(str(text)):.{decimals}f}"
-
-
-def _use_nonce(account: Account, nonce: str) -> tuple[str, str]:
-    if nonce in TEST_NONCES:
-        return TEST_NONCES[nonce]
-    record = account["nonces"].get(nonce)
-    if nonce == "fake-consumed-nonce" or (record and record["is_used"]):
-        raise ApiError("A single-use payment method cannot be used twice.", "91564")
-    if record is None:
-        raise ApiError("The single-use payment method is unknown or expired.", "91565")
-    record["is_used"] = True
-    return record["behaviour"], record["method"]
 
 
 def _duplicate_of(account: Account, details: Record) -> Record | None:

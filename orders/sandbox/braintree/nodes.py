@@ -59,13 +59,38 @@ def render(account: Account, record: Record) -> Record:
     node |= {"amount": amount, "orderId": record["order_id"], "source": source}
     if record["kind"] == "refund":
         return node | {"refundedTransaction": _link(account, record["transaction"])}
-    origin = None if record["method"] == "card" else {"type": record["method"].upper()}
-    card = {"brandCode": "VISA", "last4": "1881", "origin": origin}
+    card = _card(record)
+    if record.get("is_card_mutation"):
+        card = {"__typename": "CreditCardTransactionDetails", "creditCard": card}
     return node | {
-        "paymentMethodSnapshot": {"__typename": "CreditCardDetails", **card},
+        "paymentMethodSnapshot": card,
         "refunds": _links(account, "refund", record["refunds"]),
         "disputes": _links(account, "dispute", record["disputes"]),
         "retriedTransactions": _links(account, "transaction", record["retries"]),
+    }
+
+
+def payment_method(account: Account, nonce: str, record: Record) -> Record:
+    created = record.get("created") if account.options["nonce_times"] else None
+    return {
+        "__typename": "PaymentMethod",
+        "id": nonce,
+        "usage": "SINGLE_USE",
+        "createdAt": created and timestamp(created),
+        "customer": {"legacyId": record["customer"]} if "customer" in record else None,
+        "details": _card(record),
+    }
+
+
+def _card(record: Record) -> Record:
+    authenticated = record.get("authenticated")
+    authentication = None if authenticated is None else {"liabilityShifted": authenticated}
+    return {
+        "__typename": "CreditCardDetails",
+        "brandCode": "VISA",
+        "last4": "1881",
+        "origin": None if record["method"] == "card" else {"type": record["method"].upper()},
+        "threeDSecure": {"authentication": authentication},
     }
 
 

@@ -17,13 +17,15 @@ from ..simulator import (
     TokenRequest,
     action,
 )
-from . import gateway, nodes, records
+from . import client_api, gateway, nodes, nonces, records
 from .records import MERCHANT_ACCOUNTS, SUBMITTED, ApiError, Record, move
 from .webhooks import PUBLIC_PREFIX, notify, private_key
 
 MUTATIONS: dict[str, Kind] = {
     "chargePaymentMethod": "charge",
     "authorizePaymentMethod": "charge",
+    "chargeCreditCard": "charge",
+    "authorizeCreditCard": "charge",
     "captureTransaction": "capture",
     "reverseTransaction": "void",
     "refundTransaction": "refund",
@@ -39,12 +41,19 @@ ERROR_CLASSES = {
     503: "SERVICE_AVAILABILITY",
 }
 PANEL = "CONTROL_PANEL"
+# Card nonces with these behaviours have skipped 3-D Secure.
+UNVERIFIED = ("unverified", "challenge", "delegated", "vaulted")
 
 
 class BraintreeSimulator(Simulator):
-    behaviours = ("succeed", "decline", "slow_refund", "pending", "retried")
+    behaviours = ("succeed", "decline", "slow_refund", "pending", "retried", *UNVERIFIED)
     options: ClassVar[Mapping[str, Any]] = {
         "api_request_key": False,
+        "three_d_secure": True,
+        # The account's AVS rules need a postal code.
+        "postal_code": False,
+        # Braintree documents `createdAt` only for vaulted payment methods.
+        "nonce_times": True,
         # While on, new objects are missing from the search.
         "search_lags": False,
         # Braintree sends these for bank payments, but not for cards.
@@ -64,11 +73,15 @@ class BraintreeSimulator(Simulator):
         }
 
     def public(self, request: Request) -> Response | None:
-        if request.path != "/graphql":
+        if client_api.SCRIPT.fullmatch(request.path):
+            return client_api.script()
+        if request.path not in ("/graphql", *client_api.PATHS):
             return Response.json(404, {"errors": [{"message": "The endpoint is /graphql."}]})
         return None if request.method == "POST" else self.error(request, 401)
 
     def authenticate(self, request: Request) -> str | None:
+        if request.path in client_api.PATHS:
+            return client_api.authenticate(request)
         public_key, secret = request.basic_auth() or ("", "")
         name = public_key.removeprefix(PUBLIC_PREFIX)
         return name if secret == private_key(name) else None
@@ -91,6 +104,8 @@ class BraintreeSimulator(Simulator):
     def handle(self, account: Account, request: Request) -> Response:
         from .api import execute
 
+        if request.path in client_api.PATHS:
+            return client_api.handle(account, request)
         if "Braintree-Version" not in request.headers:
             return self.error(request, 400)
         return execute(account, request)
@@ -102,10 +117,16 @@ class BraintreeSimulator(Simulator):
         return Response.json(200, {"errors": errors, "extensions": {"requestId": new_id("req")}})
 
     def create_token(self, account: Account, token: TokenRequest) -> str:
-        nonce = new_id("tokencc_bh")
-        details = {"behaviour": token.behaviour, "method": token.method}
-        account["nonces"][nonce] = {**details, "is_used": False}
-        return nonce
+        extra: Record = {}
+        if token.behaviour == "delegated":
+            if token.currency not in records.DECIMALS:
+                raise ValueError("no merchant account has this currency")
+            extra["allowance"] = [records.to_text(token.amount, token.currency), token.currency]
+        elif token.behaviour == "vaulted":
+            extra["customer"] = "customer_1"
+        elif token.method == "card" and token.behaviour not in UNVERIFIED:
+            extra["authenticated"] = account.options["three_d_secure"] or None
+        return nonces.create(account, token.behaviour, token.method, **extra)
 
     def payments(self, account: Account) -> list[Payment]:
         sales = account["transaction"].records.values()

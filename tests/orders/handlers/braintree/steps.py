@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from datetime import UTC, datetime, timedelta
 
 from orders.clock import database_now
@@ -36,6 +37,11 @@ def charge_request(token, **changes):
         "begin_within": timedelta(seconds=30),
     }
     return ChargeRequest(token=token, **fields | changes)
+
+
+def sent_inputs(braintree):
+    requests = braintree.requests(kind="charge")
+    return [json.loads(request["body"])["variables"]["input"] for request in requests]
 
 
 def payment_of(shop, order):

@@ -2,25 +2,20 @@
 
 from __future__ import annotations
 
-import json
-
 import pytest
 
 from orders.handlers.base import Result
+from orders.handlers.payment_forms import Browser, OrderDetails
 from orders.models import Operation
 from tests.orders.handlers.braintree.steps import (
     charge_request,
     handler_of,
     look_up_later,
     reconfigure,
+    sent_inputs,
 )
 from tests.restores import lose_purchase
 from tests.shop import new_key
-
-
-def sent_inputs(braintree):
-    requests = braintree.requests(kind="charge")
-    return [json.loads(request["body"])["variables"]["input"] for request in requests]
 
 
 class TestCharge:
@@ -66,6 +61,21 @@ class TestCharge:
         assert statuses == [400, 400, 400]
         assert [sent["paymentMethodId"] for sent in sent_inputs(braintree)] == tokens[:2]
         assert shop.complete(checkout, new_key(), shop.token()).status == 200
+
+    @pytest.mark.usefixtures("either_account")
+    def test_says_why_a_delegated_token_does_not_cover_the_checkout(self, shop):
+        checkout = shop.checkout()
+
+        for reason, value in (("amount", 3499), ("currency", "eur")):
+            token = shop.token("delegated", **{reason: value})
+            response = shop.complete(checkout, new_key(), token)
+
+            assert (response.status, response.json().get("code")) == (
+                400,
+                "payment_method_unusable",
+            )
+            assert reason in response.json()["detail"]
+        assert shop.complete(checkout, new_key(), shop.token("delegated")).status == 200
 
     def test_hides_a_fraud_rejection_from_the_agent(self, shop):
         response = shop.complete(shop.checkout(), new_key(), "fake-gateway-rejected-fraud-nonce")
@@ -115,6 +125,43 @@ class TestCharge:
         assert (again.result, again.reference) == (Result.SUCCEEDED, first.reference)
         assert (other.result, other.code) == (Result.UNKNOWN, "key_taken")
         assert (braintree.summary().charges, braintree.summary().replays) == (1, 1)
+
+
+class TestOptionalData:
+    def test_has_the_buyer_address_and_order_number(self, shop, braintree):
+        shop.buy(
+            buyer={"email": "ada@example.com", "name": "Ada K. Lovelace", "phone": "+44 20 7946"},
+            shipping_address={"line1": "1 Mall", "postal_code": "SW1A 1AA", "country": "GB"},
+            metadata={"merchant_order_id": "#1001"},
+        )
+
+        sent = sent_inputs(braintree)[0]["transaction"]
+        name = {"firstName": "Ada K.", "lastName": "Lovelace"}
+        contact = {"email": "ada@example.com", "phoneNumber": "+44 20 7946"}
+        address = {"streetAddress": "1 Mall", "postalCode": "SW1A 1AA", "countryCodeAlpha2": "GB"}
+        assert sent["customerDetails"] == name | contact
+        assert sent["shipping"] == {"shippingAddress": name | address}
+        assert sent["purchaseOrderNumber"] == "#1001"
+        assert "riskData" not in sent
+
+    def test_omits_invalid_values(self, shop, braintree):
+        for text, device_data in (("〒100", {"a": 1}), ("1234567890" * 2, "{")):
+            request = charge_request(
+                shop.token(),
+                order=OrderDetails(reference=text, buyer={"email": "ada@bücher.example"}),
+                shipping={"line1": "1 Mall", "postal_code": text, "country": "UK"},
+                browser=Browser(origin="", ip_address=text, risk={"deviceData": device_data}),
+            )
+
+            assert handler_of(shop).charge(request).result is Result.SUCCEEDED
+            sent = sent_inputs(braintree)[-1]["transaction"]
+            assert sent.pop("shipping") == {"shippingAddress": {"streetAddress": "1 Mall"}}
+            assert sent.keys() == {"amount", "merchantAccountId", "orderId"}
+
+    def test_is_not_added_to_an_earlier_releases_request(self, shop, braintree):
+        handler_of(shop).charge(charge_request(shop.token(), shipping={"line1": "1 Mall"}))
+
+        assert "shipping" not in sent_inputs(braintree)[0]["transaction"]
 
 
 @pytest.mark.usefixtures("either_account")

@@ -1,0 +1,102 @@
+"""A transaction's optional buyer, address and risk data.
+
+One invalid value makes Braintree reject the whole charge, so doubtful values are omitted. The
+result depends on the request alone, because a retry with `apiRequestKey` must be identical.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import re
+from collections.abc import Mapping
+from typing import Any
+
+import orjson
+
+from orders.base.text import single_line
+from orders.handlers.base import ChargeRequest
+from orders.handlers.payment_forms import Browser
+from orders.handlers.stripe.charge_params import COUNTRIES
+
+MAX_LENGTH, MAX_DEVICE_DATA = 255, 2048
+EMAIL = re.compile(r"[A-Za-z0-9_.+'-]+@([A-Za-z0-9-]+\.)+[A-Za-z]{2,}")
+PHONE = re.compile(r"\+?[0-9 ().-]+")
+POSTAL_CODE = re.compile(r"([A-Za-z0-9][ -]?){1,9}")
+# The lowest limit among Braintree's processors.
+ORDER_NUMBER = re.compile(r"[ -~]{1,12}")
+
+
+def optional_fields(request: ChargeRequest) -> dict[str, Any]:
+    """Return the fields to add to `TransactionInput`."""
+    if request.order is None:
+        return {}
+    return _present(
+        purchaseOrderNumber=_matching(ORDER_NUMBER, request.order.reference),
+        # Braintree forbids these for a card that belongs to a customer in its vault.
+        customerDetails=None if request.customer else _customer(request.order.buyer),
+        shipping=_present(shippingAddress=_address(request.shipping or {})),
+        riskData=request.browser and _risk(request.browser),
+    )
+
+
+def _customer(buyer: Mapping[str, str]) -> dict[str, Any]:
+    return _present(
+        **_names(buyer.get("name")),
+        email=_matching(EMAIL, buyer.get("email")),
+        phoneNumber=_matching(PHONE, buyer.get("phone")),
+    )
+
+
+def _address(address: Mapping[str, str]) -> dict[str, Any]:
+    return _present(
+        **_names(address.get("name")),
+        streetAddress=_text(address.get("line1")),
+        extendedAddress=_text(address.get("line2")),
+        locality=_text(address.get("city")),
+        region=_text(address.get("state")),
+        postalCode=_matching(POSTAL_CODE, address.get("postal_code")),
+        # In the SDK's API version, `countryCode` takes three-letter codes.
+        countryCodeAlpha2=address["country"] if address.get("country") in COUNTRIES else None,
+    )
+
+
+def _risk(browser: Browser) -> dict[str, Any]:
+    return _present(
+        deviceData=_device_data(browser.risk.get("deviceData")),
+        customerIp=_ip_address(browser.ip_address),
+        customerBrowser=_text(browser.user_agent),
+    )
+
+
+def _device_data(value: object) -> str:
+    if not isinstance(value, str) or len(value) > MAX_DEVICE_DATA:
+        return ""
+    try:
+        return value if isinstance(orjson.loads(value), dict) else ""
+    except orjson.JSONDecodeError:
+        return ""
+
+
+def _ip_address(value: str) -> str:
+    try:
+        return str(ipaddress.ip_address(value))
+    except ValueError:
+        return ""
+
+
+def _names(name: str | None) -> dict[str, str]:
+    first, _, last = _text(name).rpartition(" ")
+    return {"firstName": first, "lastName": last}
+
+
+def _text(value: str | None) -> str:
+    return single_line(value)[:MAX_LENGTH]
+
+
+def _matching(pattern: re.Pattern[str], value: str | None) -> str:
+    text = single_line(value)
+    return text if len(text) <= MAX_LENGTH and pattern.fullmatch(text) else ""
+
+
+def _present(**fields: Any) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value}
