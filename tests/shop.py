@@ -45,6 +45,7 @@ AGEING = {
         "next_look_at",
         "looking_until",
         "action_expires_at",
+        "continued_at",
     ),
     ("idempotency_outboxevent", "merchant"): ("due_at", "created_at"),
     ("orders_providerevent", "merchant_id"): ("due_at",),

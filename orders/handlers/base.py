@@ -104,7 +104,8 @@ class Outcome(Storable):
     # The provider has the request, and it is pending on the `BUYER` or the `PROVIDER`.
     waiting_for: str = ""
     pending_reason: str = ""
-    # Where the buyer authenticates. It can contain a secret: never stored or logged.
+    # Where the buyer authenticates. It can contain a secret, so it is never logged. It is stored,
+    # encrypted, only for a handler with `continue_charge`.
     action_url: str = field(default="", repr=False)
     # Only `cancel_charge` can end this charge: its hand-off failed, or it cannot be looked up.
     needs_cancel: bool = False
@@ -449,6 +450,14 @@ class Handler(Protocol):
         `SUCCEEDED` if it was paid first, otherwise `UNKNOWN` (the default).
         """
         return Outcome(result=Result.UNKNOWN, code="cannot_cancel")
+
+    def continue_charge(
+        self, request: LookUpRequest, query: Mapping[str, str], *, begin_within: timedelta
+    ) -> Outcome:
+        """Send a hand-off's second request with the untrusted `query` of the buyer's return, safely
+        repeatable. Return `NOT_SENT` with `other_payment` (the default) if it is not this charge's.
+        """
+        return Outcome(result=Result.NOT_SENT, code=OTHER_PAYMENT)
 
     def reservations_ended(self, begin: datetime, end: datetime) -> Iterator[str]:
         """Yield the ids of authorisations captured or released in the period. By default,

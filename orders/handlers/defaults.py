@@ -35,6 +35,7 @@ OPTIONAL_ATTRIBUTES = {
 }
 # Methods whose default is right for most providers, so a complete handler may inherit them.
 INHERITED_METHODS = (
+    "continue_charge",
     "listed_until",
     "payment_form",
     "prepare_charge",

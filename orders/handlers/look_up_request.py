@@ -49,6 +49,10 @@ class LookUpRequest:
     metadata: dict[str, str] = field(default_factory=dict)  # as it was sent
     # `cancel_charge` may have been called, so a success can still be undone by that request.
     cancel_requested: bool = False
+    # Only with `continue_charge`: whether the charge returned an `action_url`, and the age of the
+    # last call that may have continued it.
+    was_redirected: bool = False
+    continued_ago: timedelta | None = None
     # The ages of the last and the first attempt by the database's clock, measured at `at`. They
     # prove nothing about the provider.
     sent_ago: timedelta | None = None

@@ -18,7 +18,14 @@ from audit.record import record
 from audit.verify import needs_former_secret
 from orders.core import locks
 from orders.core.audit_lines import noted
-from orders.models import Merchant, ProviderCredential, SigningKey, Store, WebhookEndpoint
+from orders.models import (
+    Merchant,
+    Operation,
+    ProviderCredential,
+    SigningKey,
+    Store,
+    WebhookEndpoint,
+)
 from orders.models.secrets import SecretUnreadable, needs_former_key, rotate
 
 SEALED = "_sealed"  # how the columns end that hold secrets
@@ -48,6 +55,7 @@ def rotate_secrets(*, actor: str, now: datetime) -> Rotation:
     rotation = Rotation()
     for merchant_id in Merchant.objects.order_by("id").values_list("id", flat=True):
         _seal_anew(merchant_id, rotation)
+    _seal_hand_offs(rotation)
     with transaction.atomic():
         facts = {"merchants": rotation.merchants, "unreadable": len(rotation.unreadable)}
         record([noted("rotate_secrets", actor=actor, now=now, facts=facts)])
@@ -73,6 +81,15 @@ def _seal_anew(merchant_id: str, rotation: Rotation) -> None:
     rotation.merchants += any(changed)
 
 
+def _seal_hand_offs(rotation: Rotation) -> None:
+    """Re-encrypt the URLs of open challenges."""
+    unresolved = Operation.objects.filter(status=Operation.Status.INDETERMINATE)
+    for operation_id in unresolved.exclude(action_url_sealed="").values_list("id", flat=True):
+        with transaction.atomic(durable=True):
+            operation = locks.operation(operation_id)
+            _seal_row(operation, operation.merchant_id, rotation)
+
+
 def _seal_credentials(row: ProviderCredential | Store, prefix: str, rotation: Rotation) -> bool:
     """Re-encrypt one handler's or store's values; whether any needed it.
 
@@ -89,7 +106,9 @@ def _seal_credentials(row: ProviderCredential | Store, prefix: str, rotation: Ro
     return bool(former)
 
 
-def _seal_row(row: WebhookEndpoint | SigningKey, merchant_id: str, rotation: Rotation) -> bool:
+def _seal_row(
+    row: WebhookEndpoint | SigningKey | Operation, merchant_id: str, rotation: Rotation
+) -> bool:
     """Seal the secrets of one row anew; whether any needed it."""
     names = [field.name for field in row._meta.fields if field.name.endswith(SEALED)]
     former = [name for name in names if needs_former_key(getattr(row, name))]

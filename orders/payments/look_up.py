@@ -195,6 +195,8 @@ def look_up_request_for(
         handler_key=operation.handler_key,
         metadata=operation.provider_metadata,
         cancel_requested=operation.cancel_requested_at is not None,
+        was_redirected=bool(operation.action_url_sealed),
+        continued_ago=now - operation.continued_at if operation.continued_at else None,
         sent_ago=now - (operation.submitted_at or now),
         first_sent_ago=now - (absences.first_submitted_at(operation) or now),
         at=at,

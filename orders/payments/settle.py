@@ -151,7 +151,7 @@ def settle_locked(
     if outcome.result is Result.UNKNOWN:
         operation.next_look_at = operation.next_look_at or later(FIRST_LOOK)
         return record_unresolved(operation, outcome, now=now)
-    operation.waiting_for = operation.pending_reason = ""
+    operation.waiting_for = operation.pending_reason = operation.action_url_sealed = ""
     operation.settled_at, operation.next_look_at = now, None
     if outcome.result is not Result.SUCCEEDED:
         return _settle_failure(operation, outcome, actor=actor, now=now)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Any
 
 from orders.base.decline_codes import GENERIC_CODE, GENERIC_MESSAGE
@@ -47,6 +48,19 @@ def refusal(reason: object, *, reference: str) -> Outcome:
         decline_code=decline_code,
         message="The card requires authentication." if requires_action else GENERIC_MESSAGE,
         requires_action=requires_action,
+    )
+
+
+def after_challenge(outcome: Outcome) -> Outcome:
+    """Report a refusal for lack of authentication as a failed challenge."""
+    if not outcome.requires_action:
+        return outcome
+    return replace(
+        outcome,
+        code="card_declined",
+        decline_code="authentication_failed",
+        message="The card's bank could not authenticate the buyer.",
+        requires_action=False,
     )
 
 

@@ -12,6 +12,7 @@ import orjson
 import requests
 
 from orders.handlers import transport
+from orders.handlers.adyen.cards import AUTHENTICATION_REQUIRED
 from orders.handlers.base import (
     AMOUNT_NOT_ALLOWED,
     KEY_SPENT,
@@ -26,6 +27,7 @@ VERSION = "v72"
 CALLS = {
     "payment_methods": ("payments_api", "payment_methods"),
     "charge": ("payments_api", "payments"),
+    "details": ("payments_api", "payments_details"),
     "capture": ("modifications_api", "capture_authorised_payment"),
     "void": ("modifications_api", "cancel_authorised_payment_by_psp_reference"),
     "refund": ("modifications_api", "refund_captured_payment"),
@@ -33,6 +35,7 @@ CALLS = {
 }
 KEY_STORE_DOWN, KEY_IN_USE = "703", "704"
 NO_ACQUIRER = "905"  # comes with HTTP 500
+NO_BROWSER_INFO = "15_002"
 VALIDATION_CODES = {
     "101": PAYMENT_METHOD_UNUSABLE,  # invalid card number
     "137": AMOUNT_NOT_ALLOWED,
@@ -84,7 +87,9 @@ class Client:
         api_name, method = CALLS[name]
         api = getattr(AdyenCheckoutApi(client=sdk), api_name)
         api.baseUrl = ""  # the SDK would rewrite a live prefix that contains "-test" or "-live"
-        request = {**body, "merchantAccount": self.secrets["merchant_account"]}
+        request = dict(body)
+        if name != "details":  # its schema has no such field
+            request["merchantAccount"] = self.secrets["merchant_account"]
         path = [quote(payment, safe="")] if payment else []
         try:
             return dict(getattr(api, method)(request, *path, idempotency_key=key).message)
@@ -115,6 +120,9 @@ def _error_outcome(response: requests.Response) -> Outcome:
     elif error_type == "configuration" and error_code.partition("_")[0] == NO_ACQUIRER:
         result, code = Result.DECLINED, PAYMENT_METHOD_UNUSABLE
         message = "The merchant's Adyen account does not accept this card in this currency"
+    elif status == 422 and error_code == NO_BROWSER_INFO:
+        result, code = Result.DECLINED, AUTHENTICATION_REQUIRED
+        message = "The card requires authentication in the buyer's browser"
     elif status in (400, 422) and error_type in ("validation", "configuration"):
         code = VALIDATION_CODES.get(error_code, "invalid_request")
         result, message = Result.DECLINED, "Adyen rejected the request"
@@ -125,6 +133,7 @@ def _error_outcome(response: requests.Response) -> Outcome:
         result=result,
         code=code,
         message=f"{message} ({f'error {error_code}' if error_code else f'HTTP {status}'}).",
+        requires_action=code == AUTHENTICATION_REQUIRED,
         misconfigured=code == "misconfigured",
         may_complete_late=result is Result.UNKNOWN
         and (status == 500 or (status > 500 and bool(error_code))),

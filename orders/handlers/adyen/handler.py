@@ -9,7 +9,15 @@ from urllib.parse import quote
 
 from django.utils.functional import cached_property
 
-from orders.handlers.adyen import account, movements, records, references, tokens, webhooks
+from orders.handlers.adyen import (
+    account,
+    movements,
+    records,
+    redirect_results,
+    references,
+    tokens,
+    webhooks,
+)
 from orders.handlers.adyen.client import VERSION, Client
 from orders.handlers.adyen.look_ups import LookUps
 from orders.handlers.adyen.reports import Reports
@@ -25,6 +33,7 @@ from orders.handlers.base import (
     ProviderUnreadable,
     Result,
 )
+from orders.handlers.connections import begun_within
 from orders.handlers.declarations import Capabilities, Proof
 from orders.handlers.http_handler import HttpHandler
 from orders.handlers.look_up_request import LookUpRequest
@@ -77,10 +86,16 @@ class AdyenHandler(HttpHandler):
             return found
         if not self.secrets:
             return Outcome(result=Result.UNKNOWN, code="misconfigured", misconfigured=True)
-        kind = movements.charge_kind(capture=request.capture)
-        metadata = {**request.metadata, "sarvex_operation": request.operation_id}
-        reference = references.build(kind, metadata, self.merchant_id)
-        return movements.cancel_by_reference(self._client, reference)
+        return movements.cancel_by_reference(self._client, self._charge_reference(request))
+
+    def continue_charge(
+        self, request: LookUpRequest, query: Mapping[str, str], *, begin_within: timedelta
+    ) -> Outcome:
+        if not self.secrets:
+            return self.no_credentials
+        result, reference = query.get("redirectResult", ""), self._charge_reference(request)
+        with begun_within(begin_within):
+            return redirect_results.submit(self._client, request, result, reference=reference)
 
     def look_up_charge(self, request: LookUpRequest) -> Outcome:
         return self._look_ups.charge(request)
@@ -140,6 +155,11 @@ class AdyenHandler(HttpHandler):
             return ""
         query = f"pspReference={quote(reference, safe='')}&txType=Payment"
         return f"{account.customer_area(self.secrets)}/ca/ca/accounts/showTx.shtml?{query}"
+
+    def _charge_reference(self, request: LookUpRequest) -> str:
+        kind = movements.charge_kind(capture=request.capture)
+        metadata = {**request.metadata, "sarvex_operation": request.operation_id}
+        return references.build(kind, metadata, self.merchant_id)
 
     def _modify(self, kind: str, request: ModificationRequest) -> Outcome:
         if not self.secrets:

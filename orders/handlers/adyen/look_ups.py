@@ -12,6 +12,7 @@ from orders.handlers.adyen import cards, records, references
 from orders.handlers.adyen.movements import TAKEN, pending
 from orders.handlers.adyen.payments import authorisation_in, by_payment, payment_of
 from orders.handlers.adyen.records import Record, records_of
+from orders.handlers.adyen.redirects import AWAITS_BUYER
 from orders.handlers.base import (
     ALREADY_CAPTURED,
     AUTHORIZATION_GONE,
@@ -41,6 +42,11 @@ CANCELLED = Outcome(
     decline_code="payment_canceled",
     message="The payment was cancelled before it was captured.",
 )
+CONTINUING = Outcome(
+    result=Result.UNKNOWN,
+    code="not_seen_yet",
+    message="The buyer has returned from authentication, and Adyen has not reported the outcome.",
+)
 GONE = Outcome(
     result=Result.DECLINED,
     code=AUTHORIZATION_GONE,
@@ -65,7 +71,10 @@ class LookUps:
     def charge(self, request: LookUpRequest) -> Outcome:
         """Find a charge, and ask for its cancellation if Adyen stays silent."""
         named = records_of(self.history.about_operation(request.operation_id))
-        candidates = [request.reference] if request.reference else list(by_payment(named))
+        candidates = list(by_payment(named))
+        # A closed offer must not hide an authorisation that has another id.
+        if request.reference and not (request.was_redirected and request.reference in candidates):
+            candidates = [request.reference]
         groups = by_payment(records_of(self.history.about_payments(candidates)))
         events = max(groups.values(), key=_is_authorised, default=set())
         payment, authorisation = self._state(events), authorisation_in(events)
@@ -80,11 +89,12 @@ class LookUps:
         is_captured = any(event.code == records.CAPTURE and event.success for event in events)
         reference = payment.reference if payment else ""
         if any(cancel.success for cancel in cancels) and not is_captured:
-            return replace(CANCELLED, reference=reference)
+            return _cancelled(request, reference)
         if payment and not payment.may_have_money:
             if authorisation and not authorisation.success:
-                return cards.refusal(authorisation.reason, reference=reference)
-            return replace(CANCELLED, reference=reference)
+                refusal = cards.refusal(authorisation.reason, reference=reference)
+                return cards.after_challenge(refusal) if request.was_redirected else refusal
+            return _cancelled(request, reference)
         if request.cancel_requested and not cancels and not is_captured:
             # The cancellation can still undo an authorisation.
             if _age(request) < OVERDUE:
@@ -94,9 +104,17 @@ class LookUps:
             return _authorised(payment, authorisation)
         if payment or request.reference:
             return self._waiting(references.SALE, request)
+        return self._unreported_charge(request, has_cancel_failed=bool(cancels))
+
+    def _unreported_charge(self, request: LookUpRequest, *, has_cancel_failed: bool) -> Outcome:
+        if request.continued_ago is not None:
+            is_in_flight = request.continued_ago < settings.SARVEX_STALE_AFTER
+            return CONTINUING if is_in_flight else self._absent()
+        if request.was_redirected and not request.cancel_requested:
+            return AWAITS_BUYER
         # Adyen does not document that a failed cancellation means that there is no payment.
         is_due = _age(request) >= settings.SARVEX_STALE_AFTER + WEBHOOK_DELAY
-        return MUST_CANCEL if is_due and not cancels else self._absent()
+        return MUST_CANCEL if is_due and not has_cancel_failed else self._absent()
 
     def capture(self, request: LookUpRequest) -> Outcome:
         """Find a capture. A capture of the same amount by others counts as a success."""
@@ -208,6 +226,12 @@ def _authorised(payment: ProviderPayment, authorisation: Record) -> Outcome:
     captured = payment.amount if is_sale else payment.captured_amount
     method = cards.describe(authorisation.method, authorisation.last4)
     return replace(_succeeded(payment, payment.amount, captured=captured), payment_method=method)
+
+
+def _cancelled(request: LookUpRequest, reference: str) -> Outcome:
+    is_abandoned = request.was_redirected and request.continued_ago is None
+    decline_code = "abandoned" if is_abandoned else CANCELLED.decline_code
+    return replace(CANCELLED, reference=reference, decline_code=decline_code)
 
 
 def _cancel_unreported(payment: str) -> Outcome:

@@ -6,9 +6,7 @@ from dataclasses import replace
 from hashlib import sha256
 from typing import Any
 
-from django.conf import settings
-
-from orders.handlers.adyen import cards, references, tokens
+from orders.handlers.adyen import cards, redirects, references, tokens
 from orders.handlers.adyen.account import from_adyen, to_adyen
 from orders.handlers.adyen.client import Client
 from orders.handlers.amounts import InexactAmount
@@ -24,6 +22,7 @@ from orders.handlers.base import (
     Result,
 )
 from orders.handlers.connections import begun_within
+from orders.handlers.look_up_request import LookUpRequest
 
 CALLS = {references.CAPTURE: "capture", references.VOID: "void", references.REFUND: "refund"}
 REFUND_REASONS = {
@@ -32,7 +31,7 @@ REFUND_REASONS = {
     "requested_by_customer": "CUSTOMER REQUEST",
 }
 REFUSED = ("Refused", "Cancelled", "Error")
-# Nobody receives the `action` that would continue these, so they can never be authorised.
+# Without a hand-off nobody receives their `action`, so these can never be authorised.
 NEEDS_SHOPPER = ("RedirectShopper", "IdentifyShopper", "ChallengeShopper")
 
 TAKEN = Outcome(
@@ -76,13 +75,12 @@ def charge(client: Client, request: ChargeRequest, merchant_id: str) -> Outcome:
             "amount": to_adyen(request.amount, request.currency),
             "reference": reference,
             "metadata": request.metadata,
-            # Required, although no shopper is ever redirected.
-            "returnUrl": settings.SARVEX_URL or "https://example.com/",
         }
     except tokens.UnusableToken as error:
         return Outcome(result=Result.DECLINED, code=PAYMENT_METHOD_UNUSABLE, message=str(error))
     except InexactAmount:
         return INEXACT
+    body |= redirects.request_fields(request, has_browser_info="browserInfo" in body)
     if request.capture:
         body["captureDelayHours"] = 0
     else:
@@ -91,12 +89,19 @@ def charge(client: Client, request: ChargeRequest, merchant_id: str) -> Outcome:
         response = client.call("charge", body, key=request.handler_key)
     if isinstance(response, Outcome):
         return response
-    outcome = charge_outcome(response, request, reference)
+    outcome = redirects.hand_off(response, request) or charge_outcome(response, request, reference)
+    return with_result_code(outcome, response)
+
+
+def with_result_code(outcome: Outcome, response: dict[str, Any]) -> Outcome:
+    """Add Adyen's result code for the audit log."""
     return replace(outcome, response={"result_code": str(response.get("resultCode"))[:40]})
 
 
-def charge_outcome(response: dict[str, Any], request: ChargeRequest, reference: str) -> Outcome:
-    """Classify a successful response from `/payments`."""
+def charge_outcome(
+    response: dict[str, Any], request: ChargeRequest | LookUpRequest, reference: str
+) -> Outcome:
+    """Classify a successful response from `/payments` or `/payments/details`."""
     result_code, payment = response.get("resultCode"), _psp_reference(response)
     is_own = response.get("merchantReference", reference) == reference
     if result_code in REFUSED or result_code in NEEDS_SHOPPER:

@@ -20,6 +20,7 @@ from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.registry import handler_for
 from orders.models import Mandate, Operation
+from orders.models.secrets import encrypt
 from orders.payments.outcomes import absences
 
 EXPIRED = "authentication_expired"
@@ -43,6 +44,20 @@ def find_charge(link: str) -> Operation | None:
     return None
 
 
+def store_action_url(operation: Operation, outcome: Outcome) -> None:
+    """Encrypt the challenge's URL into the operation, if its handler needs a second request."""
+    if outcome.action_url and implements(
+        handler_for(operation.handler, operation.merchant), "continue_charge"
+    ):
+        operation.action_url_sealed = encrypt(outcome.action_url)
+
+
+def is_open(operation: Operation, *, now: datetime) -> bool:
+    """Whether the buyer may still authenticate."""
+    is_unresolved = operation.status == Operation.Status.INDETERMINATE
+    return is_unresolved and not operation.cancel_requested_at and now < deadline(operation)
+
+
 def deadline(operation: Operation) -> datetime:
     """Return when the buyer's time to authenticate ends, by the database's clock."""
     assert operation.submitted_at is not None, "only a submitted charge is handed off"
@@ -63,8 +78,8 @@ def must_cancel(operation: Operation, outcome: Outcome, *, now: datetime) -> boo
     if operation.type != Operation.Type.CHARGE or outcome.result is not Result.UNKNOWN:
         return False
     is_hand_off = operation.action_expires_at or outcome.waiting_for == BUYER
-    if operation.merchant.restored_since and not is_hand_off:
-        return False  # the restore may have lost its webhook and its order
+    if operation.merchant.restored_since and (operation.action_url_sealed or not is_hand_off):
+        return False  # the restore may have lost its second request, its webhook and its order
     is_due = outcome.needs_cancel or _is_expired(operation, outcome, now=now)
     return is_due and _can_cancel(operation)
 
@@ -109,8 +124,10 @@ def cancel(operation: Operation, request: LookUpRequest, found: Outcome) -> Outc
 
 
 def _record_cancel_request(operation: Operation) -> bool:
-    """Commit that a cancellation may be sent; False if the charge has ended meanwhile."""
-    unresolved = Operation.objects.filter(id=operation.id, status=Operation.Status.INDETERMINATE)
+    """Commit that a cancellation may be sent; False if the charge has ended or was continued."""
+    unresolved = Operation.objects.filter(
+        id=operation.id, status=Operation.Status.INDETERMINATE, continued_at=None
+    )
     count = unresolved.update(cancel_requested_at=Coalesce("cancel_requested_at", Now()))
     connection.close()
     return bool(count)

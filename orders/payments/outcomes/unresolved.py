@@ -10,7 +10,15 @@ from idempotency.responses import Answer
 from idempotency.rows import Rows, write
 from orders.core import audit_lines, events
 from orders.core.responses import under_way
-from orders.handlers.base import BUYER, NO_SUCH_ID, OTHER_PAYMENT, PROVIDER, REFUND_PENDING, Outcome
+from orders.handlers.base import (
+    BUYER,
+    KEY_TAKEN,
+    NO_SUCH_ID,
+    OTHER_PAYMENT,
+    PROVIDER,
+    REFUND_PENDING,
+    Outcome,
+)
 from orders.models import Operation
 from orders.payments.movements import SUBJECT_MOVEMENTS
 from orders.payments.movements.charge import keep_findable
@@ -32,6 +40,7 @@ def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) 
     is_charge = operation.type == Operation.Type.CHARGE
     if is_charge and operation.waiting_for == BUYER:
         operation.action_expires_at = hand_offs.deadline(operation)
+        hand_offs.store_action_url(operation, outcome)
         operation.error_code = operation.error_message = ""
     rows: Rows = [operation]
     if is_first:
@@ -55,6 +64,8 @@ def record_unresolved(operation: Operation, outcome: Outcome, *, now: datetime) 
 
 def _is_still_pending(operation: Operation, outcome: Outcome, *, now: datetime) -> bool:
     """Whether a look-up merely failed, so that the last known pending state still applies."""
+    if operation.continued_at and outcome.code == KEY_TAKEN:
+        return False  # the buyer has paid an attempt that a restore lost
     is_informative = outcome.reference or outcome.code in (
         NO_SUCH_ID,
         OTHER_PAYMENT,

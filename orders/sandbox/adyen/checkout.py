@@ -8,16 +8,13 @@ from typing import Any
 
 import orjson
 
-from orders.sandbox.adyen import wire
+from orders.sandbox.adyen import challenges, wire
+from orders.sandbox.adyen.authorisations import REFUSALS, authorise
 from orders.sandbox.adyen.ledger import CANCEL_BY_REFERENCE_SECONDS, Ledger, Modification
 from orders.sandbox.simulator import Account, Response
 
 TEST_CARD = "test_4111111111111111"
-# Result code, refusal reason and its code.
-REFUSALS = {
-    "decline": ("Refused", "Not enough balance", "12"),
-    "fraud": ("Refused", "FRAUD", "20"),
-}
+CHALLENGE_CARD = "test_4212345678901237"
 
 
 def find_token(account: Account, body: dict[str, Any]) -> dict[str, Any] | None:
@@ -33,50 +30,36 @@ def find_token(account: Account, body: dict[str, Any]) -> dict[str, Any] | None:
             secret = orjson.loads(b64decode(method["applePayToken"], validate=True))["data"]
     if secret == TEST_CARD:
         return {"token": None, "behaviour": "succeed", "shopper": None}
+    if secret == CHALLENGE_CARD:
+        return {"token": None, "behaviour": "challenge", "shopper": None}
     token: dict[str, Any] | None = account["tokens"].get(str(secret))
     return token
 
 
-def pay(account: Account, body: dict[str, Any], *, wrong_amount: bool) -> Response:
+def pay(
+    account: Account, body: dict[str, Any], *, wrong_amount: bool, origin: str = ""
+) -> Response:
     value, currency = wire.read_amount(body)
     if not isinstance(body.get("reference"), str) or not 0 < len(body["reference"]) <= 80:
         raise wire.invalid("130", "Required field 'reference' is not provided.")
     if not body.get("returnUrl"):
         raise wire.invalid("14_030", "Return URL is missing.")
     behaviour, kind = _behaviour(account, body), body["paymentMethod"].get("type")
-    reference = wire.psp_reference()
-    if behaviour == "challenge":
-        action = {"type": "redirect", "method": "GET", "url": "https://issuer.invalid/3ds"}
-        return Response.json(200, {"resultCode": "RedirectShopper", "action": action})
-    payment = account["payments"][reference] = {
-        "id": reference,
+    payment = {
+        "id": wire.psp_reference(),
         "reference": body["reference"],
-        "value": value - 10 ** wire.decimals(currency) if wrong_amount else value,
+        "value": value,
         "currency": currency,
+        "type": kind,
         "method": "visa" if kind == "scheme" else f"visa_{kind}",
         "metadata": body.get("metadata", {}),
         "behaviour": behaviour,
-        "created": account.clock.now(),
-        "captured": 0,
-        "refunds": [],
-        "disputes": [],
+        "manual": _is_manual(account, body),
     }
-    result, refusal, refusal_code = REFUSALS.get(behaviour, ("Authorised", "", ""))
-    Ledger(account, payment).authorise(refusal=refusal, manual=_is_manual(account, body))
-    response = {
-        "pspReference": reference,
-        "resultCode": result,
-        "merchantReference": body["reference"],
-    }
-    if refusal:
-        response |= {"refusalReason": refusal, "refusalReasonCode": refusal_code}
-    else:
-        response |= {
-            "amount": {"currency": currency, "value": payment["value"]},
-            "paymentMethod": {"brand": payment["method"], "type": kind},
-            "additionalData": {"cardSummary": "1111"},
-        }
-    return Response.json(200, response)
+    is_requested = body.get("authenticationData", {}).get("attemptAuthentication") == "always"
+    if behaviour == "challenge" or (is_requested and behaviour not in REFUSALS):
+        return challenges.start(account, body, payment, origin)
+    return Response.json(200, authorise(account, payment, wrong_amount=wrong_amount))
 
 
 def _behaviour(account: Account, body: dict[str, Any]) -> str:
@@ -138,7 +121,10 @@ def cancel_by_reference(account: Account, body: dict[str, Any]) -> Response:
     ]
     if matches:
         Ledger(account, account["payments"][matches[-1]]).cancel("TECHNICAL_CANCEL", modification)
-    else:
+    elif not (
+        account.options["cancels_challenges"]
+        and challenges.cancel(account, reference, modification)
+    ):
         item = {
             "amount": {"currency": "EUR", "value": 0},
             "eventCode": "TECHNICAL_CANCEL",

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 
 import orjson
 
-from orders.sandbox.adyen import checkout, reports, wire
+from orders.sandbox.adyen import challenges, checkout, reports, wire
 from orders.sandbox.adyen.ledger import Ledger, Modification
 from orders.sandbox.simulator import (
     Account,
@@ -25,13 +25,20 @@ from orders.sandbox.state import derived_secret
 
 MODIFICATION = re.compile(r"/v72/payments/([^/]+)/(captures|cancels|refunds)")
 KINDS: dict[str, Kind] = {"captures": "capture", "cancels": "void", "refunds": "refund"}
+DETAILS = "/v72/payments/details"
 KEY_SECONDS = 7 * 24 * 3600
 
 
 class AdyenSimulator(Simulator):
     behaviours = ("succeed", "decline", "slow_refund", "fraud", "challenge")
-    # The merchant account's capture setting, which a request can override.
-    options: ClassVar[Mapping[str, Any]] = {"manual_capture": False, "test_mode": True}
+    options: ClassVar[Mapping[str, Any]] = {
+        "manual_capture": False,  # the account's capture setting, which a request can override
+        "test_mode": True,
+        # Adyen's documentation leaves these three open.
+        "needs_browser_info": False,  # a challenge without it is rejected
+        "needs_details": True,  # only `/payments/details` authorises after a challenge
+        "cancels_challenges": True,  # `/cancels` ends an open challenge
+    }
 
     def credentials(self, account: Account) -> dict[str, Any]:
         return {
@@ -43,6 +50,8 @@ class AdyenSimulator(Simulator):
         }
 
     def authenticate(self, request: Request) -> str | None:
+        if page := challenges.PAGE_PATH.fullmatch(request.path):
+            return page["account"]
         key = request.headers.get("X-API-Key", "")
         name, role = key.partition(".")[2], "report" if _is_download(request) else "checkout"
         return name if key.isascii() and key == _api_key(name, role) else None
@@ -52,6 +61,8 @@ class AdyenSimulator(Simulator):
         if request.path == "/v72/payments":
             token = checkout.find_token(account, request.json() or {})
             return Classification("charge", key, token["token"] if token else None)
+        if request.path == DETAILS:
+            return Classification("charge", key)
         if match := MODIFICATION.fullmatch(request.path):
             return Classification(KINDS[match[2]], key)
         if request.path == "/v72/cancels":
@@ -65,10 +76,14 @@ class AdyenSimulator(Simulator):
             if report is None:
                 return Response(404, b"Not found", content_type="text/plain")
             return Response(200, report["text"].encode(), content_type="text/csv")
+        if page := challenges.PAGE_PATH.fullmatch(request.path):
+            return challenges.serve_page(account, request, page["challenge"])
         body = request.json()
         if body is None:
             return wire.error(400, "702", "Unexpected input", "validation")
-        if body.get("merchantAccount") != wire.merchant_account(account):
+        if request.path != DETAILS and body.get("merchantAccount") != wire.merchant_account(
+            account
+        ):
             return wire.error(403, "901", "Invalid Merchant Account", "security")
         if len(request.key or "") > 64:
             return wire.error(422, "702", "The idempotency key is too long", "validation")
@@ -136,6 +151,11 @@ class AdyenSimulator(Simulator):
         ledger.cancel("EXPIRE", Modification(payment))
 
     @action
+    def close_offers(self, account: Account) -> None:
+        """End every open challenge with `OFFER_CLOSED`."""
+        challenges.close_all(account)
+
+    @action
     def fail_capture(self, account: Account, payment: str) -> None:
         _ledger(account, payment).fail_capture()
 
@@ -196,7 +216,9 @@ def _is_download(request: Request) -> bool:
 def _route(account: Account, request: Request, body: dict[str, Any]) -> Response:
     path = request.path if request.method == "POST" else ""
     if path == "/v72/payments":
-        return checkout.pay(account, body, wrong_amount=request.wrong_amount)
+        return checkout.pay(account, body, wrong_amount=request.wrong_amount, origin=request.origin)
+    if path == DETAILS:
+        return challenges.submit_details(account, body, wrong_amount=request.wrong_amount)
     if match := MODIFICATION.fullmatch(path):
         return checkout.modify(account, match[1], match[2], body, wrong_amount=request.wrong_amount)
     if path == "/v72/cancels":

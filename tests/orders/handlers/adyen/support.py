@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import json
 
+import requests
 from Adyen.util import generate_notification_sig
 
 from orders.clock import database_now
+from orders.handlers.adyen.tokens import TEST_CARD
 from orders.handlers.registry import handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, Operation
 from orders.payments import look_up as reconcile
+from tests.patience import PATIENCE
 from tests.shop import new_key
 
 PAST_THE_WEBHOOK_DELAY = 15 * 60
+DETAILS = "/v72/payments/details"
+RETURN_URL = "http://127.0.0.1:1/done?cart=7"
 
 
 def handler_of(shop):
@@ -42,6 +47,17 @@ def unknown_charge(shop, fault="drop_after", behaviour="succeed", **checkout):
     shop.provider().fault(fault, kind="charge")
     assert shop.complete(checkout_id, new_key(), shop.token(behaviour)).status == 202
     return checkout_id
+
+
+def challenge_payment():
+    token = TEST_CARD.replace("4111111111111111", "4212345678901237")
+    return {"handler": "adyen", "token": token, "return_url": RETURN_URL}
+
+
+def answer_challenge(url, result="complete"):
+    """Press a button on the simulator's challenge page, and return where it sends the buyer."""
+    response = requests.post(url, {"result": result}, allow_redirects=False, timeout=PATIENCE)
+    return response.headers["Location"]
 
 
 def payment_of(shop, order_id):
