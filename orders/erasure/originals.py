@@ -8,8 +8,9 @@ from typing import Any
 from django.db.models import Q
 
 from orders.erasure.purchases import Purchases, locked, rewrite
-from orders.erasure.redaction import Redactor
+from orders.erasure.redaction import Redactor, is_same_email
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent, ShippingCorrection
+from orders.payments.effects.payment_details import without_payer
 
 ORDER_FIELDS = ("buyer", "shipping_address", "metadata")
 CHECKOUT_FIELDS = (*ORDER_FIELDS, "provider_customers")
@@ -30,8 +31,10 @@ def documents_of(purchases: Purchases) -> Iterator[Any]:
 def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[str, int]]:
     """Yield each kind of row with the number that changed."""
     customers = {id_ for row in purchases.checkouts for id_ in row.provider_customers.values()}
+    # First, because an attempt without a buyer of its own has the checkout's.
+    operations = rewrite(purchases.operations, lambda row: _operation(row, redactor))
     yield "checkouts", rewrite(purchases.checkouts, lambda row: _checkout(row, redactor))
-    yield "operations", rewrite(purchases.operations, lambda row: _operation(row, redactor))
+    yield "operations", operations
     yield (
         "orders",
         rewrite(purchases.orders, lambda row: redactor.document(_fields(row, ORDER_FIELDS))),
@@ -72,13 +75,17 @@ def _checkout(checkout: CheckoutSession, redactor: Redactor) -> dict[str, Any]:
 
 
 def _operation(operation: Operation, redactor: Redactor) -> dict[str, Any]:
-    request = dict(operation.handler_request)
+    # In another person's purchase, the card is the buyer's if the attempt or its token names them.
+    is_own_card = (
+        not redactor.only_email
+        or is_same_email(operation.buyer.get("email"), redactor.only_email)
+        or redactor.is_quoted_in(operation.handler_request.get("token"))
+    )
+    request = without_payer(operation) if is_own_card else dict(operation.handler_request)
     personal = {name: request.pop(name) for name in ("buyer", "reason") if name in request}
     if "return_url" in request:
         request["return_url"] = redactor.url(request["return_url"])
     erased = redactor.document(personal)
-    # In another person's purchase, the card is the buyer's if the attempt was.
-    is_own_card = not redactor.only_email or erased.get("buyer") != personal.get("buyer")
     card = operation.payment_method
     return {
         "handler_request": request | erased,

@@ -22,6 +22,11 @@ class Capabilities:
     exclusive_tokens: bool = False
     # Returns the part of an exclusive token that identifies its payment. Must never raise.
     token_identity: Callable[[str], str] = str
+    # Tokens contain card data, so they are erased once their charge can never be sent again.
+    sensitive_tokens: bool = False
+    # Reduces a token to the parts that look-ups need, with `[erased]` for the rest. Must never
+    # raise. Without it, an erasure replaces any token that is not a plain id.
+    erase_token: Callable[[str], str] | None = None
     # Matches the provider's ids in full, where they have no prefix.
     id_pattern: re.Pattern[str] | None = None
     # A token that any test account accepts, for `check_provider`.

@@ -20,6 +20,7 @@ from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Refusal
 from orders.models import Operation
 from orders.payments.effects import reservations
+from orders.payments.effects.payment_details import without_sending_details
 from orders.payments.movements import MOVEMENTS
 
 
@@ -106,6 +107,7 @@ def cancel_unsent(
 def _cancel_locked(operation: Operation, claim: Claim, *, now: datetime) -> Answer:
     operation.cancel()
     operation.settled_at = now
+    operation.handler_request = without_sending_details(operation)
     write([operation])  # before `fail` queries which charges still hold the checkout
     rows = MOVEMENTS[operation.type].fail(operation, None, now=now)
     rows += reservations.release(operation)

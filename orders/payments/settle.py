@@ -33,6 +33,7 @@ from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
 from orders.models import Operation, Order
 from orders.payments.effects import reservations
+from orders.payments.effects.payment_details import without_sending_details
 from orders.payments.movements import MOVEMENTS
 from orders.payments.outcomes import mismatches
 from orders.payments.outcomes.late_outcomes import record_late_outcome, response_for_audit
@@ -153,6 +154,8 @@ def settle_locked(
         return record_unresolved(operation, outcome, now=now)
     operation.waiting_for = operation.pending_reason = operation.action_url_sealed = ""
     operation.settled_at, operation.next_look_at = now, None
+    if outcome.result is not Result.NOT_SENT:
+        operation.handler_request = without_sending_details(operation)
     if outcome.result is not Result.SUCCEEDED:
         return _settle_failure(operation, outcome, actor=actor, now=now)
     operation.error_code = operation.error_message = ""

@@ -31,6 +31,7 @@ from orders.handlers.shop_pay import (
 )
 from orders.handlers.shop_pay.client import API_VERSION, Client
 from orders.handlers.shop_pay.credentials import SCHEMA
+from orders.handlers.shop_pay.erasure import erase_token
 from orders.handlers.shop_pay.errors import ShopifyError
 from orders.handlers.shop_pay.receipts import SEARCH_LAG
 from orders.handlers.shop_pay.records import AMOUNTS
@@ -54,6 +55,7 @@ class ShopPayHandler(HttpHandler):
         payment_methods=("card",),
         exclusive_tokens=True,
         token_identity=tokens.identity,
+        erase_token=erase_token,
         id_pattern=re.compile(r"[0-9a-f]{32,64}|gid://shopify/[A-Za-z]+/[0-9]+"),
     )
     amounts = AMOUNTS
