@@ -76,6 +76,16 @@ SCHEMA = CredentialSchema(
             name="webhook_username", label="Webhook username", required=False, secret=False
         ),
         CredentialField(name="webhook_password", label="Webhook password", required=False),
+        CredentialField(
+            name="live_region",
+            label="Live region",
+            required=False,
+            secret=False,
+            pattern=r"(?:eu|us|au|apse|in|nea)",
+            hint="Must be eu, us, au, apse, in or nea.",
+            help="The region of your live endpoints, for the buyer's page. The default is eu.",
+            staff_only=False,  # the pattern allows only Adyen's hosts
+        ),
     ),
     cross_check=_cross_check,
     webhook=WebhookSetup(
@@ -106,6 +116,12 @@ def checkout_address(secrets: Mapping[str, str]) -> str:
     if secrets["environment"] == "test":
         return "https://checkout-test.adyen.com"
     return f"https://{secrets['live_url_prefix']}-checkout-live.adyenpayments.com/checkout"
+
+
+def web_environment(secrets: Mapping[str, str]) -> str:
+    """Return Adyen Web's `environment`, such as `live-us`."""
+    environment, region = secrets["environment"], secrets.get("live_region", "eu")
+    return environment if environment == "test" or region == "eu" else f"live-{region}"
 
 
 def customer_area(secrets: Mapping[str, str]) -> str:

@@ -18,6 +18,7 @@ from orders.handlers.adyen import (
     tokens,
     webhooks,
 )
+from orders.handlers.adyen.card_form import AdyenCardForm
 from orders.handlers.adyen.client import VERSION, Client
 from orders.handlers.adyen.look_ups import LookUps
 from orders.handlers.adyen.reports import Reports
@@ -55,6 +56,7 @@ class AdyenHandler(HttpHandler):
         label="Adyen",
         payment_methods=("card", *tokens.WALLETS),
         id_pattern=references.PSP_REFERENCE,
+        sensitive_tokens=True,
         test_token=tokens.TEST_CARD,
     )
     amounts = account.AMOUNTS
@@ -64,6 +66,12 @@ class AdyenHandler(HttpHandler):
 
     def provider_address(self) -> str:
         return account.checkout_address(self.secrets)
+
+    def payment_form(self, public: Mapping[str, str]) -> AdyenCardForm | None:
+        client_key = public.get("publishable_key", "")
+        if not self.secrets or not client_key.startswith(f"{self.secrets['environment']}_"):
+            return None
+        return AdyenCardForm(client=self._client, client_key=client_key, api_base=self.api_base)
 
     def charge(self, request: ChargeRequest) -> Outcome:
         if not self.secrets:

@@ -9,6 +9,7 @@ from typing import Any
 from orders.handlers.adyen import cards, redirects, references, tokens
 from orders.handlers.adyen.account import from_adyen, to_adyen
 from orders.handlers.adyen.client import Client
+from orders.handlers.adyen.shopper_data import with_shopper_data
 from orders.handlers.amounts import InexactAmount
 from orders.handlers.base import (
     AMOUNT_NOT_ALLOWED,
@@ -71,7 +72,7 @@ def charge(client: Client, request: ChargeRequest, merchant_id: str) -> Outcome:
         charge_kind(capture=request.capture), request.metadata, merchant_id
     )
     try:
-        body = tokens.payment_fields(request) | {
+        body = with_shopper_data(tokens.payment_fields(request), request) | {
             "amount": to_adyen(request.amount, request.currency),
             "reference": reference,
             "metadata": request.metadata,

@@ -11,10 +11,10 @@ import orjson
 from orders.handlers.base import ChargeRequest
 
 STORED_ID = "storedPaymentMethodId"
+# Some cards, such as Bancontact and Maestro, have no security code.
+REQUIRED_CARD_FIELDS = ("encryptedCardNumber", "encryptedExpiryMonth", "encryptedExpiryYear")
 CARD_FIELDS = (
-    "encryptedCardNumber",
-    "encryptedExpiryMonth",
-    "encryptedExpiryYear",
+    *REQUIRED_CARD_FIELDS,
     "encryptedSecurityCode",
     "holderName",
     "brand",
@@ -42,8 +42,7 @@ class UnusableToken(ValueError):
 def payment_fields(request: ChargeRequest) -> dict[str, Any]:
     """Return `paymentMethod` and, for a stored card, the shopper. Raises `UnusableToken`."""
     details = _details(request.token)
-    number = details.get("encryptedCardNumber", request.token)
-    if details.keys() & {"number", "cvc"} or CARD_NUMBER.fullmatch(str(number)):
+    if _is_raw_card(request.token, details):
         raise UnusableToken("Raw card details are not accepted. Use Adyen's encrypted fields.")
     for method, (wallet, field) in WALLETS.items():
         if request.method == method or field in details:
@@ -66,14 +65,36 @@ def payment_fields(request: ChargeRequest) -> dict[str, Any]:
     return fields
 
 
-def _details(token: str) -> dict[str, Any]:
-    """Return a JSON token's object, unwrapping a component's whole `state.data`."""
+def is_encrypted_card(token: str) -> bool:
+    """Whether `payment_fields` would send a whole encrypted card, and no stored card or wallet."""
+    details = _details(token)
+    other_methods = {STORED_ID, *(field for _, field in WALLETS.values())}
+    if details.keys() & other_methods or _is_raw_card(token, details):
+        return False
+    return all(isinstance(text, str) and text for text in map(details.get, REQUIRED_CARD_FIELDS))
+
+
+def risk_data(token: str) -> dict[str, Any]:
+    """Return a component's unvalidated `state.data` in the shape of `Browser.risk`."""
+    return _document(token) | {"sdkData": _details(token).get("sdkData")}
+
+
+def _is_raw_card(token: str, details: dict[str, Any]) -> bool:
+    number = details.get("encryptedCardNumber", token)
+    return bool(details.keys() & {"number", "cvc"} or CARD_NUMBER.fullmatch(str(number)))
+
+
+def _document(token: str) -> dict[str, Any]:
     try:
         document = orjson.loads(token)
     except orjson.JSONDecodeError:
         return {}
-    if not isinstance(document, dict):
-        return {}
+    return document if isinstance(document, dict) else {}
+
+
+def _details(token: str) -> dict[str, Any]:
+    """Return a JSON token's object, unwrapping a component's whole `state.data`."""
+    document = _document(token)
     # Apple's own token also has a `paymentMethod`, which only describes the card.
     inner = None if "paymentData" in document else document.get("paymentMethod")
     return inner if isinstance(inner, dict) else document

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 
 import orjson
 
-from orders.sandbox.adyen import challenges, checkout, reports, wire
+from orders.sandbox.adyen import challenges, checkout, reports, shopper_data, web, wire
 from orders.sandbox.adyen.ledger import Ledger, Modification
 from orders.sandbox.simulator import (
     Account,
@@ -48,6 +48,13 @@ class AdyenSimulator(Simulator):
             "report_api_key": _api_key(account.name, "report"),
             "hmac_key": wire.hmac_key(account),
         }
+
+    @action
+    def public_keys(self, account: Account) -> dict[str, str]:
+        return {"publishable_key": f"test_{derived_secret(account.name, 'adyen-client')[:32]}"}
+
+    def public(self, request: Request) -> Response | None:
+        return web.asset(request)
 
     def authenticate(self, request: Request) -> str | None:
         if page := challenges.PAGE_PATH.fullmatch(request.path):
@@ -216,6 +223,8 @@ def _is_download(request: Request) -> bool:
 def _route(account: Account, request: Request, body: dict[str, Any]) -> Response:
     path = request.path if request.method == "POST" else ""
     if path == "/v72/payments":
+        shopper_data.validate(body)
+        web.register_declined_card(account)
         return checkout.pay(account, body, wrong_amount=request.wrong_amount, origin=request.origin)
     if path == DETAILS:
         return challenges.submit_details(account, body, wrong_amount=request.wrong_amount)
@@ -224,7 +233,8 @@ def _route(account: Account, request: Request, body: dict[str, Any]) -> Response
     if path == "/v72/cancels":
         return checkout.cancel_by_reference(account, body)
     if path == "/v72/paymentMethods":
-        return Response.json(200, {"paymentMethods": [{"name": "Cards", "type": "scheme"}]})
+        cards = {"name": "Cards", "type": "scheme", "brands": ["amex", "discover", "mc", "visa"]}
+        return Response.json(200, {"paymentMethods": [cards]})
     return wire.error(404, "000", "HTTP Status Response - Not Found", "security")
 
 

@@ -1,0 +1,82 @@
+"""Adyen's Card component on the buyer's page."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import urlsplit
+
+from orders.handlers.adyen import account, addresses, tokens
+from orders.handlers.adyen.client import Client
+from orders.handlers.amounts import InexactAmount
+from orders.handlers.base import Outcome
+from orders.handlers.payment_forms import (
+    CardFields,
+    CardForm,
+    FormUnavailable,
+    TokenRejected,
+    Visit,
+)
+
+WEB_VERSION = "6.48.0"  # keep equal to `@adyen/adyen-web` in requirements/scripts
+DIRECTIVES = ("script-src", "style-src", "img-src", "frame-src", "connect-src")
+
+
+@dataclass(frozen=True, kw_only=True)
+class AdyenCardForm(CardForm):
+    """It cannot verify the entry: only Adyen can read when a card was encrypted."""
+
+    client: Client
+    client_key: str
+    api_base: str
+
+    def fields(self, visit: Visit) -> CardFields:
+        try:
+            amount = account.to_adyen(visit.amount, visit.currency)
+        except InexactAmount as error:
+            raise FormUnavailable("Adyen does not support fractions of this currency.") from error
+        environment = account.web_environment(self.client.secrets)
+        base = self.api_base or f"https://checkoutshopper-{environment}.cdn.adyen.com"
+        folder, parts = f"{base}/checkoutshopper/sdk/{WEB_VERSION}", urlsplit(base)
+        source = f"{parts.scheme}://{parts.netloc}" if self.api_base else "https://*.adyen.com"
+        policy: dict[str, tuple[str, ...]] = dict.fromkeys(DIRECTIVES, (source,))
+        policy["style-src"] += ("'unsafe-inline'",)
+        policy["img-src"] += ("data:",)
+        return CardFields(
+            module="sarvex/handlers/adyen/form.js",
+            config={
+                "clientKey": self.client_key,
+                "environment": environment,
+                "amount": amount,
+                "brands": self._brands(amount),
+                "holderName": visit.order.buyer.get("name", ""),
+                "billingAddress": _suggested_address(visit.shipping or {}),
+            },
+            scripts=(f"{folder}/adyen.js",),
+            styles=(f"{folder}/adyen.css",),
+            policy=policy,
+        )
+
+    def check_token(self, token: str, visit: Visit) -> None:
+        if not tokens.is_encrypted_card(token):
+            raise TokenRejected("Enter your card details on this page.")
+
+    def _brands(self, amount: dict[str, Any]) -> list[str]:
+        """Return the account's card brands. Without them, the component accepts only three."""
+        response = self.client.call("payment_methods", {"amount": amount, "channel": "Web"})
+        if isinstance(response, Outcome):
+            raise FormUnavailable(response.message)
+        try:
+            cards = (method for method in response["paymentMethods"] if method["type"] == "scheme")
+            return list(dict.fromkeys(brand for card in cards for brand in card["brands"]))
+        except (KeyError, TypeError):
+            return []
+
+
+def _suggested_address(shipping: dict[str, str]) -> dict[str, str]:
+    """Return the shipping address as the initial billing address."""
+    address = addresses.from_shipping(shipping)
+    if address.get("country") in ("US", "CA"):
+        # There the component labels these fields "Address" and "Apartment / Suite".
+        address |= {"street": shipping["line1"], "houseNumberOrName": shipping.get("line2", "")}
+    return address

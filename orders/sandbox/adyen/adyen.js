@@ -1,0 +1,77 @@
+// Simulates the part of Adyen Web 6 that the buyer's page uses.
+
+const NUMBERS = {
+  succeed: "test_4111111111111111",
+  decline: "test_4000000000000002",
+  challenge: "test_4212345678901237",
+};
+
+async function AdyenCheckout(options) {
+  if (!options.countryCode) throw new Error("A countryCode is required.");
+  if (options.clientKey?.slice(0, 4) !== options.environment.slice(0, 4)) {
+    throw new Error("The clientKey belongs to another environment.");
+  }
+  return { options };
+}
+
+class Card {
+  constructor(checkout, props) {
+    this.props = { ...checkout.options, ...props };
+  }
+
+  mount(container) {
+    sandboxCard.mount(container);
+    container.addEventListener("keydown", (event) => {
+      if (event.key !== "Enter") return;
+      event.preventDefault();
+      this.props.onEnterKeyPressed?.(document.activeElement, this);
+    });
+    setTimeout(() => this.props.onConfigSuccess?.({ iframesConfigured: true }));
+    return this;
+  }
+
+  updateStyles() {
+    return this;
+  }
+
+  showValidation() {
+    sandboxCard.inputs.number.focus();
+    return this;
+  }
+
+  get isValid() {
+    return sandboxCard.behaviour() !== null;
+  }
+
+  /** The name and the billing address have no inputs here, and keep their initial values. */
+  get data() {
+    const riskData = { clientData: btoa(JSON.stringify({ deviceFingerprint: "simulated" })) };
+    return {
+      paymentMethod: {
+        type: "scheme",
+        brand: "visa",
+        holderName: this.props.data?.holderName || "Test Buyer",
+        encryptedCardNumber: NUMBERS[sandboxCard.behaviour()],
+        encryptedExpiryMonth: "test_03",
+        encryptedExpiryYear: "test_2030",
+        encryptedSecurityCode: "test_737",
+        checkoutAttemptId: "simulated",
+        sdkData: btoa(JSON.stringify({ schemaVersion: 1, riskData })),
+      },
+      billingAddress: this.props.data?.billingAddress,
+      browserInfo: {
+        acceptHeader: "*/*",
+        colorDepth: screen.colorDepth,
+        javaEnabled: false,
+        language: navigator.language,
+        screenHeight: screen.height,
+        screenWidth: screen.width,
+        timeZoneOffset: new Date().getTimezoneOffset(),
+        userAgent: navigator.userAgent,
+      },
+      riskData,
+    };
+  }
+}
+
+window.AdyenWeb = { AdyenCheckout, Card };
