@@ -73,7 +73,7 @@ def money(amount: int, currency: str) -> Record:
     return {"currency_code": currency, "value": f"{value:.{decimals}f}"}
 
 
-def parse_money(document: Any) -> tuple[int, str]:
+def parse_money(document: Any, *, allow_zero: bool = False) -> tuple[int, str]:
     value = document.get("value") if isinstance(document, dict) else None
     if not (isinstance(value, str) and re.fullmatch(r"[0-9]{1,15}(\.[0-9]+)?", value)):
         raise reject(400, "INVALID_PARAMETER_SYNTAX")
@@ -84,7 +84,7 @@ def parse_money(document: Any) -> tuple[int, str]:
         raise reject(422, "DECIMALS_NOT_SUPPORTED")
     if decimals[2:]:
         raise reject(422, "DECIMAL_PRECISION")
-    if not Decimal(value):
+    if not (allow_zero or Decimal(value)):
         raise reject(422, "CANNOT_BE_ZERO_OR_NEGATIVE")
     return int(Decimal(value) * (1 if currency == "JPY" else 100)), currency
 

@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 import re
-from typing import Any
+from copy import deepcopy
 
 import orjson
 
 from ..simulator import Account, Request
-from . import ledger
+from . import ledger, validation
 from .formats import Record, find, merchant_id, new_id, parse_money, reject
 
 LIFE = 3 * 3600  # of an unpaid order, in seconds
-MAX_ID_LENGTH = 127
+MAX_ID_LENGTH = validation.MAX_TEXT_BYTES
 INTENTS = ("CAPTURE", "AUTHORIZE")
-UNIT_FIELD = re.compile(r"/purchase_units/@reference_id=='(.*)'/(custom_id|invoice_id|amount)")
+UNIT_FIELD = re.compile(
+    r"/purchase_units/@reference_id=='(.*)'"
+    r"(?:/(custom_id|invoice_id|amount|items|shipping/name|shipping/address))?"
+)
 # A behaviour's status of a capture and of an authorisation.
 STATUSES = {
     "decline_in_response": ("DECLINED", "DENIED"),
@@ -23,22 +26,31 @@ STATUSES = {
 }
 
 
-def create(account: Account, body: Record) -> Record:
+def create(account: Account, body: Record, *, approval_url: str = "") -> Record:
     units = body.get("purchase_units")
     if body.get("intent") not in INTENTS or not (isinstance(units, list) and units):
         raise reject(400, "MISSING_REQUIRED_PARAMETER")
     if not all(isinstance(unit, dict) for unit in units):
         raise reject(400, "INVALID_PARAMETER_SYNTAX")
-    currencies = [parse_money(unit.get("amount"))[1] for unit in units]
+    for unit in units:
+        validation.check_unit(unit)
+    wallet = body.get("payment_source", {}).get("paypal", {})
+    validation.check_buyer(wallet)
+    experience = wallet.get("experience_context", {})
+    needs_address = experience.get("shipping_preference") == "SET_PROVIDED_ADDRESS"
+    if needs_address and not validation.address_of(units[0]):
+        raise reject(422, "SHIPPING_ADDRESS_INVALID")
     defaults = {"reference_id": "default", "payee": {"merchant_id": merchant_id(account)}}
     order_id = new_id()
     order = {
         "id": order_id,
         "collection": "orders",
         "intent": body["intent"],
-        "status": "CREATED",
+        "status": "PAYER_ACTION_REQUIRED" if wallet else "CREATED",
+        "experience": experience if experience.keys() >= {"return_url", "cancel_url"} else None,
+        "approval_url": f"{approval_url}?token={order_id}",
         "units": [defaults | unit for unit in units],
-        "currency": currencies[0],
+        "currency": units[0]["amount"]["currency_code"],
         "source": None,
         "behaviour": "succeed",
         "created": account.clock.now(),
@@ -54,7 +66,22 @@ def retrieve(account: Account, order_id: str) -> Record:
     order = find(account, "orders", order_id)
     if order["status"] != "COMPLETED" and account.clock.now() > order["created"] + LIFE:
         raise reject(404, "INVALID_RESOURCE_ID")
+    if order.get("other_app"):
+        raise reject(403, "PERMISSION_DENIED")
     return order
+
+
+def approve(
+    order: Record, behaviour: str, source: str, authentication: Record | None = None
+) -> None:
+    """Record the buyer's approval. After 3-D Secure, a card order stays CREATED."""
+    is_challenged = source == "card_3ds" or (source == "card" and authentication)
+    order |= {
+        "status": "CREATED" if is_challenged else "APPROVED",
+        "behaviour": behaviour,
+        "source": source,
+        "authentication": authentication,
+    }
 
 
 def update(account: Account, request: Request, order_id: str) -> None:
@@ -67,29 +94,35 @@ def update(account: Account, request: Request, order_id: str) -> None:
         raise reject(400, "MALFORMED_REQUEST_JSON")
     if order["status"] == "COMPLETED":
         raise reject(422, "ORDER_ALREADY_COMPLETED")
-    for target, name, value in [_change(account, order, change) for change in changes]:
-        target[name] = value
+    draft = deepcopy(order)
+    for change in changes:
+        _apply(account, draft, change)
+    for unit in draft["units"]:
+        validation.check_unit(unit)
+    validation.check_buyer(draft.get("payer", {}))
+    order |= draft
 
 
-def _change(account: Account, order: Record, change: Record) -> tuple[Record, str, Any]:
+def _apply(account: Account, order: Record, change: Record) -> None:
     operation, path, value = change.get("op"), str(change.get("path")), change.get("value")
-    if path == "/intent" and operation == "replace" and value in INTENTS:
+    target, name = order, path.removeprefix("/")
+    if path == "/intent" and value in INTENTS:
         if not account.options["intent_changes"]:
             raise reject(422, "UNSUPPORTED_INTENT")
-        return order, "intent", value
-    match = UNIT_FIELD.fullmatch(path)
-    if match is None:
+    elif match := UNIT_FIELD.fullmatch(path):
+        unit = next((unit for unit in order["units"] if unit["reference_id"] == match[1]), None)
+        if unit is None:
+            raise reject(422, "REFERENCE_ID_NOT_FOUND")
+        if match[2] is None:
+            order["units"][order["units"].index(unit)] = value
+            return
+        parent, _, name = match[2].rpartition("/")
+        target = unit.setdefault(parent, {}) if parent else unit
+    elif path != "/payer":
         raise reject(422, "NOT_PATCHABLE")
-    unit = next((unit for unit in order["units"] if unit["reference_id"] == match[1]), None)
-    if unit is None:
-        raise reject(422, "REFERENCE_ID_NOT_FOUND")
-    if operation != ("replace" if match[2] in unit else "add"):
+    if operation != ("replace" if name in target else "add"):
         raise reject(400, "INVALID_PATCH_OPERATION")
-    if match[2] == "amount":
-        parse_money(value)
-    elif not (isinstance(value, str) and 0 < len(value) <= MAX_ID_LENGTH):
-        raise reject(400, "INVALID_STRING_LENGTH")
-    return unit, match[2], value
+    target[name] = value
 
 
 def charge(account: Account, order_id: str, intent: str, *, wrong_amount: bool = False) -> Record:
@@ -104,6 +137,8 @@ def charge(account: Account, order_id: str, intent: str, *, wrong_amount: bool =
         raise reject(422, "ORDER_NOT_APPROVED")
     if unit.get("invoice_id") in account["invoices"]:
         raise reject(422, "DUPLICATE_INVOICE_ID")
+    if validation.address_of(unit).get("postal_code") == validation.UNDELIVERABLE:
+        raise reject(422, "SHIPPING_ADDRESS_INVALID")
     amount, _ = parse_money(unit["amount"])
     attempt = {"order": order_id, "amount": amount, "record": None}
     account["attempts"][new_id()] = attempt

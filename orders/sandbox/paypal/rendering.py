@@ -1,6 +1,6 @@
 """Render stored records as PayPal's resources.
 
-Links name PayPal's sandbox host. A client must take ids from them, never follow them.
+API links name PayPal's sandbox host. A client must take ids from them, never follow them.
 """
 
 from __future__ import annotations
@@ -20,7 +20,8 @@ PATHS = {
 }
 AUTHORIZATION_LIFE = 29 * 86400
 CARD = {"brand": "VISA", "last_digits": "1111", "type": "CREDIT"}
-SOURCES = {
+PAYER = {"email_address": "buyer@example.com", "payer_id": "BUYER23456789"}
+SOURCES: dict[str, Record] = {
     "paypal": {"email_address": "buyer@example.com", "account_id": "BUYER23456789"},
     "card": CARD,
     "card_3ds": {**CARD, "authentication_result": {"liability_shift": "POSSIBLE"}},
@@ -42,17 +43,21 @@ def order(account: Account, record: Record) -> Record:
     }
     if payments:
         unit["payments"] = payments
-    source = record["source"]
+    payer = record.get("payer") or (PAYER if record["source"] == "paypal" else None)
+    links = [link("self", "orders", record["id"])]
+    if record["status"] == "PAYER_ACTION_REQUIRED":
+        links.append({"href": record["approval_url"], "rel": "payer-action", "method": "GET"})
     statuses = {item["status"] for items in payments.values() for item in items}
     is_declined = record["status"] == "COMPLETED" and statuses == {"DECLINED"}
     return {
         "id": record["id"],
         "intent": record["intent"],
         **({} if is_declined else {"status": record["status"]}),
-        **({"payment_source": {source.removesuffix("_3ds"): SOURCES[source]}} if source else {}),
+        **({"payment_source": _payment_source(record)} if record["source"] else {}),
+        **({"payer": payer} if payer else {}),
         "purchase_units": [unit, *record["units"][1:]],
         "create_time": format_time(record["created"]),
-        "links": [link("self", "orders", record["id"])],
+        "links": links,
     }
 
 
@@ -95,6 +100,14 @@ def dispute(record: Record) -> Record:
     else:
         document["seller_response_due_date"] = format_time(record["created"] + 10 * 86400)
     return document
+
+
+def _payment_source(record: Record) -> Record:
+    name, source = record["source"].removesuffix("_3ds"), SOURCES[record["source"]]
+    if result := record.get("authentication"):
+        card = {**CARD, "authentication_result": result}
+        source = card if name == "card" else {"card": card}
+    return {name: source}
 
 
 def _summary(collection: str, record: Record) -> Record:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from ..simulator import Account, Classification, Kind, Request, Response
-from . import orders_api, payments_api, payouts_api, rendering, searches, webhooks
+from . import approval_page, orders_api, payments_api, payouts_api, rendering, searches, webhooks
 from .formats import Record, find, reject
 
 ROUTE = re.compile(
@@ -26,7 +26,7 @@ FEATURES = {"transactions": "transaction_search", "disputes": "disputes"}
 
 def classify(request: Request) -> Classification:
     collection, record_id, verb = _split(request)
-    if request.method == "GET":
+    if request.method == "GET" and not request.path.startswith(approval_page.PATH):
         return Classification("read")
     if request.path == payouts_api.PREFIX:
         return Classification("payout", payouts_api.sender_batch_id(request))
@@ -49,7 +49,8 @@ def handle(account: Account, request: Request) -> Response:
         orders_api.update(account, request, record_id)
         return Response(204)
     if (request.method, collection, record_id) == ("POST", "orders", ""):
-        order = orders_api.create(account, _body(request))
+        approval_url = f"{request.origin}{approval_page.PATH}{account.name}"
+        order = orders_api.create(account, _body(request), approval_url=approval_url)
         return _respond(account, request, 201, order)
     if request.method == "POST" and (collection, verb) in MONEY:
         return _move_money(account, request)

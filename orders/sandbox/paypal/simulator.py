@@ -20,6 +20,7 @@ from ..simulator import (
     action,
 )
 from . import (
+    approval_page,
     formats,
     ledger,
     oauth,
@@ -74,6 +75,8 @@ class PayPalSimulator(Simulator):
         return Response(200, webhooks.certificate(), content_type="application/x-pem-file")
 
     def authenticate(self, request: Request) -> str | None:
+        if request.path.startswith(approval_page.PATH):
+            return request.path.removeprefix(approval_page.PATH)
         return oauth.account_name(request)
 
     def classify(self, account: Account, request: Request) -> Classification:
@@ -82,6 +85,8 @@ class PayPalSimulator(Simulator):
     def handle(self, account: Account, request: Request) -> Response:
         if request.path == oauth.PATH:
             return oauth.issue_token(account, request)
+        if request.path.startswith(approval_page.PATH):
+            return approval_page.serve(account, request)
         oauth.check_token(account, request)
         return routes.handle(account, request)
 
@@ -107,16 +112,26 @@ class PayPalSimulator(Simulator):
 
     @action
     def create_order(
-        self, account: Account, purchase_units: list[Record], intent: str = "CAPTURE"
+        self,
+        account: Account,
+        purchase_units: list[Record],
+        intent: str = "CAPTURE",
+        other_app: bool = False,
     ) -> Record:
         """Create an order as a browser does. It still needs `approve`."""
         with _as_action():
             order = orders_api.create(account, {"intent": intent, "purchase_units": purchase_units})
+        order["other_app"] = other_app
         return {"payment": order["id"]}
 
     @action
     def approve(
-        self, account: Account, payment: str, behaviour: str = "succeed", source: str = "paypal"
+        self,
+        account: Account,
+        payment: str,
+        behaviour: str = "succeed",
+        source: str = "paypal",
+        authentication_result: Record | None = None,
     ) -> None:
         """Approve an order as the buyer, also after a decline."""
         order = _record(account, "orders", payment)
@@ -124,8 +139,7 @@ class PayPalSimulator(Simulator):
             raise ValueError("unknown behaviour or source")
         if ledger.live(account, order, "captures") or ledger.live(account, order, "authorizations"):
             raise ValueError("the order is already paid")
-        status = "CREATED" if source == "card_3ds" else "APPROVED"
-        order |= {"status": status, "behaviour": behaviour, "source": source}
+        orders_api.approve(order, behaviour, source, authentication_result)
 
     @action
     def capture_outside(self, account: Account, payment: str, amount: int | None = None) -> None:
