@@ -91,8 +91,9 @@ class PayPalSchemas:
 
     def _unknown_names(self, prefix, value, schema):
         if isinstance(value, list):
+            items = self._resolve(prefix, schema).get("items", {})  # a patch's value has no type
             for item in value:
-                yield from self._unknown_names(prefix, item, self._resolve(prefix, schema)["items"])
+                yield from self._unknown_names(prefix, item, items)
         elif isinstance(value, dict) and (properties := self._properties(prefix, schema)):
             for name, item in value.items():
                 if name in properties:

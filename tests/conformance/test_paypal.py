@@ -16,7 +16,14 @@ from paypalserversdk.models.order import Order
 from orders.handlers.base import Result
 from orders.handlers.paypal import batches, documents, errors, events, money, outcomes
 from tests.conformance.paypal_schemas import FILES, PayPalSchemas
-from tests.orders.handlers.paypal.calls import charge_request, handler_of, modification
+from tests.orders.handlers.paypal.calls import (
+    ADDRESS,
+    DETAILS,
+    charge_request,
+    handler_of,
+    modification,
+    start,
+)
 from tests.orders.handlers.paypal.payout_calls import (
     batch_in,
     batches_of,
@@ -94,6 +101,23 @@ def test_every_request_response_and_event_is_valid(schemas, shop):
     for event in paypal.events():
         schemas.check_event(json.loads(event.body))
     assert len({event.type for event in paypal.events()}) == 11
+
+
+def test_order_details_and_the_buyers_page_are_valid(schemas, shop):
+    """A patch's values have no schema, so the charged order's response validates them."""
+    start(shop)
+    start(shop, capture=False, shipping=None)
+    assert charge(shop, order=DETAILS, shipping={"name": "Ada Lovelace", **ADDRESS})
+    assert not charge(shop, order=DETAILS, shipping=ADDRESS | {"postal_code": "00000"})
+
+    routes = {schemas.check_exchange(entry) for entry in exchanges(shop)}
+
+    assert {route for route in routes if not route.startswith("GET")} == {
+        "POST /v2/checkout/orders 201",
+        "PATCH /v2/checkout/orders/{id} 204",
+        "POST /v2/checkout/orders/{id}/capture 201",
+        "POST /v2/checkout/orders/{id}/capture 422",
+    }
 
 
 @pytest.mark.parametrize(

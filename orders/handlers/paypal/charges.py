@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from http import HTTPStatus
 
@@ -15,11 +16,11 @@ from orders.handlers.base import (
 )
 from orders.handlers.connections import begun_within
 from orders.handlers.look_up_request import LookUpRequest
-from orders.handlers.paypal import custom_ids, errors, outcomes, reports
+from orders.handlers.paypal import errors, outcomes, reports, three_d_secure, updates
 from orders.handlers.paypal.client import Client, Response
 from orders.handlers.paypal.documents import ID, Order, parse_order, read_order
 from orders.handlers.paypal.errors import PayPalError
-from orders.handlers.paypal.fields import field, text
+from orders.handlers.paypal.fields import field
 from orders.handlers.paypal.money import from_money
 
 NO_SUCH_ORDER = Outcome(
@@ -28,6 +29,11 @@ NO_SUCH_ORDER = Outcome(
     message="The token is not the id of a PayPal order of this merchant, or the order has expired.",
 )
 ALREADY_USED = "The PayPal order has already been used."
+ADDRESS_REMOVED = "PayPal rejected the shipping address, so a retry will omit it."
+OTHER_APP = (
+    "PayPal denied access to the order, which may belong to another PayPal app."
+    " Create it with the merchant's client ID."
+)
 
 
 def prepare(client: Client, request: ChargeRequest) -> str | Outcome:
@@ -36,8 +42,11 @@ def prepare(client: Client, request: ChargeRequest) -> str | Outcome:
         with begun_within(request.begin_within):
             order = read_order(client, request.token)
             outcome = _existing_outcome(order, request) or _check(client, order, request)
-            return outcome or _label(client, order, request) or order.id
+            return outcome or _update(client, order, request) or order.id
     except PayPalError as error:
+        # If Sarvex created or labelled the order, it is the credentials that have changed.
+        if error.is_denied and not (request.prepared or request.browser):
+            return _other_app(error)
         return NO_SUCH_ORDER if error.is_not_found else errors.not_sent(error)
 
 
@@ -49,14 +58,28 @@ def charge(client: Client, request: ChargeRequest) -> Outcome:
             response = client.move_money(method, request.handler_key, id=request.token, body={})
         return _response_outcome(client, response, request)
     except PayPalError as error:
-        if not error.needs_check:
-            return error.outcome
-        rejection = NO_SUCH_ORDER if error.is_not_found else error.outcome
+        if error.needs_check or (error.is_denied and not request.browser):
+            return _check_rejection(client, request, error)
+        return error.outcome
+
+
+def _check_rejection(client: Client, request: ChargeRequest, error: PayPalError) -> Outcome:
+    """Report a rejection only if the order does not show the charge."""
+    rejection = NO_SUCH_ORDER if error.is_not_found else error.outcome
     try:
-        return _existing_outcome(read_order(client, request.token), request) or rejection
-    except PayPalError as error:
-        is_expired = error.is_not_found and rejection.result is Result.DECLINED
-        return rejection if is_expired else errors.unknown(error)
+        order = read_order(client, request.token)
+    except PayPalError as read_error:
+        is_expired = read_error.is_not_found and rejection.result is Result.DECLINED
+        return rejection if is_expired or error.is_denied else errors.unknown(read_error)
+    if outcome := _existing_outcome(order, request):
+        return outcome
+    if error.issue == errors.INVALID_ADDRESS:
+        with suppress(PayPalError):
+            if updates.remove_address(client, order, request):
+                return replace(
+                    errors.not_sent(error), code="address_rejected", message=ADDRESS_REMOVED
+                )
+    return _other_app(error) if error.is_denied else rejection
 
 
 def look_up(client: Client, request: LookUpRequest) -> Outcome:
@@ -65,7 +88,8 @@ def look_up(client: Client, request: LookUpRequest) -> Outcome:
     try:
         order = read_order(client, order_id)
     except PayPalError as error:
-        if request.reference or not error.is_not_found:
+        is_other_apps = error.is_denied and not request.prepared
+        if request.reference or not (error.is_not_found or is_other_apps):
             return outcomes.look_up_failed(error)
         return _look_up_without_order(client, request)
     if outcome := _own_outcome(order, request.operation_id, request.request_digits):
@@ -126,30 +150,20 @@ def _check(client: Client, order: Order, request: ChargeRequest) -> Outcome | No
         return _unusable(
             f"The PayPal order is for {format_amount(*money)}, but the checkout's total is {total}."
         )
+    if decline := three_d_secure.decline(order.authentication):
+        return replace(decline, payment_method=order.payment_method)
     if not order.is_approved:
         return _unusable("The buyer has not approved the PayPal order.")
     return None
 
 
-def _label(client: Client, order: Order, request: ChargeRequest) -> Outcome | None:
-    """Set `custom_id`, which PayPal copies to the next attempt, and the intent."""
-    [unit] = order.units
-    reference_id = text(unit, "reference_id") or "default"
-    changes = [
-        {
-            "op": "replace" if text(unit, "custom_id") else "add",
-            "path": f"/purchase_units/@reference_id=='{reference_id}'/custom_id",
-            "value": custom_ids.encode(custom_ids.CHARGE, request.metadata),
-        }
-    ]
-    intent = "CAPTURE" if request.capture else "AUTHORIZE"
-    if order.intent != intent:
-        changes.append({"op": "replace", "path": "/intent", "value": intent})
+def _update(client: Client, order: Order, request: ChargeRequest) -> Outcome | None:
     try:
-        client.call("orders.patch_order", id=order.id, body=changes)
+        updates.apply(client, order, request)
     except PayPalError as error:
         if error.status not in errors.REJECTIONS or error.outcome.misconfigured:
             raise
+        intent = updates.intent(capture=request.capture)
         advice = f" Create it with the intent {intent}." if order.intent != intent else ""
         rejection = _unusable(f"The PayPal order cannot be updated ({error.issue}).{advice}")
         outcome = _existing_outcome(read_order(client, order.id), request)
@@ -168,6 +182,10 @@ def _response_outcome(client: Client, response: Response, request: ChargeRequest
     if order.id == request.token and (is_own or is_new):
         return outcomes.of_charge(order, attempt)
     return outcomes.of_another(attempt.metadata, request.metadata.get("sarvex_request", ""))
+
+
+def _other_app(error: PayPalError) -> Outcome:
+    return replace(_unusable(OTHER_APP), response=error.outcome.response)
 
 
 def _unusable(message: str) -> Outcome:

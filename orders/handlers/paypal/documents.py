@@ -69,6 +69,8 @@ class Order:
     read_at: datetime | None  # by PayPal's clock
     is_approved: bool
     pays_another_account: bool
+    authentication: object = None  # the card's 3-D Secure result
+    has_payer: bool = False
 
     @property
     def attempts(self) -> list[Transaction]:
@@ -163,8 +165,9 @@ def parse_order(document: object, merchant_id: str, *, read_at: datetime | None 
         [item if is_trusted else replace(item, metadata=Metadata()) for item in _parse(units, kind)]
         for kind in ("authorization", "capture", "refund")
     )
-    # After 3-D Secure, a card order is ready to pay but stays CREATED.
-    is_authenticated = bool(field(document, "payment_source", "card", "authentication_result"))
+    source = field(document, "payment_source")
+    cards = [field(source, "card"), *(field(source, wallet, "card") for wallet in WALLETS)]
+    results = [result for card in cards if (result := field(card, "authentication_result"))]
     order = Order(
         id=text(document, "id"),
         # PayPal omits the status of an order whose only capture was declined.
@@ -174,10 +177,13 @@ def parse_order(document: object, merchant_id: str, *, read_at: datetime | None 
         authorizations=authorizations,
         captures=captures,
         refunds=refunds,
-        payment_method=_payment_method(field(document, "payment_source")),
+        payment_method=_payment_method(source),
         read_at=read_at,
-        is_approved=status == "APPROVED" or (status == "CREATED" and is_authenticated),
+        # After 3-D Secure, a card order stays CREATED whatever the result.
+        is_approved=status == "APPROVED" or (status == "CREATED" and bool(results)),
         pays_another_account=is_foreign,
+        authentication=next(iter(results), None),
+        has_payer=bool(field(document, "payer") or field(source, "paypal")),
     )
     if not (order.id and order.status and units):
         raise unreadable()

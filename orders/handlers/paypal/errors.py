@@ -41,7 +41,9 @@ DECLINES = {
     "PAYER_ACCOUNT_LOCKED_OR_CLOSED": "restricted_card",
     "PAYER_ACCOUNT_RESTRICTED": "restricted_card",
 }
+INVALID_ADDRESS = "SHIPPING_ADDRESS_INVALID"
 REJECTION_CODES = {
+    INVALID_ADDRESS: PAYMENT_METHOD_UNUSABLE,
     "ORDER_NOT_APPROVED": PAYMENT_METHOD_UNUSABLE,
     "ORDER_EXPIRED": PAYMENT_METHOD_UNUSABLE,
     "DUPLICATE_INVOICE_ID": PAYMENT_METHOD_UNUSABLE,
@@ -74,6 +76,12 @@ CONFLICTS = frozenset(
     }
 )
 REJECTIONS = (HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND, HTTPStatus.UNPROCESSABLE_ENTITY)
+# The statuses that a request's optional data may have caused.
+DATA_ERRORS = (
+    HTTPStatus.BAD_REQUEST,
+    HTTPStatus.UNPROCESSABLE_ENTITY,
+    HTTPStatus.INTERNAL_SERVER_ERROR,
+)
 
 
 class PayPalError(Exception):
@@ -95,6 +103,11 @@ class PayPalError(Exception):
     def is_not_found(self) -> bool:
         """Whether PayPal has no such object for these credentials."""
         return self.status == HTTPStatus.NOT_FOUND
+
+    @property
+    def is_denied(self) -> bool:
+        """Whether these credentials may not access the object, such as another app's order."""
+        return self.status == HTTPStatus.FORBIDDEN and self.issue == "PERMISSION_DENIED"
 
 
 def from_response(status: int, body: object) -> PayPalError:

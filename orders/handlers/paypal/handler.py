@@ -23,6 +23,7 @@ from orders.handlers.base import (
 from orders.handlers.declarations import Capabilities
 from orders.handlers.http_handler import HttpHandler
 from orders.handlers.look_up_request import LookUpRequest
+from orders.handlers.payment_forms import PaymentForm
 from orders.handlers.paypal import (
     accounts,
     charges,
@@ -37,6 +38,7 @@ from orders.handlers.paypal import (
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.documents import ID, read_order
 from orders.handlers.paypal.errors import PayPalError
+from orders.handlers.paypal.form import PayPalForm
 from orders.handlers.paypal.money import AMOUNTS
 
 DASHBOARDS = {"sandbox": "https://www.sandbox.paypal.com", "live": "https://www.paypal.com"}
@@ -96,6 +98,9 @@ class PayPalHandler(HttpHandler):
                 dashboard = DASHBOARDS[self.secrets["environment"]]
                 return f"{dashboard}/activity/payment/{event.reference}"
         return ""
+
+    def payment_form(self, public: Mapping[str, str]) -> PaymentForm | None:
+        return PayPalForm(self.client) if self.secrets else None
 
     def prepare_charge(self, request: ChargeRequest) -> str | Outcome:
         return charges.prepare(self.client, request)

@@ -4,14 +4,26 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+from django.utils import timezone
+
 from orders.handlers.base import ChargeRequest, ModificationRequest
 from orders.handlers.look_up_request import LookUpRequest
+from orders.handlers.payment_forms import OrderDetails, Visit
 from orders.handlers.registry import handler_for
 from orders.models import Merchant
 from orders.models.operations import new_operation_id
-from tests.shop import new_key
+from tests.shop import TEE, new_key
 
 UNIT = {"amount": {"currency_code": "USD", "value": "35.00"}}
+BUYER = {"email": "ada@example.com", "name": "Ada Lovelace"}
+ADDRESS = {
+    "line1": "1 Main St",
+    "city": "San Jose",
+    "state": "CA",
+    "postal_code": "95131",
+    "country": "US",
+}
+DETAILS = OrderDetails(reference="1042", buyer=BUYER, line_items=[TEE], shipping_amount=500)
 
 
 def handler_of(shop):
@@ -22,6 +34,21 @@ def approved_order(paypal, *units, intent="CAPTURE"):
     order_id = paypal.act("create_order", purchase_units=list(units), intent=intent)["payment"]
     paypal.act("approve", payment=order_id)
     return order_id
+
+
+def order_at(shop, token):
+    return handler_of(shop).client.call("orders.get_order", id=token).body
+
+
+def visit(**changes):
+    purchase = {"amount": 3500, "currency": "usd", "capture": True, "order": DETAILS}
+    purchase |= {"shipping": {"name": "Ada Lovelace", **ADDRESS}, **changes}
+    return Visit(id="0" * 32, opened_at=timezone.now(), merchant_name="Acme", **purchase)
+
+
+def start(shop, **changes):
+    urls = {"return_url": "http://127.0.0.1/return", "cancel_url": "http://127.0.0.1/cancel"}
+    return handler_of(shop).payment_form({}).start(visit(**changes), **urls)
 
 
 def reference_of(shop, order_id):

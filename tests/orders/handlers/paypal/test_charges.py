@@ -149,6 +149,64 @@ class TestOrderCheck:
         assert shop.complete(checkout, key, token).status == 200
 
 
+class TestThreeDSecure:
+    # PayPal's table: the enrolment status, authentication status and liability shift.
+    CONTINUE = ("Y,Y,POSSIBLE", "Y,Y,YES", "Y,A,POSSIBLE", "N,,NO", "U,,NO", "B,,NO")
+    STOP = ("Y,N,NO", "Y,R,NO")
+    RETRY = ("Y,U,UNKNOWN", "Y,U,NO", "Y,C,UNKNOWN", "Y,,NO", "U,,UNKNOWN", ",,UNKNOWN")
+    UNDOCUMENTED = (",,NO", "Y,Y,", "Y,R,POSSIBLE")
+
+    def token(self, shop, row, source="card"):
+        enrolment, status, shift = row.split(",")
+        statuses = {"enrollment_status": enrolment, "authentication_status": status}
+        result = {"liability_shift": shift, "three_d_secure": statuses}
+        token = shop.token()
+        shop.provider().act("approve", payment=token, source=source, authentication_result=result)
+        return token
+
+    def test_follows_paypals_table(self, shop):
+        handler = handler_of(shop)
+        rows = self.CONTINUE + self.STOP + self.RETRY + self.UNDOCUMENTED
+
+        outcomes = {row: handler.charge(charge_request(self.token(shop, row))) for row in rows}
+
+        assert tuple(row for row in rows if outcomes[row].captured_amount) == self.CONTINUE
+
+    @pytest.mark.parametrize("source", ["card", "google_pay", "apple_pay"])
+    def test_a_failure_is_a_decline(self, shop, paypal, source):
+        response = pay(shop, self.token(shop, "Y,N,NO", source))
+
+        assert problem(response) == (402, "payment_declined")
+        assert response.json()["decline_code"] == "authentication_failed"
+        assert paypal.requests(kind="charge") == []
+
+
+class TestAnotherAppsOrder:
+    @pytest.fixture
+    def token(self, paypal):
+        return paypal.act("create_order", purchase_units=[UNIT], other_app=True)["payment"]
+
+    def test_is_unusable(self, shop, token):
+        response = pay(shop, token)
+
+        assert problem(response) == (400, "payment_method_unusable")
+        assert "another PayPal app" in response.json()["detail"]
+
+    @pytest.mark.parametrize("kind", ["other", "charge"])
+    def test_is_unusable_even_if_it_can_be_read(self, shop, paypal, kind):
+        denial = {"status": 403, "code": "PERMISSION_DENIED", "times": 2}
+        paypal.fault("error_before", kind=kind, path="/v2/checkout/orders/*", **denial)
+
+        assert problem(pay(shop, shop.token())) == (400, "payment_method_unusable")
+
+    def test_means_changed_credentials_if_an_earlier_attempt_could_read_it(self, shop, token):
+        handler, request = handler_of(shop), charge_request(token, prepared=token)
+
+        assert handler.prepare_charge(request).misconfigured
+        assert handler.look_up_charge(look_up_for(request, prepared=token)).misconfigured
+        assert handler.look_up_charge(look_up_for(request)).code == "absent"
+
+
 class TestOneOrder:
     def test_pays_one_of_many_checkouts_of_two_merchants(self, shop, paypal):
         sister, token = open_shop("sister", handlers=("paypal",)), shop.token()
