@@ -9,7 +9,9 @@ import pytest
 
 from orders.handlers.base import ChargeRequest, ModificationRequest, Result
 from orders.handlers.look_up_request import LookUpRequest, Span
+from orders.handlers.payment_forms import Browser
 from tests.orders.sandbox.server import RETURN_URL
+from tests.stripe_fields import enter_card, new_visit
 
 CHALLENGED = "pm_card_threeDSecure2Required"
 SHIPPING = {
@@ -92,6 +94,19 @@ def test_charge(traffic, stripe, kind, card, return_url, result):
     routes = traffic.validate()
     assert "POST payment_intents" in routes
     assert ("POST payment_methods" in routes) == kind.endswith("_pay")
+
+
+def test_card_from_the_buyers_page(traffic, stripe):
+    handler, visit = traffic.handler(), new_visit()
+    form = handler.payment_form(stripe.provider("stripe", traffic.key).act("public_keys"))
+    token = enter_card(stripe.base_url, form.fields(visit).config)
+    browser = Browser(origin="https://pay.example", wants_challenge=True)
+
+    form.check_token(token, visit)
+    request = charge(token, return_url=RETURN_URL, order=visit.order, browser=browser)
+
+    assert handler.charge(request).action_url
+    assert {"GET payment_methods/*", "POST payment_intents"} <= set(traffic.validate())
 
 
 @pytest.mark.parametrize("kind", ["card", "shared", "google_pay"])
