@@ -64,6 +64,7 @@ class TestApiDocument:
             for method in methods.split(", ")
         }
         html_pages = {"/pay/…", "/buyer/…", "/onboarding/return"}
+        html_pages |= {"/onboarding/renew", "/onboarding/continue"}
         service_paths = {
             f"/{pattern.pattern}"
             for pattern in get_resolver().url_patterns

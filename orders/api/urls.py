@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from django.urls import path
 
+from orders.api.buyer import onboarding
 from orders.api.path_ids import M
 from orders.api.rest import (
     anomalies,
@@ -66,6 +67,7 @@ urlpatterns = [
     *confirmations.urlpatterns,
     *cards.urlpatterns,
     *payouts.urlpatterns,
+    *onboarding.urlpatterns,
     *catalogue.urlpatterns,
     path(f"{M}/idempotency-keys/<path:key>", idempotency_keys.ReadIdempotencyKey.as_view()),
 ]

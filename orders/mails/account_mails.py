@@ -1,13 +1,15 @@
-"""Invitation and password reset emails. Their links grant access, so they are stored encrypted."""
+"""Emails whose links grant access to an account. They are stored encrypted."""
 
 from __future__ import annotations
+
+from datetime import timedelta
 
 from django.conf import settings
 from django.contrib.auth.models import User
 
 from idempotency.rows import write
 from orders.mails.write import Letter, write_mail
-from orders.models import Invitation, Mail, Merchant
+from orders.models import Beneficiary, Invitation, Mail, Merchant
 from orders.models.secrets import encrypt
 
 
@@ -57,6 +59,29 @@ def queue_password_reset(user: User, merchant: Merchant | None, *, url: str, act
         },
     )
     _queue(letter, user.email, merchant, actor=actor)
+
+
+def queue_onboarding_renewal(
+    beneficiary: Beneficiary, email: str, *, url: str, valid_for: timedelta, actor: str
+) -> None:
+    """Queue the email in the caller's transaction."""
+    merchant, minutes = beneficiary.merchant, valid_for // timedelta(minutes=1)
+    letter = Letter(
+        kind=Mail.Kind.INVITATION,
+        subject=f"Continue your payout setup for {merchant.name}",
+        context={
+            "paragraphs": [
+                f"Use this link to set up payouts from {merchant.name} to {beneficiary.name}.",
+                (
+                    f"It expires in {minutes} minutes. Do not forward it: anyone who has it can set"
+                    " the bank account. If you did not request it, you can ignore this email."
+                ),
+            ],
+            "link": url,
+            "link_words": "Continue payout setup",
+        },
+    )
+    _queue(letter, email, merchant, actor=actor)
 
 
 def _queue(letter: Letter, recipient: str, merchant: Merchant | None, *, actor: str) -> str:

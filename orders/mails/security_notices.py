@@ -80,6 +80,8 @@ def _who(actor: str) -> str:
     kind, _, name = actor.partition(":")
     if kind == "staff":
         return f"{name} (Sarvex staff)"
+    if kind == "recipient":
+        return "A recipient of payouts"
     if kind not in ("merchant", "agent", "operator"):
         return "A command on the Sarvex server"
     return name.removesuffix(PEOPLE) if name.endswith(PEOPLE) else f"The API key “{name}”"

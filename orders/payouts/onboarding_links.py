@@ -33,6 +33,7 @@ from orders.payments.retries import keys
 from orders.payouts.access import lock_beneficiary
 from orders.payouts.execute_mandate import BeneficiaryNotReady
 from orders.payouts.recipients import ProviderUnavailable
+from orders.payouts.renewal_links import new_renewal
 
 ROUTE = "create_onboarding_link"
 RETURN_PATH = "onboarding/return"
@@ -81,7 +82,7 @@ def create_onboarding_link(
     if _is_stale_replay(response, beneficiary, claim, now=now):
         return _with_link(response, None)
     try:
-        return _with_link(response, _new_link(beneficiary, return_url))
+        return _with_link(response, _new_link(beneficiary, return_url, now=now))
     except ProviderUnreadable as error:
         raise ProviderUnavailable(f"The onboarding link could not be created. {error}") from error
 
@@ -95,7 +96,7 @@ def with_first_link(response: Answer, claim: Claim, *, return_url: str, now: dat
     is_stale = _is_stale_replay(response, beneficiary, claim, now=now)
     if beneficiary.status == Beneficiary.Status.ONBOARDING and not is_stale:
         with suppress(ProviderUnreadable):
-            link = _new_link(beneficiary, return_url)
+            link = _new_link(beneficiary, return_url, now=now)
     return _with_link(response, link)
 
 
@@ -109,7 +110,15 @@ def _is_stale_replay(
     return not intents.filter(expires_at__gt=now).exists()
 
 
-def _new_link(beneficiary: Beneficiary, return_url: str) -> OnboardingLink:
+def _new_link(beneficiary: Beneficiary, return_url: str, *, now: datetime) -> OnboardingLink:
+    """Return a link that the recipient can renew, unless the merchant's own page does that."""
+    is_default = return_url == f"{settings.SARVEX_URL.rstrip('/')}/{RETURN_PATH}"
+    renewal = new_renewal(beneficiary, now=now) if is_default else None
+    return provider_link(beneficiary, renewal.renew_url if renewal else return_url)
+
+
+def provider_link(beneficiary: Beneficiary, return_url: str) -> OnboardingLink:
+    """Create a link at the provider, for a request that is already authorised and audited."""
     provider = provider_for(handler_for(beneficiary.handler, beneficiary.merchant))
     connection.close()
     return provider.onboarding_link(beneficiary.destination, return_url=return_url)

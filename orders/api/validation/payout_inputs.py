@@ -48,7 +48,11 @@ class BeneficiaryInput(Members):
             " it to create a Stripe account."
         ),
     )
-    email = Email(required=False, max_length=254, help_text="For a new account only.")
+    email = Email(
+        required=False,
+        max_length=254,
+        help_text="For a new account only. Its owner can renew an expired onboarding link.",
+    )
     country = Matching(
         r"[A-Z]{2}",
         "Must be an ISO 3166-1 alpha-2 code, such as US.",

@@ -37,7 +37,7 @@ class BeneficiaryForm(StepForm):
     email = EmailField(
         label="Email (optional)",
         required=False,
-        help_text="For a new account only.",
+        help_text="For a new account only. Its owner can renew an expired onboarding link.",
     )
     country = forms.RegexField(
         r"^[A-Za-z]{2}\Z",

@@ -137,8 +137,11 @@ def _terms(mandate: Mandate, viewer: Viewer) -> Facts:
 
 def _new_beneficiary(body: dict[str, Any]) -> Facts:
     provider = label_of(body.pop("handler"))
+    effect = "The owner of this email address can set the bank account that is paid."
+    effects = [("Effect", effect)] if body.get("email") else []
     return [
         *((label, body.pop(name)) for name, label in BENEFICIARY_FIELDS.items() if name in body),
         ("Provider", provider),
         ("Destination", body.pop("destination", "") or f"A new {provider} account"),
+        *effects,
     ]

@@ -120,6 +120,8 @@ ROUTES = {
 OPEN_TO_ALL = {
     "handlers/<slug:handler>/<merchant:merchant_id>/events",  # signed by the provider
     "handlers/<slug:handler>/<merchant:merchant_id>/authorizations",  # likewise
+    "onboarding/renew",  # its token is signed
+    "onboarding/continue",  # likewise
     "onboarding/return",  # a static page
     r"^pay/(?P<link>\w+)(?P<returning>/return)?$",  # the link is the buyer's secret
     r"^buyer(?:/(?P<link>[\s\S]*))?$",  # likewise

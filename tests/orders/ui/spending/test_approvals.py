@@ -88,7 +88,10 @@ class TestRequest:
             (
                 "create_beneficiary",
                 {"body": {"handler": "stripe", "name": "Ada", **account}},
-                "Name Ada Email a@x.example Country GB .* https://x.example/ .* new Stripe account",
+                (
+                    "Name Ada Email a@x.example Country GB .* https://x.example/ .* new Stripe"
+                    " account Effect The owner of this email address can set the bank account.*"
+                ),
             ),
         ]:
             assert re.fullmatch(pattern, described(manager, acme, action, **fields)), action

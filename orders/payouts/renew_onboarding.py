@@ -1,0 +1,111 @@
+"""Give a recipient a new onboarding link once it has proved its email address.
+
+The limits count audit entries under the beneficiary's lock.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime, timedelta
+
+from django.db import transaction
+from django.db.models import QuerySet
+
+from audit.models import MutationAttempt
+from idempotency.rows import write
+from orders.core import audit_lines
+from orders.handlers.payouts import OnboardingLink
+from orders.mails.account_mails import queue_onboarding_renewal
+from orders.mails.security_notices import notify_managers
+from orders.models import Beneficiary
+from orders.payouts.access import lock_beneficiary
+from orders.payouts.onboarding_links import ROUTE, provider_link
+from orders.payouts.recipients import refresh_beneficiary
+from orders.payouts.renewal_links import Renewal
+
+EMAIL_REQUESTED = "request_onboarding_email"
+EMAIL_VALID_FOR, EMAIL_INTERVAL = timedelta(minutes=30), timedelta(minutes=5)
+MAX_EMAILS_PER_DAY = 5
+MAX_LINKS_PER_EMAIL = 3  # allows for a double click or a lost response
+
+
+class TooManyEmails(Exception):
+    """The recipient has had its emails for the last 24 hours."""
+
+
+class EmailExpired(Exception):
+    """The emailed URL is too old or used up."""
+
+
+class AlreadyActive(Exception):
+    """The account can receive payouts, so only the merchant can create a link to change it."""
+
+
+def request_email(renewal: Renewal, *, now: datetime) -> None:
+    """Queue the email, unless one was queued moments ago. Raises `TooManyEmails`."""
+    beneficiary, actor = renewal.beneficiary, "system:onboarding"
+    key = f"onboarding-email:{beneficiary.id}"
+    with transaction.atomic(durable=True):
+        lock_beneficiary(merchant_id=beneficiary.merchant_id, beneficiary_id=beneficiary.id)
+        earlier = _entries(beneficiary, key, actor)
+        if earlier.filter(attempted_at__gt=now - EMAIL_INTERVAL).exists():
+            return
+        if earlier.filter(attempted_at__gt=now - timedelta(days=1)).count() >= MAX_EMAILS_PER_DAY:
+            raise TooManyEmails
+        url = renewal.continue_url(now=now)
+        queue_onboarding_renewal(
+            beneficiary, renewal.email, url=url, valid_for=EMAIL_VALID_FOR, actor=actor
+        )
+        _audit(EMAIL_REQUESTED, beneficiary, key, actor, now=now)
+
+
+def check_email(renewal: Renewal, *, now: datetime) -> int:
+    """Return how often the emailed URL has been used. Raises `EmailExpired`."""
+    uses = _entries(renewal.beneficiary, *_key_and_actor(renewal)).count()
+    if uses >= MAX_LINKS_PER_EMAIL or (now - EMAIL_VALID_FOR).timestamp() >= renewal.emailed_at:
+        raise EmailExpired
+    return uses
+
+
+def renew_link(renewal: Renewal, *, now: datetime) -> OnboardingLink:
+    """Audit a use of the emailed URL, notify the managers, and return a new link.
+
+    Raises:
+        EmailExpired, AlreadyActive, ProviderUnreadable
+    """
+    # The stored status can be stale, because the provider may send no event.
+    beneficiary = refresh_beneficiary(renewal.beneficiary)
+    if beneficiary.status != Beneficiary.Status.ONBOARDING:
+        raise AlreadyActive
+    key, actor = _key_and_actor(renewal)
+    with transaction.atomic(durable=True):
+        lock_beneficiary(merchant_id=beneficiary.merchant_id, beneficiary_id=beneficiary.id)
+        if check_email(renewal, now=now) == 0:
+            change = (
+                f"confirmed the address {renewal.email} and requested a link that can set the bank"
+                f" account of “{beneficiary.name}”"
+            )
+            notify_managers(beneficiary.merchant_id, change, actor=actor, now=now)
+        _audit(ROUTE, beneficiary, key, actor, now=now)
+    return provider_link(beneficiary, renewal.renew_url)
+
+
+def _key_and_actor(renewal: Renewal) -> tuple[str, str]:
+    beneficiary_id = renewal.beneficiary.id
+    return f"onboarding-link:{beneficiary_id}:{renewal.emailed_at}", f"recipient:{beneficiary_id}"
+
+
+def _entries(beneficiary: Beneficiary, key: str, actor: str) -> QuerySet[MutationAttempt]:
+    return MutationAttempt.objects.filter(
+        merchant_id=beneficiary.merchant_id, idempotency_key=key, actor=actor
+    )
+
+
+def _audit(
+    mutation_type: str, beneficiary: Beneficiary, key: str, actor: str, *, now: datetime
+) -> None:
+    facts = {"beneficiary_id": beneficiary.id}
+    entry = audit_lines.noted(
+        mutation_type, actor=actor, now=now, facts=facts, merchant_id=beneficiary.merchant_id
+    )
+    entry.idempotency_key = key
+    write([entry])
