@@ -20,7 +20,7 @@ async function createClient({ authorization }) {
   };
 }
 
-async function createHostedFields({ client, fields }) {
+async function createHostedFields({ client, fields, styles }) {
   const inputs = {};
   const listeners = {};
   for (const [name, { container, internalLabel, placeholder = "" }] of Object.entries(fields)) {
@@ -28,6 +28,9 @@ async function createHostedFields({ client, fields }) {
     input.placeholder = placeholder;
     input.setAttribute("aria-label", internalLabel);
     input.style.cssText += "height: 100%; min-height: 0; padding: 0; border: 0; outline: 0";
+    // Like a real frame, it keeps the colours that it was created with.
+    input.style.color = styles.input.color;
+    input.style.setProperty("--muted", styles["::placeholder"].color);
     input.onfocus = () => container.classList.add("braintree-hosted-fields-focused");
     input.onblur = () => container.classList.remove("braintree-hosted-fields-focused");
     input.onkeydown = (event) => {

@@ -87,6 +87,7 @@ function addField(grid, name) {
   const cell = grid.appendChild(document.createElement("div"));
   const label = cell.appendChild(document.createElement("label"));
   const box = cell.appendChild(document.createElement("div"));
+  cell.className = "field";
   label.textContent = text;
   label.htmlFor = box.id = `braintree-${name}`;
   box.className = "braintree-box";
