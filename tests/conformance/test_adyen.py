@@ -6,6 +6,7 @@ import json
 import os
 from datetime import timedelta
 from pathlib import Path
+from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from openapi_core import Config, OpenAPI
@@ -14,9 +15,13 @@ from openapi_schema_validator import OAS31Validator
 
 from orders.handlers.adyen import references
 from orders.handlers.base import ChargeRequest, ModificationRequest, Result
+from orders.handlers.look_up_request import LookUpRequest
+from orders.handlers.payment_forms import Browser, OrderDetails
 from orders.models import ProviderEvent
 from tests.orders.handlers.adyen.support import (
     PAST_THE_WEBHOOK_DELAY,
+    RETURN_URL,
+    answer_challenge,
     change_credentials,
     handler_of,
     look_up,
@@ -80,10 +85,31 @@ def use_every_call(shop):
         look_up(shop, after=PAST_THE_WEBHOOK_DELAY)
 
 
+def use_challenges(shop):
+    handler = handler_of(shop)
+    charge = LookUpRequest(operation_id=METADATA["sarvex_operation"], reference="", **REQUEST)
+    for result in ("complete", "fail", "abandon"):
+        request = ChargeRequest(
+            **REQUEST,
+            **SENDING | {"handler_key": result},
+            token=shop.token(),
+            capture=True,
+            return_url=RETURN_URL,
+            order=OrderDetails(reference="1001"),
+            browser=Browser(origin="https://pay.example", wants_challenge=True),
+        )
+        url = handler.charge(request).action_url
+        if result != "abandon":
+            query = dict(parse_qsl(urlsplit(answer_challenge(url, result)).query))
+            handler.continue_charge(charge, query, begin_within=request.begin_within)
+    shop.provider().act("close_offers")
+
+
 def test_every_exchange_and_webhook_matches_the_schemas(shop, checkout_api, webhooks_api):
     use_every_call(shop)
+    use_challenges(shop)
     api = OpenAPI.from_dict(checkout_api, config=Config(spec_validator_cls=None))
-    exchanges = [entry for entry in shop.provider().requests() if entry["method"] == "POST"]
+    exchanges = shop.provider().requests(method="POST", path="/v72/*")
 
     for exchange in exchanges:
         headers = {"X-API-Key": "masked", **exchange["headers"]}
@@ -105,10 +131,10 @@ def test_every_exchange_and_webhook_matches_the_schemas(shop, checkout_api, webh
         item["additionalData"] = {name: text for name, text in extra if "metadata." not in name}
         assert [error.message for error in validator.iter_errors(body)] == []
 
-    assert (len(exchanges), len(events)) == (19, 22)
-    assert len({event.type for event in events}) == 12
+    assert (len(exchanges), len(events)) == (24, 26)
+    assert len({event.type for event in events}) == 13
     assert {exchange["path"].rpartition("/")[2] for exchange in exchanges} == {
-        "paymentMethods", "payments", "captures", "cancels", "refunds",
+        "paymentMethods", "payments", "details", "captures", "cancels", "refunds",
     }  # fmt: skip
 
 

@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from tests.crashes.point_names import LOOK_UP, NEVER_ACCEPTED, NEVER_SENT, POINTS, PREPARE, WORKER
+from tests.crashes.point_names import (
+    LOOK_UP,
+    NEVER_ACCEPTED,
+    NEVER_SENT,
+    POINTS,
+    PREPARE,
+    WEB,
+    WORKER,
+)
 from tests.crashes.spending.table import SPENDING
 from tests.variants import VARIANTS, Variant
 
@@ -67,6 +75,7 @@ HAND_OFFS = {
     "hand-off expired": ENDING,
     "hand-off paid at expiry": ENDING,
 }
+SECOND_REQUEST = "hand-off continued"
 # Scenario → protocol. No protocol can queue a completion, so no worker submits one.
 PROTOCOLS = {f"protocol: {name}": name for name in ("mcp", "ucp", "ucp over mcp", "acp", "page")}
 UNQUEUED = tuple(point for point in POINTS if point not in WORKER)
@@ -78,6 +87,8 @@ def _scenarios(variant: Variant) -> dict[str, tuple[str, ...]]:
         scenarios["complete"] += PREPARE
     if variant.handler == "stripe":
         scenarios |= HAND_OFFS | dict.fromkeys(PROTOCOLS, UNQUEUED)
+    if variant.handler == "adyen":
+        scenarios[SECOND_REQUEST] = WEB
     return scenarios
 
 

@@ -28,7 +28,7 @@ from idempotency import delivery
 from idempotency.models import IdempotencyRecord
 from orders.cards import authorize, postings, sync, system_writes
 from orders.models import Merchant, Operation
-from orders.payments import accept, look_up, prepared_charges, settle, submit
+from orders.payments import accept, continue_charge, look_up, prepared_charges, settle, submit
 from orders.payments.plans import Intent
 from orders.payments.retries import keys
 from orders.reconciliation import receive_event, resolve_operation, stored_events
@@ -171,6 +171,11 @@ def install() -> None:
     _after(accept, "submit", "web: settled, not answered")
     _after(submit, "submit_queued", "worker: settled, not marked delivered")
     _before(delivery, "_deliver", "worker: leased, not worked on")
+    # A hand-off's second request.
+    _after(continue_charge, "write", "web: accept not committed")
+    _after(continue_charge, "_begin", "web: accepted, not sent")
+    _before(continue_charge, "settle", "web: answered, not settled")
+    _after(continue_charge, "settle", "web: settled, not answered")
     # Cards.
     _after(sync, "submit_queued", "worker: settled, not marked delivered")
     _after(system_writes, "move_money", "worker: settled, not marked delivered")

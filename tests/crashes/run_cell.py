@@ -5,11 +5,12 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass
 
-from tests.crashes.cells import HAND_OFFS, PROTOCOLS, Cell
+from tests.crashes.cells import HAND_OFFS, PROTOCOLS, SECOND_REQUEST, Cell
 from tests.crashes.checks import check
 from tests.crashes.hand_offs import run_hand_off
 from tests.crashes.intentions import begin
 from tests.crashes.protocols import run_protocol_cell
+from tests.crashes.second_requests import run_second_request
 from tests.crashes.spending.run import run_spending_cell
 from tests.crashes.spending.table import SPENDING
 from tests.crashes.stack import CrashStack
@@ -43,11 +44,12 @@ def run_cell(stack: CrashStack, shop: Shop, cell: Cell) -> Verdict:
     if cell.verb in PROTOCOLS:
         began = time.monotonic()
         return Verdict(run_protocol_cell(stack, shop, cell), time.monotonic() - began)
-    wanted = begin("complete" if cell.verb in HAND_OFFS else cell.verb, shop, cell.variant)
+    wanted = begin("complete" if cell.operation_type == "charge" else cell.verb, shop, cell.variant)
     come_to_rest(shop)  # so that whoever dies dies of this
     began = time.monotonic()
-    if cell.verb in HAND_OFFS:
-        return Verdict(run_hand_off(stack, wanted, cell), time.monotonic() - began)
+    if cell.verb in (*HAND_OFFS, SECOND_REQUEST):
+        run = run_hand_off if cell.verb in HAND_OFFS else run_second_request
+        return Verdict(run(stack, wanted, cell), time.monotonic() - began)
     die(stack, wanted, cell)
     let_time_pass(stack, shop)
     if cell.leaves_unsent_operation:

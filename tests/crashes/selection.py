@@ -13,7 +13,7 @@ from itertools import cycle
 
 from sarvex.dev.servers import CHECKOUT
 from tests import proof
-from tests.crashes.cells import CELLS, FOLLOW_UPS, PROTOCOLS, Cell
+from tests.crashes.cells import CELLS, FOLLOW_UPS, PROTOCOLS, SECOND_REQUEST, Cell
 from tests.crashes.point_names import POINTS
 from tests.crashes.spending.table import SPENDING
 
@@ -28,6 +28,7 @@ OTHER_SCENARIOS = (
 OTHER_PROVIDERS = (
     ("complete", "web: provider acted", "new key"),
     ("complete", "web: accepted, not sent", "new key"),
+    (SECOND_REQUEST, "web: provider acted", "same key"),
     ("capture", "worker: answered, not settled", "nobody"),
     ("refund", "web: provider acted", "same key"),
 )
