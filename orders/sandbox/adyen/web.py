@@ -9,6 +9,7 @@ from orders.sandbox.scripts import provider_script
 from orders.sandbox.simulator import Account, Request, Response
 
 ASSET = re.compile(r"/checkoutshopper/sdk/6\.[0-9.]+/adyen\.(js|css)")
+CORS = {"Access-Control-Allow-Origin": "*"}
 DECLINED_CARD = "test_4000000000000002"
 
 
@@ -23,6 +24,6 @@ def asset(request: Request) -> Response | None:
     if request.method != "GET" or match is None:
         return None
     if match[1] == "css":
-        return Response(200, b"", content_type="text/css")
+        return Response(200, b"", content_type="text/css", headers=CORS)
     script = provider_script(Path(__file__).with_name("adyen.js"))
-    return Response(200, script, content_type="text/javascript")
+    return Response(200, script, content_type="text/javascript", headers=CORS)

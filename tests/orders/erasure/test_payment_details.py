@@ -43,7 +43,7 @@ def pay(shop, checkout, token, *, key=None, handler="adyen", buyer=None, **optio
     browser = Browser(
         origin="https://pay.example",
         ip_address="192.0.2.77",
-        user_agent=name_at(shop),
+        user_agent=f"Browser/{shop.id}",
         risk={"riskData": {"clientData": "e30="}, "billingAddress": {"street": name_at(shop)}},
     )
     claim = Claim(
@@ -88,7 +88,8 @@ def test_an_erasure_leaves_nothing_personal_in_any_token(shop):
 
     erase(shop.id, "--email", BUYER["email"], "--yes", "--force")
 
-    assert places(everything() | {("export", str(evidence))}, [name_at(shop)]) == set()
+    personal = [name_at(shop), f"Browser/{shop.id}"]
+    assert places(everything() | {("export", str(evidence))}, personal) == set()
     request = charges.get(handler="shop_pay").handler_request
     assert request["browser"] == {"origin": "https://pay.example", "wants_challenge": False}
     assert shop_pay_tokens.parse(request["token"]).source_identifier == session["sourceIdentifier"]
