@@ -251,6 +251,9 @@ class ProviderEventData(Storable):
     # What `reference` names if it is not about a payment: `card`, `card_authorization`,
     # `card_transaction`, `payout` or `beneficiary`.
     resource: str = ""
+    # If `reference` is a refund or dispute: a `Reversal.status` that it has at least reached.
+    # Sarvex retries the event, for up to a day, until `read_payment` shows this.
+    reversal_status: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,7 +1,7 @@
 """Apply a stored provider event to its operation and order.
 
 Events arrive late and out of order, so an event is a reason to read the payment. It stays pending
-while an older response about its operation may still be in flight.
+while an older response about its operation may still be in flight, or the read lags behind it.
 """
 
 from __future__ import annotations
@@ -21,11 +21,12 @@ from orders.payments.sync.provider_changes import (
     NOTHING_NEW,
     ProviderSilent,
     follow_contradiction,
+    read_and_sync,
     read_payment,
-    sync_payment,
 )
 from orders.payouts import events as payout_events
 from orders.reconciliation.compare_payment import MONEY, compare_payment
+from orders.reconciliation.lagging_reads import require_reversal
 
 ALL_BACK = "the provider took it besides, and all of it is back"
 
@@ -40,7 +41,7 @@ def apply_event(
     """Apply an event, and return a short description of its effect.
 
     Raises:
-        EventNotSettledYet, ProviderSilent: try again later.
+        EventNotSettledYet, ProviderSilent, ReadLags: try again later.
     """
     actor = f"system:{event.handler}-event"
     if notice.resource:
@@ -55,7 +56,9 @@ def apply_event(
         event.operation_id = operation.id
         if order is None and notice.payment and notice.payment == operation.contradicted_by:
             payment = _read(operation, notice.payment)
-            return follow_contradiction(operation.id, payment, now=database_now())
+            effect = follow_contradiction(operation.id, payment, now=database_now())
+            require_reversal(notice, payment)
+            return effect
         effects.append(_work_on_operation(operation, notice, actor=actor))
         # It may have made the order.
         order = order or _order_paid_by(merchant, event.handler, notice.payment)
@@ -66,7 +69,9 @@ def apply_event(
     if order is None and operation is not None and notice.reverses:
         effects.append(_hear_of_money_without_an_order(operation, notice, actor=actor))
     if order is not None and _tells_something_new(order, notice):
-        effects.append(sync_payment(order.id, actor=actor, request_id=request_id))
+        payment, effect = read_and_sync(order, actor=actor, request_id=request_id)
+        require_reversal(notice, payment)
+        effects.append(effect)
     if notice.fraud_signal and order is not None:
         origin = Origin(actor=actor, request_id=request_id, traceparent="", now=database_now())
         warning = fraud_warnings.apply_events(order.id, origin=origin)
@@ -180,6 +185,7 @@ def _hear_of_money_without_an_order(
         mismatches.record_payment(operation.id, payment)
         return ALL_BACK
     settle(operation.id, outcome_of(payment), actor=actor, now=database_now())
+    require_reversal(notice, payment)
     return f"contradicts an operation that had ended {operation.status}"
 
 

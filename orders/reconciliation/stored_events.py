@@ -36,6 +36,7 @@ def store(
         "outcome": outcome and {name: getattr(outcome, name) for name in OUTCOME_FIELDS},
         "merchant_id": notice.merchant_id,
         "resource": notice.resource,
+        "reversal_status": notice.reversal_status,
     }
     event, _ = ProviderEvent.objects.get_or_create(
         merchant=merchant,
@@ -93,6 +94,7 @@ def notice_of(event: ProviderEvent) -> ProviderEventData:
         operation_id=pending["operation_id"],
         merchant_id=pending.get("merchant_id", ""),
         resource=pending.get("resource", ""),
+        reversal_status=pending.get("reversal_status", ""),
         outcome=Outcome(**{**outcome, "result": Result(outcome["result"])}) if outcome else None,
         evidence=event.evidence,
         body_sha256=event.body_sha256,

@@ -11,15 +11,26 @@ from urllib.parse import parse_qs
 from xml.etree import ElementTree as ET
 
 from orders.handlers.amounts import InexactAmount
-from orders.handlers.base import ForgedEvent, Outcome, ProviderEventData, Result
+from orders.handlers.base import ForgedEvent, Outcome, ProviderEventData, ProviderUnreadable, Result
 from orders.handlers.braintree import order_ids, queries
 from orders.handlers.braintree.client import Client
-from orders.handlers.braintree.errors import READ_ERRORS
+from orders.handlers.braintree.errors import NOT_FOUND, READ_ERRORS, Failure
 from orders.handlers.braintree.outcomes import GONE
 from orders.handlers.braintree.transactions import AMOUNTS
 
 EVIDENCE = ("id", "type", "kind", "status", "reason", "amount", "currency-iso-code")
 SETTLEMENT = ("transaction_settled", "transaction_settlement_declined")
+# The `reversal_status` of a notification about a refund or dispute.
+REVERSAL_STATUSES = {
+    "transaction_settled": "succeeded",
+    "transaction_settlement_declined": "failed",
+    "refund_failed": "failed",
+    "dispute_won": "won",
+    "dispute_lost": "lost",
+    "dispute_accepted": "lost",
+    "dispute_auto_accepted": "lost",
+    "dispute_expired": "lost",
+}
 
 
 def read_event(raw: bytes, secrets: Mapping[str, str]) -> ProviderEventData:
@@ -61,8 +72,10 @@ def with_payment(client: Client, event: ProviderEventData) -> ProviderEventData:
     try:
         global_id = client.read(queries.REFUND_GLOBAL_ID, "idFromLegacyId", id=event.reference)
         payment = client.read(queries.REFUNDED, "node.refundedTransaction.legacyId", id=global_id)
-    except READ_ERRORS:
-        return event  # a test notification, or left to reconciliation
+    except READ_ERRORS as error:
+        if isinstance(error, Failure) and not error.has_class(NOT_FOUND):
+            raise ProviderUnreadable(str(error)) from error  # Braintree sends it again
+        return event  # a test notification, or a credit without a sale
     return replace(event, payment=payment)
 
 
@@ -96,6 +109,7 @@ def _reversal(event: ProviderEventData, payment: str, order_id: str) -> Provider
         operation_id=refund.operation,
         merchant_id=refund.merchant or charge.merchant,
         reverses=is_ours,
+        reversal_status=REVERSAL_STATUSES.get(event.type, "inquiry"),
         # Any other transaction is read only if an order has it. Test notifications invent ids.
         modifies=not is_ours,
     )

@@ -9,7 +9,7 @@ from urllib.parse import unquote
 
 from orders.handlers.base import Reversal
 from orders.handlers.paypal.client import Client
-from orders.handlers.paypal.errors import unreadable
+from orders.handlers.paypal.errors import PayPalError, unreadable
 from orders.handlers.paypal.fields import field, items, link, text, timestamp
 from orders.handlers.paypal.money import from_money
 
@@ -35,13 +35,7 @@ def search(client: Client, **filters: str) -> Iterator[dict[str, Any]]:
         if not page.keys() & {"items", "links"}:
             raise unreadable()
         for summary in items(page, "items"):
-            dispute_id = text(summary, "dispute_id")
-            if not DISPUTE_ID.fullmatch(dispute_id):
-                raise unreadable()
-            dispute = client.get(f"{PATH}/{dispute_id}").body
-            if text(dispute, "dispute_id") != dispute_id:
-                raise unreadable()
-            yield dispute
+            yield _read(client, text(summary, "dispute_id"))
         if not (next_page := link(page, "next")):
             return
         token = PAGE_TOKEN.search(next_page)
@@ -49,6 +43,35 @@ def search(client: Client, **filters: str) -> Iterator[dict[str, Any]]:
             raise unreadable()
         seen_tokens.add(token[1])
         query["next_page_token"] = unquote(token[1])
+
+
+def find(client: Client, dispute_id: str) -> dict[str, Any] | None:
+    """Return a dispute, or None if PayPal does not show it. Raises `PayPalError`."""
+    try:
+        return _read(client, dispute_id) if DISPUTE_ID.fullmatch(dispute_id) else None
+    except PayPalError as error:
+        if error.is_not_found:
+            return None
+        raise
+
+
+def _read(client: Client, dispute_id: str) -> dict[str, Any]:
+    if not DISPUTE_ID.fullmatch(dispute_id):
+        raise unreadable()
+    dispute = client.get(f"{PATH}/{dispute_id}").body
+    if text(dispute, "dispute_id") != dispute_id:
+        raise unreadable()
+    return dispute
+
+
+def status_of(dispute: object) -> str:
+    """Return a dispute's `Reversal.status`."""
+    is_resolved = text(dispute, "status") == "RESOLVED"
+    if text(dispute, "dispute_life_cycle_stage") == "INQUIRY":
+        # An inquiry takes no money. If the merchant concedes, the order shows a refund.
+        return "won" if is_resolved else "inquiry"
+    outcome = text(dispute, "dispute_outcome", "outcome_code")
+    return OUTCOMES.get(outcome, "open") if is_resolved else "open"
 
 
 def capture_ids(dispute: object) -> list[str]:
@@ -61,13 +84,7 @@ def to_reversal(dispute: object) -> Reversal:
     """Return a dispute's current state. Raises `PayPalError`."""
     is_resolved = text(dispute, "status") == "RESOLVED"
     money = field(dispute, "dispute_amount")
-    if text(dispute, "dispute_life_cycle_stage") == "INQUIRY":
-        # An inquiry takes no money. If the merchant concedes, the order shows a refund.
-        status = "won" if is_resolved else "inquiry"
-    elif is_resolved:
-        status = OUTCOMES.get(text(dispute, "dispute_outcome", "outcome_code"), "open")
-    else:
-        status = "open"
+    status = status_of(dispute)
     amount, currency = from_money(money)
     if status == "lost" and (refunded := field(dispute, "dispute_outcome", "amount_refunded")):
         refunded_amount, refunded_currency = from_money(refunded)

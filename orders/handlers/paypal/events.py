@@ -24,6 +24,11 @@ from orders.handlers.paypal.fields import field, parent_id, text
 
 NAME = re.compile(r"[!-~]{1,100}")
 REFUND_EVENTS = ("PAYMENT.CAPTURE.REFUNDED", "PAYMENT.CAPTURE.REVERSED", "PAYMENT.REFUND.")
+REFUND_STATUSES = {
+    "PAYMENT.REFUND.PENDING": "pending",
+    "PAYMENT.CAPTURE.REFUNDED": "succeeded",
+    "PAYMENT.REFUND.FAILED": "failed",
+}
 PAYOUT_EVENTS = ("PAYMENT.PAYOUTSBATCH.", "PAYMENT.PAYOUTS-ITEM.")
 
 
@@ -57,11 +62,15 @@ def parse(client: Client, raw: bytes, merchant_id: str) -> ProviderEventData:
     if event_type.startswith(PAYOUT_EVENTS):
         return _about_payout(client, event, resource, merchant_id)
     if event_type.startswith("CUSTOMER.DISPUTE."):
+        event = replace(event, reversal_status=disputes.status_of(resource))
         return _about_reversal(client, event, next(iter(disputes.capture_ids(resource)), ""))
     if event_type.startswith(REFUND_EVENTS):
         metadata = custom_ids.decode(custom_ids.REFUND, text(resource, "custom_id"))
         event = replace(
-            event, operation_id=metadata.operation, merchant_id=metadata.merchant_id(merchant_id)
+            event,
+            operation_id=metadata.operation,
+            merchant_id=metadata.merchant_id(merchant_id),
+            reversal_status=REFUND_STATUSES.get(event_type, ""),
         )
         return _about_reversal(client, event, parent_id(resource, "captures") or reference)
     if event_type.startswith(("PAYMENT.CAPTURE.", "PAYMENT.AUTHORIZATION.")):

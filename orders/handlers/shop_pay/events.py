@@ -20,6 +20,7 @@ from orders.handlers.base import EventRequest, ForgedEvent, ProviderEventData
 from orders.handlers.shop_pay import charges, documents, labels, receipts
 from orders.handlers.shop_pay.client import Client
 from orders.handlers.shop_pay.errors import parsing
+from orders.handlers.shop_pay.payments import dispute_status
 from orders.handlers.shop_pay.records import Order, Receipt
 
 TOPIC = re.compile(r"[A-Za-z0-9_./]{1,100}")
@@ -54,7 +55,9 @@ def read(client: Client, request: EventRequest, *, secret: str) -> ProviderEvent
     )
     if (kind := OBJECTS.get(topic)) is None:
         return event
-    event = replace(event, reference=_gid(kind, body.get("id")))
+    event = replace(
+        event, reference=_gid(kind, body.get("id")), reversal_status=_reversal_status(kind, body)
+    )
     if kind == "Order":
         order_id, name = event.reference, body.get("name")
         if isinstance(name, str) and not labels.read_order(name):
@@ -96,6 +99,13 @@ def _gid(kind: str, number: object) -> str:
     if type(number) is not int or number <= 0:
         raise ForgedEvent("The event has no valid id.", reason="unreadable")
     return f"gid://shopify/{kind}/{number}"
+
+
+def _reversal_status(kind: str, body: dict[str, Any]) -> str:
+    if kind == "ShopifyPaymentsDispute":
+        return dispute_status(str(body.get("type")).upper(), str(body.get("status")).upper())
+    # A refund without transactions only restocks.
+    return "pending" if kind == "Refund" and body.get("transactions") else ""
 
 
 def _receipt_of(client: Client, order_id: str, *, now: datetime) -> Receipt | None:

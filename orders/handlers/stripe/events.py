@@ -21,6 +21,25 @@ from orders.handlers.stripe.documents import (
 
 # Events that are about a payment's money going back.
 REVERSALS = ("refund.", "charge.refund", "charge.dispute.")
+REFUND_STATUSES = {
+    "pending": "pending",
+    "requires_action": "pending",
+    "succeeded": "succeeded",
+    "failed": "failed",
+    "canceled": "failed",
+}
+DISPUTE_STATUSES = {
+    "warning_needs_response": "inquiry",
+    "warning_under_review": "inquiry",
+    # An inquiry that ended without becoming a dispute took nothing.
+    "warning_closed": "won",
+    "needs_response": "open",
+    "under_review": "open",
+    "appeal_needs_response": "open",
+    "appeal_under_review": "open",
+    "won": "won",
+    "lost": "lost",
+}
 FRAUD_SIGNALS = {
     "review.opened": "review",
     "review.closed": "review_closed",
@@ -116,7 +135,15 @@ def _notice(event: dict[str, Any], raw: bytes) -> ProviderEventData:
         merchant_id=sent_with(stripe_object, "merchant"),
         fraud_signal=FRAUD_SIGNALS.get(str(event.get("type")), ""),
         resource=_resource(str(event.get("type"))),
+        reversal_status=_reversal_status(stripe_object),
     )
+
+
+def _reversal_status(stripe_object: dict[str, Any]) -> str:
+    kind, status = stripe_object.get("object"), str(stripe_object.get("status"))
+    if kind == "dispute":
+        return DISPUTE_STATUSES.get(status, "inquiry")
+    return REFUND_STATUSES.get(status, "pending") if kind == "refund" else ""
 
 
 def _resource(event_type: str) -> str:

@@ -21,7 +21,7 @@ from orders.handlers.stripe.documents import (
     sent_with,
     trace_reference_of,
 )
-from orders.handlers.stripe.events import payment_of
+from orders.handlers.stripe.events import DISPUTE_STATUSES, REFUND_STATUSES, payment_of
 from orders.handlers.stripe.lists import Listing, readable
 from orders.handlers.stripe.look_ups import read_intent
 from orders.handlers.stripe.partial_captures import real_refunds, released_amount
@@ -31,25 +31,6 @@ log = structlog.get_logger(__name__)
 
 UNDECIDED = frozenset({"processing", "requires_action"})
 EXPIRY_REASONS = ("automatic", "expired")  # of a PaymentIntent's `cancellation_reason`
-REFUND_STATUSES = {
-    "pending": "pending",
-    "requires_action": "pending",
-    "succeeded": "succeeded",
-    "failed": "failed",
-    "canceled": "failed",
-}
-DISPUTE_STATUSES = {
-    "warning_needs_response": "inquiry",
-    "warning_under_review": "inquiry",
-    # An inquiry that ended without becoming a dispute took nothing.
-    "warning_closed": "won",
-    "needs_response": "open",
-    "under_review": "open",
-    "appeal_needs_response": "open",
-    "appeal_under_review": "open",
-    "won": "won",
-    "lost": "lost",
-}
 
 # What becomes of money later is on no list by its own time. Stripe tells its events for 30 days.
 RESERVATION_ENDED = ["charge.captured", "charge.expired", "payment_intent.canceled"]

@@ -75,15 +75,20 @@ def sync_payment(order_id: str, *, actor: str, request_id: str) -> str:
     order = Order.objects.select_related("merchant").get(id=order_id)
     if order.is_free:
         return NOTHING_NEW
+    return read_and_sync(order, actor=actor, request_id=request_id)[1]
+
+
+def read_and_sync(order: Order, *, actor: str, request_id: str) -> tuple[ProviderPayment, str]:
+    """Run `sync_payment` for an order with a payment. Return the payment and the summary."""
     _look_up_open_operations(order, actor=actor)
     read_at = database_now()
     connection.close()
     payment = read_payment(order.merchant, order.payment_handler, order.payment_reference)
     origin = Origin(actor=actor, request_id=request_id, traceparent="", now=database_now())
-    summary, contradicted = _apply(order_id, payment, read_at=read_at, origin=origin)
+    summary, contradicted = _apply(order.id, payment, read_at=read_at, origin=origin)
     for operation_id, reversal in contradicted:
         settle(operation_id, _refund_outcome(reversal), actor=actor, now=origin.now)
-    return summary
+    return payment, summary
 
 
 @transaction.atomic(durable=True)

@@ -71,7 +71,9 @@ class TestSdkSamples:
         assert amounts_of(shop, order) == (3500, 500)
 
         body = sample("refund_failed", braintree.credentials(), refund)
-        shop.deliver(SignedEvent("", "refund_failed", body, FORM))
+        event = SignedEvent("", "refund_failed", body, FORM)
+        braintree.fault("error_before", kind="read")
+        assert [shop.deliver(event).status for _ in range(2)] == [503, 200]
 
         assert amounts_of(shop, order) == (3500, 0)
 

@@ -1,0 +1,29 @@
+"""Detect a read of a payment that is older than the event that caused it."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+from orders.handlers.base import ProviderEventData, ProviderPayment
+
+# The wait is limited, because a dispute can reopen and handlers leave some refunds out.
+MAX_LAG = timedelta(days=1)
+# How far a refund or dispute has progressed. A refund can fail after it has succeeded.
+PROGRESS = {"pending": 0, "succeeded": 1, "failed": 2, "inquiry": 0, "open": 1, "won": 2, "lost": 2}
+
+
+class ReadLags(Exception):
+    """The provider's API does not show the event's refund or dispute yet."""
+
+
+def require_reversal(notice: ProviderEventData, payment: ProviderPayment) -> None:
+    """Raise `ReadLags` unless the payment has the event's reversal, at least as far advanced."""
+    # A provider can call the release of an authorisation a refund.
+    if notice.reversal_status not in PROGRESS or payment.status == "voided":
+        return
+    if not any(
+        reversal.reference == notice.reference
+        and PROGRESS.get(reversal.status, 0) >= PROGRESS[notice.reversal_status]
+        for reversal in payment.reversals
+    ):
+        raise ReadLags("The provider's API does not show this change.")

@@ -1,0 +1,80 @@
+"""An event that arrives before the provider's API shows its refund or dispute."""
+
+from __future__ import annotations
+
+from contextlib import contextmanager
+from datetime import timedelta
+
+import pytest
+from django.conf import settings
+from django.utils import timezone
+from django.utils.module_loading import import_string
+
+from orders.handlers.registry import handler_for
+from orders.models import ExternalMovement, Merchant, ProviderEvent
+from tests.shop import open_shop
+
+pytestmark = pytest.mark.usefixtures("alone", "stripe")
+
+
+def purchase(handler):
+    shop = open_shop("acme", handlers=(handler,))
+    order_id = shop.buy()
+    shop.catch_up()
+    return shop, shop.order(order_id)["payment"]["reference"]
+
+
+@contextmanager
+def lagging(shop, payment):
+    """Deliver the block's events while reads still return the earlier state."""
+    handler = handler_for(shop.handler, Merchant.objects.get(id=shop.id))
+    stale = handler.read_payment(payment)
+    with pytest.MonkeyPatch.context() as patch:
+        handler_class = import_string(settings.PAYMENT_HANDLERS[shop.handler])
+        patch.setattr(handler_class, "read_payment", lambda *_: stale)
+        yield
+        shop.deliver_events()
+
+
+def pending(shop):
+    return ProviderEvent.objects.filter(merchant=shop.id, processed_at=None)
+
+
+def status_after_retry(shop, reference):
+    shop.take_up_events()
+    assert not pending(shop).exists()
+    return ExternalMovement.objects.get(merchant=shop.id, reference=reference).status
+
+
+@pytest.mark.parametrize("handler", ["stripe", "paypal", "braintree", "shop_pay"])
+def test_each_change_is_applied_once_the_provider_shows_it(handler):
+    shop, payment = purchase(handler)
+    provider = shop.provider()
+
+    with lagging(shop, payment):
+        refund = provider.refund_outside(payment, 500)
+        if handler == "braintree":  # it reports only a refund's failure
+            provider.end_refund(refund, succeeded=False)
+    assert status_after_retry(shop, refund) == ("failed" if handler == "braintree" else "succeeded")
+
+    with lagging(shop, payment):
+        dispute = provider.dispute(payment)
+    assert status_after_retry(shop, dispute) == "open"
+
+    with lagging(shop, payment):
+        provider.end_dispute(dispute, won=True)
+    assert status_after_retry(shop, dispute) == "won"
+
+
+def test_an_event_that_is_never_confirmed_ends_after_a_day():
+    shop, payment = purchase("paypal")
+
+    with lagging(shop, payment):
+        shop.provider().dispute(payment)
+        shop.deliver_events()
+        assert pending(shop).update(received_at=timezone.now() - timedelta(hours=25)) == 1
+        shop.take_up_events()
+
+    event = ProviderEvent.objects.filter(merchant=shop.id).latest("id")
+    assert event.processed_at is not None
+    assert event.effect.startswith("not confirmed")
