@@ -16,6 +16,7 @@ import structlog
 
 from orders.handlers import transport
 from orders.handlers.base import Outcome
+from orders.handlers.history import EventHistory
 from orders.handlers.paypal import errors
 from orders.handlers.paypal.errors import PayPalError
 from orders.handlers.paypal.fields import text
@@ -46,6 +47,7 @@ class Client:
     secrets: Mapping[str, str]
     digest: str
     no_credentials: Outcome
+    history: EventHistory | None = None
 
     @property
     def merchant_id(self) -> str:

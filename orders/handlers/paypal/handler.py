@@ -10,6 +10,7 @@ from types import MappingProxyType
 
 from orders.clock import Stopwatch
 from orders.handlers.base import (
+    NO_SUCH_ID,
     ChargeRequest,
     EventRequest,
     ForgedEvent,
@@ -30,13 +31,14 @@ from orders.handlers.paypal import (
     events,
     lists,
     modifications,
+    old_orders,
     payments,
     refunds,
     reports,
     signatures,
 )
 from orders.handlers.paypal.client import Client
-from orders.handlers.paypal.documents import ID, read_order
+from orders.handlers.paypal.documents import ID
 from orders.handlers.paypal.errors import PayPalError
 from orders.handlers.paypal.form import PayPalForm
 from orders.handlers.paypal.money import AMOUNTS
@@ -75,6 +77,7 @@ class PayPalHandler(HttpHandler):
             secrets=self.secrets,
             digest=self.credentials,
             no_credentials=self.no_credentials,
+            history=self.history,
         )
 
     def provider_address(self) -> str:
@@ -123,7 +126,10 @@ class PayPalHandler(HttpHandler):
         return refunds.refund(self.client, request)
 
     def look_up_charge(self, request: LookUpRequest) -> Outcome:
-        return charges.look_up(self.client, request)
+        outcome = charges.look_up(self.client, request)
+        if outcome.code in (NO_SUCH_ID, "absent") and outcome.absent_at is None:
+            return old_orders.look_up_charge(self.client, request) or outcome
+        return outcome
 
     def look_up_capture(self, request: LookUpRequest) -> Outcome:
         return modifications.look_up_capture(self.client, request)
@@ -136,9 +142,7 @@ class PayPalHandler(HttpHandler):
 
     def read_payment(self, reference: str) -> ProviderPayment | None:
         try:
-            order = read_order(self.client, reference)
-            disputes = payments.read_disputes(self.client, order)
-            return payments.to_payment(order, disputes, self.merchant_id)
+            return payments.read(self.client, reference, self.merchant_id)
         except PayPalError:
             return None
 

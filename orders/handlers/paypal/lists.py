@@ -19,12 +19,10 @@ from orders.handlers.paypal.documents import (
     read_transaction,
 )
 from orders.handlers.paypal.fields import text, timestamp
+from orders.handlers.paypal.reports import AUTHORIZATION, PAYMENT, REVERSALS, VOID
 
 log = structlog.get_logger(__name__)
 
-# Transaction event codes, or their prefixes.
-PAYMENT, AUTHORIZATION, VOID = "T00", "T1300", "T1302"
-REVERSALS = ("T11", "T12")
 DISPUTE_HISTORY = timedelta(days=179)  # PayPal rejects a filter that is older than 180 days
 
 

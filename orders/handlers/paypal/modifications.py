@@ -16,7 +16,7 @@ from orders.handlers.base import (
 )
 from orders.handlers.connections import begun_within
 from orders.handlers.look_up_request import LookUpRequest
-from orders.handlers.paypal import errors, outcomes
+from orders.handlers.paypal import errors, old_orders, outcomes
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.custom_ids import Metadata
 from orders.handlers.paypal.documents import (
@@ -25,7 +25,6 @@ from orders.handlers.paypal.documents import (
     Order,
     authorization_id_of,
     parse_transaction,
-    read_order,
 )
 from orders.handlers.paypal.errors import PayPalError
 from orders.handlers.paypal.fields import text
@@ -50,7 +49,7 @@ def modify(
     """Read the order, send the request unless the order settles it, and check a rejection."""
     with begun_within(request.begin_within):
         try:
-            order = read_order(client, request.payment)
+            order = old_orders.read(client, request.payment)
         except PayPalError as error:
             return outcomes.preliminary_read_failed(error)
         try:
@@ -60,7 +59,7 @@ def modify(
                 return error.outcome
             rejection = error.outcome
     try:
-        return existing(read_order(client, request.payment)) or rejection
+        return existing(old_orders.read(client, request.payment)) or rejection
     except PayPalError as error:
         return errors.unknown(error)
 
@@ -70,7 +69,7 @@ def look_up(
 ) -> Outcome:
     """Look up a capture, void or refund in its order."""
     try:
-        order = read_order(client, request.payment)
+        order = old_orders.read(client, request.payment, look_up=request)
     except PayPalError as error:
         return outcomes.look_up_failed(error)
     return existing(order) or outcomes.absent(operation_type, at=order.read_at)

@@ -113,6 +113,7 @@ def preliminary_read_failed(error: PayPalError) -> Outcome:
     """Return the outcome of a capture, void or refund whose order could not be read."""
     if error.is_not_found:
         return errors.misconfigured(
-            "PayPal cannot find the order. The credentials may belong to another account."
+            "PayPal cannot find the order or its capture. The credentials may belong to another"
+            " account, or the app may lack the Transaction search feature."
         )
     return errors.not_sent(error)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from orders.handlers.base import ProviderPayment, Reversal
-from orders.handlers.paypal import disputes
+from orders.handlers.paypal import disputes, stored_ids
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.custom_ids import Metadata
 from orders.handlers.paypal.documents import (
@@ -13,21 +15,57 @@ from orders.handlers.paypal.documents import (
     RELEASED,
     Order,
     Transaction,
+    parse_transaction,
+    read_order,
 )
-from orders.handlers.paypal.fields import field
+from orders.handlers.paypal.errors import PayPalError, unreadable
+from orders.handlers.paypal.fields import field, parent_id
 from orders.handlers.paypal.money import from_money
+from orders.handlers.paypal.old_orders import OldOrder, read_refund
 
 RETURNED = ("REFUNDED", "REVERSED")
 
 
-def read_disputes(client: Client, order: Order) -> list[Reversal]:
-    """Return the disputes about an order's captures. Raises `PayPalError`."""
-    return [
-        disputes.to_reversal(dispute)
+def read(client: Client, order_id: str, merchant_id: str) -> ProviderPayment:
+    """Return a payment. Lists lag, so known ids are read directly. Raises `PayPalError`."""
+    stored = stored_ids.load(client.history, order_id)
+    try:
+        order = read_order(client, order_id)
+    except PayPalError as error:
+        old = OldOrder(client, order_id, stored)
+        if not (error.is_not_found and old.find()):
+            raise
+        return _read_old(client, old, stored.ids["dispute"], merchant_id)
+    capture_ids = {capture.id for capture in order.captures}
+    for refund_id in sorted(stored.ids["refund"] - {refund.id for refund in order.refunds}):
+        document = read_refund(client, refund_id)
+        if parent_id(document, "captures") in capture_ids:
+            order.refunds.append(parse_transaction("refund", document))
+    return to_payment(order, read_disputes(client, order, stored.ids["dispute"]), merchant_id)
+
+
+def _read_old(
+    client: Client, old: OldOrder, dispute_ids: set[str], merchant_id: str
+) -> ProviderPayment:
+    old.search_refunds()
+    order = old.order
+    payment = to_payment(order, read_disputes(client, order, dispute_ids), merchant_id)
+    if payment.captured_amount < order.captured_amount and not old.is_reversed():
+        raise unreadable()  # a refund that is not reported yet would look like a failed capture
+    return payment
+
+
+def read_disputes(client: Client, order: Order, known_ids: Iterable[str] = ()) -> list[Reversal]:
+    """Return the listed and the known disputes about an order's captures. Raises `PayPalError`."""
+    listed = [
+        dispute
         for capture in order.captures
         if capture.status in CAPTURED
         for dispute in disputes.search(client, disputed_transaction_id=capture.id)
     ]
+    missing = set(known_ids) - {dispute["dispute_id"] for dispute in listed}
+    unlisted = [disputes.find(client, dispute_id) for dispute_id in sorted(missing)]
+    return [disputes.to_reversal(dispute) for dispute in (*listed, *unlisted) if dispute]
 
 
 def may_have_chargeback(order: Order) -> bool:

@@ -18,6 +18,9 @@ DELAY = timedelta(hours=3)
 MAX_PERIOD = timedelta(days=31)
 PAGE_SIZE = 500
 SECOND = timedelta(seconds=1)
+# Transaction event codes, or their prefixes.
+PAYMENT, AUTHORIZATION, VOID, REFUND = "T00", "T1300", "T1302", "T1107"
+REVERSALS = ("T11", "T12")
 
 
 def format_time(time: datetime) -> str:
@@ -37,15 +40,17 @@ def read_status(client: Client, now: datetime) -> tuple[datetime, str]:
     return min(refreshed_at, now - DELAY), text(page, "account_number")
 
 
-def rows(client: Client, begin: datetime, end: datetime) -> Iterator[dict[str, Any]]:
-    """Yield the `transaction_info` that a period has so far, newest first."""
+def rows(
+    client: Client, begin: datetime, end: datetime, code: str | None = None
+) -> Iterator[dict[str, Any]]:
+    """Yield the `transaction_info` that a period has so far, newest first. `code` filters it."""
     now = client.now() or timezone.now()
     begin = begin.replace(microsecond=0)
     end = min(end, now).replace(microsecond=0) + SECOND
     while begin < end:
         start = max(begin, end - MAX_PERIOD)
         try:
-            period = _read_period(client, start, end)
+            period = _read_period(client, start, end, code)
         except PayPalError as error:
             if not (error.is_not_found and start > now - DELAY):
                 raise
@@ -74,18 +79,20 @@ def absent_until(client: Client, request: LookUpRequest) -> datetime | None:
     return None if is_listed else complete_until
 
 
-def _read_period(client: Client, begin: datetime, end: datetime) -> list[dict[str, Any]]:
+def _read_period(
+    client: Client, begin: datetime, end: datetime, code: str | None
+) -> list[dict[str, Any]]:
     try:
-        page = _read_page(client, begin, end, 1)
+        page = _read_page(client, begin, end, 1, code)
     except PayPalError as error:
         # One query returns at most 10,000 rows.
         if error.issue != "RESULTSET_TOO_LARGE" or end - begin <= SECOND:
             raise
         middle = (begin + (end - begin) / 2).replace(microsecond=0)
-        return _read_period(client, begin, middle) + _read_period(client, middle, end)
+        return _read_period(client, begin, middle, code) + _read_period(client, middle, end, code)
     details, total = items(page, "transaction_details"), page["total_items"]
     for number in range(2, page["total_pages"] + 1):
-        page = _read_page(client, begin, end, number)
+        page = _read_page(client, begin, end, number, code)
         if page["total_items"] != total:
             raise unreadable()  # a refresh has moved rows between pages
         details += items(page, "transaction_details")
@@ -95,11 +102,14 @@ def _read_period(client: Client, begin: datetime, end: datetime) -> list[dict[st
     return period
 
 
-def _read_page(client: Client, begin: datetime, end: datetime, number: int) -> dict[str, Any]:
+def _read_page(
+    client: Client, begin: datetime, end: datetime, number: int, code: str | None = None
+) -> dict[str, Any]:
     page = client.call(
         "transaction_search.search_transactions",
         start_date=format_time(begin),
         end_date=format_time(end),
+        transaction_type=code,
         fields="transaction_info",
         balance_affecting_records_only="N",  # includes authorisations
         page_size=PAGE_SIZE,

@@ -67,6 +67,8 @@ def _read(account: Account, request: Request, collection: str, record_id: str) -
     if collection == "webhooks" and record_id == webhooks.webhook_id(account):
         return {"id": record_id, "url": "https://example.com/", "event_types": [{"name": "*"}]}
     if collection == "orders":
+        if find(account, collection, record_id).get("purged"):
+            raise reject(404, "INVALID_RESOURCE_ID")
         return rendering.order(account, orders_api.retrieve(account, record_id))
     if collection not in rendering.PATHS:
         raise reject(404, "INVALID_RESOURCE_ID")

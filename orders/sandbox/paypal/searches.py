@@ -41,6 +41,7 @@ def transactions(account: Account, request: Request) -> Record:
         if begin <= row["at"] <= end
         and (row["at"] <= horizon or row.get("published"))
         and (shows_all or row["code"] not in WITHOUT_BALANCE)
+        and query.get("transaction_type") in (None, row["code"])
     ]
     if len(rows) > account.options["report_limit"]:
         raise _report_error(400, "RESULTSET_TOO_LARGE", "Use a shorter period.")
@@ -65,10 +66,12 @@ def disputes(account: Account, request: Request) -> Record:
         raise reject(400, "INVALID_DATE_TIME_FORMAT")
     if after < since:
         raise reject(400, "INVALID_START_TIME_RANGE")
+    delay = account.options["dispute_list_delay"]
     matches = [
         rendering.dispute(dispute)
         for dispute in reversed(account["disputes"].records.values())
         if dispute["updated"] >= after
+        and not (delay and account.clock.now() < dispute["created"] + delay)
         and query.get("disputed_transaction_id") in (None, dispute["capture"])
     ]
     first = _number(request, "next_page_token", 0)

@@ -52,6 +52,7 @@ class PayPalSimulator(Simulator):
         "payout_status": "SUCCESS",  # what a pending item becomes when it is read or settled
         "payout_balance": None,  # for all payouts in one currency, in minor units
         "report_delay": searches.REPORT_DELAY,
+        "dispute_list_delay": 0,  # seconds until the list has a new dispute
         "report_limit": 10_000,
         "page_size": 500,
         "secret_version": 1,  # a change rotates the secret
@@ -151,6 +152,11 @@ class PayPalSimulator(Simulator):
                 payments_api.capture(account, order["authorizations"][-1], body)
             else:
                 orders_api.charge(account, payment, "CAPTURE")
+
+    @action
+    def purge_order(self, account: Account, payment: str) -> None:
+        """Stop showing an old order. Its transactions stay readable by id."""
+        _record(account, "orders", payment)["purged"] = True
 
     @action
     def fail_capture(self, account: Account, payment: str) -> None:

@@ -12,7 +12,7 @@ from django.conf import settings
 from orders.handlers.base import ForgedEvent
 from orders.handlers.paypal import signatures
 from orders.models import ProviderEvent
-from tests.orders.handlers.paypal.calls import reference_of
+from tests.orders.handlers.paypal.calls import handler_of, reference_of
 from tests.shop import open_shop
 
 CERTIFICATE = "/v1/notifications/certs/CERT-360caa42-fca2a594-1d93a270"
@@ -177,6 +177,24 @@ class TestChangeAtPayPal:
         order = shop.order(order_id)
         assert (order["amount_disputed"], order["amount_refunded"]) == (disputed, 0)
         assert "capture_failed" not in order
+
+    def test_a_dispute_stops_shipping_before_it_is_listed(self, shop, paypal, order_id, payment):
+        paypal.configure(dispute_list_delay=600)
+        paypal.dispute(payment)
+
+        shop.deliver_events()
+
+        assert shop.order(order_id)["amount_disputed"] == 3500
+        assert shop.ask(order_id, "ship").status == 409
+
+    def test_a_refund_counts_before_the_order_lists_it(self, shop, paypal, order_id, payment):
+        stale = json.dumps(handler_of(shop).client.call("orders.get_order", id=payment).body)
+        paypal.refund_outside(payment, 500)
+        paypal.fault("error_before", path="/v2/checkout/orders/*", status=200, body=stale)
+
+        shop.deliver(paypal.events()[-1])
+
+        assert shop.order(order_id)["amount_refunded"] == 500
 
     def test_a_chargeback_that_is_listed_as_a_refund_counts_once(
         self, shop, paypal, order_id, payment
