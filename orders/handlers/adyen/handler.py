@@ -121,7 +121,7 @@ class AdyenHandler(HttpHandler):
         return self._look_ups.payment(reference)
 
     def read_events(self, request: EventRequest) -> Sequence[ProviderEventData]:
-        return webhooks.read_events(request, self.secrets, self.merchant_id)
+        return webhooks.read_events(request, self.secrets, self.merchant_id, self.history)
 
     def listed_until(self, now: datetime) -> datetime:
         return min(now, self._reports.listed_until())
@@ -156,7 +156,7 @@ class AdyenHandler(HttpHandler):
             return KeyCheck(problems=("The API key could not be checked at Adyen.",))
         if "report_api_key" not in self.secrets:
             return KeyCheck(problems=("Without report_api_key, payments are not reconciled.",))
-        return KeyCheck()
+        return self._reports.check_key()
 
     def provider_url(self, reference: str) -> str:
         if self.api_base or not self.secrets:

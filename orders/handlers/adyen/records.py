@@ -26,10 +26,16 @@ DISPUTE_STAGES = {
     "DISPUTE_DEFENSE_PERIOD_ENDED": "lost",
     "CHARGEBACK_REVERSED": "won",
     "PREARBITRATION_OPEN": "open",
+    "PREARBITRATION_DECLINED": "open",
+    "PREARBITRATION_ACCEPTED": "open",  # possibly in part; the second chargeback has the amount
+    "PREARBITRATION_ISSUER_WITHDRAWN": "won",
+    "SCHEME_ARBITRATION": "open",
     "ISSUER_RESPONSE_TIMEFRAME_EXPIRED": "won",
     "PREARBITRATION_WON": "won",
     "PREARBITRATION_LOST": "lost",
     "SECOND_CHARGEBACK": "lost",
+    "SCHEME_ARBITRATION_WON": "won",
+    "SCHEME_ARBITRATION_LOST": "lost",
 }
 DEFENDED = "INFORMATION_SUPPLIED"  # the merchant, or Adyen on its behalf, answered a dispute
 REVERSALS = (REFUND, CANCEL_OR_REFUND, *REFUND_FAILURES, *DISPUTE_STAGES, DEFENDED)

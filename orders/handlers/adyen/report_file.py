@@ -31,7 +31,18 @@ COLUMNS = (
     CAPTURED,
     MODIFICATION,
 )
-OPTIONAL_COLUMNS = ("Main Currency", "Main Amount", "Payment Method", MODIFICATION_REFERENCE)
+PAYABLE = "Payable (SC)"
+FEES = ("Commission (SC)", "Markup (SC)", "Scheme Fees (SC)", "Interchange (SC)")
+DEBITS = ("CHARGEBACK", "SECOND_CHARGEBACK")
+OPTIONAL_COLUMNS = (
+    "Main Currency",
+    "Main Amount",
+    "Payment Method",
+    MODIFICATION_REFERENCE,
+    "Settlement Currency",
+    PAYABLE,
+    *FEES,
+)
 # The equivalent webhook of each record type, and the column that holds its amount.
 RECORD_TYPES = {
     "authorised": (records.AUTHORISATION, AUTHORISED),
@@ -63,7 +74,8 @@ def parse_report(content: bytes, *, merchant_account: str, zone: ZoneInfo) -> li
                 found.append(_record(row, zone))
             except MalformedReport as error:
                 raise MalformedReport(f"line {line}: {error}") from None
-    return found
+    # A reversal without an amount booked only fees.
+    return [row for row in found if row.amount or row.code not in records.REVERSALS]
 
 
 def _rows(content: bytes) -> Iterator[tuple[int, dict[str, str]]]:
@@ -116,21 +128,41 @@ def _amount(row: Mapping[str, str], code: str, column: str) -> tuple[int, str]:
     """Return a row's amount. The sign only shows the direction of the booking."""
     payment_currency = row["Payment Currency"].lower()
     main_currency = row.get("Main Currency", "").lower()
-    sources = [(column, payment_currency)] if column else []
+    if not column:
+        return 0, payment_currency  # a refusal
+    if amount := abs(_number(row, column, payment_currency)):
+        return amount, payment_currency
     # Money can come back in the settlement currency.
     is_return = code in (*records.DISPUTE_STAGES, *records.REFUND_FAILURES)
-    if column and (main_currency == payment_currency or is_return):
-        sources.append(("Main Amount", main_currency))
-    for name, currency in sources:
-        try:
-            amount = abs(AMOUNTS.from_text(row.get(name) or "0", currency))
-        except InexactAmount:
-            raise MalformedReport(f"{name} is not an amount such as 1234.50") from None
-        if amount:
-            return amount, currency
-    if column == CAPTURED:
+    if is_return or main_currency == payment_currency:
+        amount = abs(_number(row, "Main Amount", main_currency))
+    if amount and is_return:
+        return _without_fees(row, code, amount, main_currency)
+    if not amount and column == CAPTURED:
         raise MalformedReport(f"{column} has no amount")
-    return 0, payment_currency  # a refusal or a card verification
+    return amount, payment_currency  # zero for a card verification
+
+
+def _without_fees(
+    row: Mapping[str, str], code: str, main: int, main_currency: str
+) -> tuple[int, str]:
+    """Return the buyer's part of a change to the merchant's balance. A returned fee is negative."""
+    currency = row.get("Settlement Currency", "").lower() or main_currency
+    fees = sum(_number(row, name, currency) for name in FEES)
+    if not fees:
+        return main, main_currency
+    net = main if currency == main_currency else abs(_number(row, PAYABLE, currency))
+    amount = net - fees if code in DEBITS else net + fees
+    if amount < 0 or not net:
+        raise MalformedReport("its fees do not fit its amount")
+    return amount, currency
+
+
+def _number(row: Mapping[str, str], column: str, currency: str) -> int:
+    try:
+        return AMOUNTS.from_text(row.get(column) or "0", currency)
+    except InexactAmount:
+        raise MalformedReport(f"{column} is not an amount such as 1234.50") from None
 
 
 def _booked_at(row: Mapping[str, str], zone: ZoneInfo) -> datetime:

@@ -11,6 +11,7 @@ from datetime import UTC, date, datetime, time, timedelta
 from hashlib import sha256
 from zoneinfo import ZoneInfo
 
+import requests
 from django.utils import timezone
 from django.utils.functional import cached_property
 
@@ -22,7 +23,7 @@ from orders.handlers.adyen.look_ups import OVERDUE, WEBHOOK_DELAY
 from orders.handlers.adyen.payments import by_payment, payment_of
 from orders.handlers.adyen.records import Record, records_of
 from orders.handlers.adyen.report_file import MalformedReport, parse_report
-from orders.handlers.base import ProviderPayment, ProviderUnreadable
+from orders.handlers.base import KeyCheck, ProviderPayment, ProviderUnreadable
 from orders.handlers.history import EventHistory
 from orders.handlers.look_up_request import CLOCK_SLACK
 
@@ -31,6 +32,11 @@ DAY, EPOCH = timedelta(days=1), datetime(2000, 1, 1, tzinfo=UTC)
 # How far a webhook's arrival or a booking can be from the event's own time.
 SLACK = timedelta(hours=1)
 BATCH_SIZE = 1000
+KEY_REJECTED = (
+    "Adyen rejected the report API key (report_api_key), so payments are not reconciled."
+    " Use the key of a report service user who may download this merchant account's reports."
+)
+KEY_NOT_CHECKED = "The report API key could not be checked at Adyen."
 
 
 class Reports:
@@ -48,6 +54,17 @@ class Reports:
         self._history, self._clock = history, clock
         self._zone = ZoneInfo(secrets.get("time_zone", DEFAULT_TIME_ZONE))
         self._days: dict[date, list[Record]] = {}
+
+    def check_key(self) -> KeyCheck:
+        """Request a report that does not exist. Only an accepted key gets a 404."""
+        newest = max(self._announced.values(), default=None)
+        try:
+            status = self._download(EPOCH.strftime(FILE_NAME), newest).status_code
+        except ProviderUnreadable:
+            status = None
+        if status in (401, 403):
+            return KeyCheck(problems=(KEY_REJECTED,))
+        return KeyCheck(problems=() if status == 404 else (KEY_NOT_CHECKED,))
 
     def listed_until(self) -> datetime:
         """Return the end of the newest announced report."""
@@ -127,17 +144,7 @@ class Reports:
 
     def _read(self, day: date) -> list[Record]:
         name = day.strftime(FILE_NAME)
-        if "report_api_key" not in self._secrets:
-            raise ProviderUnreadable("The Adyen credentials have no report_api_key.")
-        announced_url = self._announced[day].reason if day in self._announced else ""
-        address = self._api_base or report_host(announced_url, self._secrets)
-        path = f"/reports/download/MerchantAccount/{self._secrets['merchant_account']}/{name}"
-        try:
-            response = transport.session_at(address).get(
-                f"{address}{path}", headers={"X-API-Key": self._secrets["report_api_key"]}
-            )
-        except OSError as error:
-            raise ProviderUnreadable(f"Adyen's {name} could not be downloaded.") from error
+        response = self._download(name, self._announced.get(day))
         if response.status_code == 404 and self._was_quiet(day):
             return []
         if response.status_code != 200:
@@ -152,6 +159,19 @@ class Reports:
             raise ProviderUnreadable(f"Adyen's {name} is unreadable: {error}.") from error
         self._recover(rows, digest=sha256(response.content).hexdigest())
         return rows
+
+    def _download(self, name: str, announcement: Record | None) -> requests.Response:
+        if "report_api_key" not in self._secrets:
+            raise ProviderUnreadable("The Adyen credentials have no report_api_key.")
+        announced_url = announcement.reason if announcement else ""
+        address = self._api_base or report_host(announced_url, self._secrets)
+        path = f"/reports/download/MerchantAccount/{self._secrets['merchant_account']}/{name}"
+        try:
+            return transport.session_at(address).get(
+                f"{address}{path}", headers={"X-API-Key": self._secrets["report_api_key"]}
+            )
+        except OSError as error:
+            raise ProviderUnreadable(f"Adyen's {name} could not be downloaded.") from error
 
     def _was_quiet(self, day: date) -> bool:
         """Whether Adyen announced no report for a day, and sent no payment event on it either."""

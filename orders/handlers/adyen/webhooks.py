@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from base64 import b64encode
 from collections.abc import Mapping
+from dataclasses import replace
 from datetime import datetime
 from hashlib import sha256
 from typing import Any
@@ -19,6 +20,7 @@ from orders.handlers.adyen.account import from_adyen
 from orders.handlers.adyen.records import Record
 from orders.handlers.adyen.references import PSP_REFERENCE
 from orders.handlers.base import EventRequest, ForgedEvent, ProviderEventData
+from orders.handlers.history import EventHistory
 
 log = structlog.get_logger(__name__)
 
@@ -36,7 +38,10 @@ MAX_REASON = 500
 
 
 def read_events(
-    request: EventRequest, secrets: Mapping[str, str], merchant_id: str
+    request: EventRequest,
+    secrets: Mapping[str, str],
+    merchant_id: str,
+    history: EventHistory | None = None,
 ) -> list[ProviderEventData]:
     """Return a webhook's events. Raises `ForgedEvent` unless every item is authentic.
 
@@ -54,10 +59,17 @@ def read_events(
     if len(own) < len(items):
         log.warning("event_of_other_account", merchant=merchant_id, handler="adyen", live=is_live)
     digest = sha256(request.raw).hexdigest()
-    return [
-        _record(item, request.now).to_event(merchant_id=merchant_id, body_sha256=digest)
-        for item in own
-    ]
+    found = [_with_disputed_payment(_record(item, request.now), history) for item in own]
+    return [record.to_event(merchant_id=merchant_id, body_sha256=digest) for record in found]
+
+
+def _with_disputed_payment(record: Record, history: EventHistory | None) -> Record:
+    """A stage without `originalReference` names either the payment or a known dispute."""
+    if history and record.code in records.DISPUTE_STAGES and record.payment == record.reference:
+        for event in history.about_object(record.reference):
+            if event.payment not in ("", record.reference):
+                return replace(record, payment=event.payment)
+    return record
 
 
 def _check_basic_auth(headers: Mapping[str, str], secrets: Mapping[str, str]) -> None:

@@ -9,6 +9,7 @@ from orders.sandbox.adyen import reports, wire
 from orders.sandbox.simulator import Account
 
 CANCEL_BY_REFERENCE_SECONDS = 24 * 3600
+CHARGEBACK_FEE = 800
 NO_BALANCE = "Insufficient balance on payment"
 
 
@@ -151,8 +152,9 @@ class Ledger:
         elif status == "inquiry":
             self._charge_back(dispute_id, "Lost")
         elif won:
-            self._book("ChargebackReversed", Modification(dispute_id), value, captured=value)
-            self._dispute_stage("CHARGEBACK_REVERSED", dispute_id, "Won")
+            self._book("ChargebackReversed", Modification(dispute_id), value, payable=value)
+            self._dispute_stage("CHARGEBACK_REVERSED", dispute_id, "Pending")
+            self._dispute_stage("ISSUER_RESPONSE_TIMEFRAME_EXPIRED", dispute_id, "Won")
         else:
             self._dispute_stage("CHARGEBACK", dispute_id, "Lost")
 
@@ -188,8 +190,8 @@ class Ledger:
             self._book("Cancelled", Modification(), rest, authorised=-rest)
 
     def _charge_back(self, dispute_id: str, status: str) -> None:
-        value = self.account["disputes"][dispute_id]["value"]
-        self._book("Chargeback", Modification(dispute_id), value, captured=-value)
+        net = self.account["disputes"][dispute_id]["value"] + CHARGEBACK_FEE
+        self._book("Chargeback", Modification(dispute_id), net, payable=-net, fee=CHARGEBACK_FEE)
         self._dispute_stage("CHARGEBACK", dispute_id, status)
 
     def _dispute_stage(self, code: str, dispute_id: str, status: str) -> None:

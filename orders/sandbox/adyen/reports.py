@@ -69,6 +69,9 @@ COLUMNS = (
     "Payment Currency",
     "Authorised (PC)",
     "Captured (PC)",
+    "Settlement Currency",
+    "Payable (SC)",
+    "Markup (SC)",
     "Modification Merchant Reference",
     "Modification Psp Reference",
 )
@@ -77,9 +80,9 @@ COLUMNS = (
 def _row(account: Account, booking: dict[str, Any]) -> list[str]:
     payment, at = account["payments"].records[booking["payment"]], wire.local_time(booking["at"])
     currency = payment["currency"]
-    main, authorised, captured = (
+    main, authorised, captured, payable, fee = (
         f"{Decimal(booking[name]).scaleb(-wire.decimals(currency)):f}" if name in booking else ""
-        for name in ("value", "authorised", "captured")
+        for name in ("value", "authorised", "captured", "payable", "fee")
     )
     return [
         "SandboxCompany",
@@ -95,6 +98,9 @@ def _row(account: Account, booking: dict[str, Any]) -> list[str]:
         currency,
         authorised,
         captured,
+        currency if payable else "",
+        payable,
+        fee,
         booking["reference"],
         booking["modification"],
     ]

@@ -49,10 +49,19 @@ def test_rejected_credentials_are_reported(shop, change):
         handler_of(shop).check_key()
 
 
-def test_a_missing_report_key_is_a_warning(shop):
+@pytest.mark.parametrize("key", ["", "wrong"])
+def test_a_missing_or_wrong_report_key_is_a_warning(shop, key):
     assert handler_of(shop).check_key().problems == ()
-    change_credentials(shop, report_api_key="")
+    change_credentials(shop, report_api_key=key)
     check = handler_of(shop).check_key()
 
     assert "report_api_key" in check.problems[0]
     assert not check.blocks_payments
+
+
+def test_an_outage_neither_passes_nor_blames_the_report_key(shop):
+    shop.provider().fault("error_before", path="/reports/*")
+
+    assert handler_of(shop).check_key().problems == (
+        "The report API key could not be checked at Adyen.",
+    )

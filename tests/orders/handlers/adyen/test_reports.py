@@ -92,6 +92,27 @@ class TestFile:
 
         assert (row.amount, row.currency) == (2000, "eur")
 
+    @pytest.mark.parametrize(
+        ("record_type", "cells", "amounts"),
+        [
+            ("Chargeback", "EUR,10.00,EUR,-10.00,8.00,,,", [200]),
+            ("SecondChargeback", "EUR,-10.00,EUR,,,7.50,0.71,-0.21", [200]),
+            ("Chargeback", "USD,11.00,EUR,-10.00,8.00,,,", [200]),
+            ("Chargeback", "EUR,8.00,EUR,-8.00,8.00,,,", []),
+            ("ChargebackReversed", "EUR,1.79,EUR,1.79,,,,0.21", [200]),
+            ("RefundedReversed", "EUR,2.10,EUR,2.10,-0.10,,,", [200]),
+        ],
+    )
+    def test_an_amount_excludes_fees(self, record_type, cells, amounts):
+        text = (
+            f"{REPORT.splitlines()[0]},Main Currency,Main Amount,Settlement Currency,Payable (SC),"
+            "Commission (SC),Markup (SC),Scheme Fees (SC),Interchange (SC)\n"
+            f"Acme,QFQTPCQ8HXSKGK82,1,2026-07-01 12:00:00,CEST,{record_type},EUR,,,"
+            f"JDD6LKT8MBLZNN84,{cells}\n"
+        )
+
+        assert [amount for _, _, amount, _ in parse(text)] == amounts
+
     def test_a_bom_line_endings_and_extra_columns_change_nothing(self):
         text = "".join(f"{line},Extra\r\n" for line in REPORT.splitlines())
 
