@@ -153,8 +153,7 @@ class Ledger:
             self._charge_back(dispute_id, "Lost")
         elif won:
             self._book("ChargebackReversed", Modification(dispute_id), value, payable=value)
-            self._dispute_stage("CHARGEBACK_REVERSED", dispute_id, "Pending")
-            self._dispute_stage("ISSUER_RESPONSE_TIMEFRAME_EXPIRED", dispute_id, "Won")
+            self._dispute_stage("CHARGEBACK_REVERSED", dispute_id, "Won")
         else:
             self._dispute_stage("CHARGEBACK", dispute_id, "Lost")
 
