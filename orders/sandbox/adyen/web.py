@@ -24,6 +24,7 @@ def asset(request: Request) -> Response | None:
     if request.method != "GET" or match is None:
         return None
     if match[1] == "css":
-        return Response(200, b"", content_type="text/css", headers=CORS)
+        styles = b"/* The simulated fields use the page's styles. */"
+        return Response(200, styles, content_type="text/css", headers=CORS)
     script = provider_script(Path(__file__).with_name("adyen.js"))
     return Response(200, script, content_type="text/javascript", headers=CORS)
