@@ -31,6 +31,8 @@ class Capabilities:
     id_pattern: re.Pattern[str] | None = None
     # A token that any test account accepts, for `check_provider`.
     test_token: str = ""
+    # In characters, for a token that is JSON text. The API accepts 200,000 at most.
+    max_token_length: int = 8192
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

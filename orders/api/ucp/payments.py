@@ -8,6 +8,7 @@ import orjson
 
 from orders.api.protocols.shops import Shop
 from orders.api.ucp.fields import Field
+from orders.api.validation.inputs import MAX_TOKEN_LENGTH
 from orders.errors import Refusal
 from orders.platforms.payment_settings import PaymentSettings
 
@@ -17,7 +18,7 @@ GOOGLE_PAY_URL = f"https://pay.google.com/gp/p/ucp/{GOOGLE_PAY_VERSION}/"
 GOOGLE_PAY_GATEWAYS = ("stripe", "braintree", "adyen")
 TOKEN_HANDLER, TOKEN_HANDLER_VERSION = "dev.sarvex.provider_token", "2026-08-25"
 CARD_FIELDS = ("number", "cvc", "cryptogram")
-MAX_INSTRUMENTS, MAX_TOKEN_LENGTH = 50, 8192
+MAX_INSTRUMENTS = 50
 
 
 class UnknownHandler(Refusal):

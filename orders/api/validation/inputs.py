@@ -19,9 +19,10 @@ from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
 from orders.core.events import FOR_MERCHANTS
 from orders.currencies import MAX_AMOUNT, is_currency
 from orders.handlers.base import PAYMENT_METHODS
-from orders.handlers.registry import known_handlers
+from orders.handlers.registry import capabilities_of, known_handlers
 
 MOST_METADATA = 50
+MAX_TOKEN_LENGTH = 200_000  # each handler has its own limit within this one
 NO_OBJECT = {"non_field_errors": ["Must be an object."]}
 
 
@@ -273,7 +274,7 @@ class PaymentInput(Members):
     token = Matching(
         r"(?s)[\x21-\x7e]{1,255}|\s*\{.*\}\s*",
         "Must be up to 255 visible ASCII characters, or a wallet's token as JSON text.",
-        most=8192,
+        most=MAX_TOKEN_LENGTH,
     )
     method = Choice(PAYMENT_METHODS, required=False)
     return_url = ReturnUrl(required=False, most=2000)
@@ -282,6 +283,12 @@ class PaymentInput(Members):
         if has_card_data(token):
             raise serializers.ValidationError("Must be a provider's token, not raw card data.")
         return token
+
+    def validate(self, attrs: dict[str, Any]) -> dict[str, Any]:
+        limit = capabilities_of(attrs["handler"]).max_token_length
+        if len(attrs["token"]) > limit:
+            raise serializers.ValidationError({"token": [f"Must be at most {limit} characters."]})
+        return attrs
 
 
 class CompleteInput(Members):

@@ -56,6 +56,7 @@ class ShopPayHandler(HttpHandler):
         exclusive_tokens=True,
         token_identity=tokens.identity,
         erase_token=erase_token,
+        max_token_length=200_000,  # a token contains every line of the cart
         id_pattern=re.compile(r"[0-9a-f]{32,64}|gid://shopify/[A-Za-z]+/[0-9]+"),
     )
     amounts = AMOUNTS
