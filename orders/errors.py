@@ -120,6 +120,7 @@ class ProblemDocument(Document):
     mandate_id: Annotated[str, "The id of the related mandate."] = OPTIONAL
     confirmation_intent_id: Annotated[str, "The id of the payment's approval request."] = OPTIONAL
     approval_url: Annotated[str, "The page where a manager approves the payment."] = OPTIONAL
+    buyer_url: Annotated[str, "The buyer's page. `detail` says if they can pay there."] = OPTIONAL
     card_id: Annotated[str, "The id of the related card."] = OPTIONAL
     payout_id: Annotated[str, "The id of the related payout."] = OPTIONAL
     payout_status: Annotated[str, "The status of the related payout."] = OPTIONAL

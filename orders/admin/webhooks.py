@@ -192,7 +192,7 @@ class WebhookDeliveries(Looking):
         """Return the request, each answer to it, and whether it may be sent again."""
         return {
             "offers": offers(request, row, DELIVERY_STEPS),
-            "body": as_json(json.loads(row.request_body)) if row.request_body else "Not sent.",
+            "body": as_json(json.loads(row.masked_body)) if row.request_body else "Not sent.",
             "attempts": [
                 {
                     "at": moment(attempt.attempted_at),

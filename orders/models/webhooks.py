@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import secrets
 import uuid
 from base64 import b64encode
@@ -222,6 +223,11 @@ class WebhookDelivery(models.Model):
     def request_body(self) -> str:
         """Empty for a platform's delivery that was never sent."""
         return self.body if self.order_id else self.event.body
+
+    @property
+    def masked_body(self) -> str:
+        """`request_body` for display. A platform's link to the buyer's page can pay as it."""
+        return re.sub(r"(/buyer/cs_[0-9a-f]+_secret_)\w+", r"\1[masked]", self.request_body)
 
     @property
     def message_id(self) -> str:

@@ -80,7 +80,7 @@ def _row(delivery: WebhookDelivery, clock: Clock) -> dict[str, Any]:
 def delivery(request: HttpRequest, member: Member, delivery_id: str) -> HttpResponse:
     """Show one event on its way to an endpoint: the request, and each answer to it."""
     shown, clock = delivery_of(member, delivery_id), Clock.of(member.merchant.time_zone)
-    body = shown.request_body
+    body = shown.masked_body
     context = {
         "delivery": shown,
         "endpoint": shown.endpoint,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from http import HTTPStatus
 from typing import Any
 
@@ -10,6 +11,8 @@ from django.http import HttpRequest, HttpResponse
 
 from orders.api.acp.paths import json_path
 from orders.api.problems import MAX_FIELD_LENGTH, response_for
+from orders.api.protocols.buyer_advice import NO_TOKEN, buyer_advice
+from orders.api.protocols.calls import Call
 from orders.api.protocols.pay import MANDATE_REQUIRED
 from orders.checkouts.offers import PriceChanged
 from orders.errors import Refusal
@@ -26,6 +29,7 @@ PRICE_CHANGED = (
     " new prices, then complete it with a new Idempotency-Key."
 )
 PAYMENT_REQUIRED = "A handler_id and an instrument are required, because the total is not zero."
+TOKEN_PATH = re.compile(r"\$\.payment_data(\.instrument(\.credential(\.token)?)?)?")
 
 
 class AcpError(Refusal):
@@ -73,6 +77,14 @@ def error_response(error: Exception, request: HttpRequest, body: Any = None) -> 
     response = _response(status, code, message, headers, **fields)
     response.refusal = problem["code"]  # type: ignore[attr-defined]
     return response
+
+
+def add_buyer_advice(response: HttpResponse, call: Call, checkout_id: str) -> None:
+    """Add the buyer's link to the message of a completion's error, which has no field for it."""
+    error = orjson.loads(response.content)
+    cause = NO_TOKEN if TOKEN_PATH.fullmatch(error.get("param", "")) else error["code"]
+    if advice := buyer_advice(call.request, call.principal, checkout_id, cause=cause):
+        response.content = orjson.dumps(error | {"message": f"{error['message']} {advice.message}"})
 
 
 def _response(

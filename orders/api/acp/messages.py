@@ -7,7 +7,9 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 from orders.api.acp.paths import json_path
+from orders.api.protocols.buyer_advice import decline_message
 from orders.api.protocols.sessions import LATE_PAYMENT, Session
+from orders.api.protocols.shops import Shop
 from orders.stores import quotes
 
 ERROR_CODES = {
@@ -34,7 +36,11 @@ UNUSED = "This field is not supported. It has no effect and does not reach the m
 
 
 def render_messages(
-    session: Session, *, errors: Iterable[quotes.Message], unused: Iterable[str]
+    session: Session,
+    *,
+    errors: Iterable[quotes.Message],
+    unused: Iterable[str],
+    shop: Shop | None = None,
 ) -> list[dict[str, Any]]:
     """`errors` are the store's, and `unused` the paths of request fields without an effect."""
     messages = [
@@ -49,7 +55,8 @@ def render_messages(
     ]
     if session.payment_error:
         fields = {"param": "$.payment_data", "resolution": "recoverable"}
-        messages.append(_message("error", session.payment_error, code="payment_declined", **fields))
+        content = decline_message(session, shop)
+        messages.append(_message("error", content, code="payment_declined", **fields))
     if session.awaits_buyer:
         fields = {"param": "$.continue_url", "resolution": "requires_buyer_input"}
         messages.append(_message("error", AWAITS_BUYER, code="intervention_required", **fields))

@@ -84,7 +84,7 @@ def render_session(
         "line_items": line_items,
         "fulfillment_options": options,
         "totals": _totals(quote, has_shipping=bool(selected_id)),
-        "messages": render_messages(session, errors=errors, unused=unused),
+        "messages": render_messages(session, errors=errors, unused=unused, shop=shop),
         "links": render_links(seller),
         "expires_at": time_text(checkout.expires_at),
         **{name: value for name, value in optional.items() if value},

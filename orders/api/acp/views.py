@@ -16,7 +16,7 @@ from rest_framework.exceptions import ValidationError
 from idempotency.responses import Answer
 from orders.api.acp import checkouts, headers, schemas
 from orders.api.acp.discovery import discovery_document
-from orders.api.acp.errors import AcpError, InvalidField, error_response
+from orders.api.acp.errors import AcpError, InvalidField, add_buyer_advice, error_response
 from orders.api.acp.sessions import render_session
 from orders.api.acp.shapes import Object
 from orders.api.authentication import OPERATOR, Forbidden, principal_of
@@ -88,13 +88,14 @@ def not_found(request: HttpRequest) -> HttpResponse:
 def _serve(request: HttpRequest, actions: dict[str, Action], checkout_id: str = "") -> HttpResponse:
     if not (action := actions.get(request.method or "")):
         return _method_not_allowed(*actions)
-    body = None
+    acp_request = None
     try:
         acp_request = _read_request(request, action, checkout_id)
-        body = acp_request.body
         response = reply(_run(action, acp_request), key=acp_request.call.sent_key)
     except Exception as error:  # noqa: BLE001 logged there, and reported in ACP's format
-        response = error_response(error, request, body)
+        response = error_response(error, request, acp_request.body if acp_request else None)
+        if acp_request and action is COMPLETE:
+            add_buyer_advice(response, acp_request.call, checkout_id)
     if key := headers.valid_key(request):
         response.headers["Idempotency-Key"] = key
     return response

@@ -24,7 +24,8 @@ NEW_TOTAL = (
 PENDING = (
     "The payment's outcome is not known yet, and it may have succeeded. This is not a decline."
     " Wait a few seconds, then call complete_checkout again with the same arguments: it never"
-    " charges twice. Do not create another checkout or pay another way."
+    " charges twice. Do not create another checkout or pay another way. If the buyer is paying at"
+    " `buyer_url`, call get_checkout instead."
 )
 NEEDS_REVIEW = (
     "The buyer may have paid. Do not create another checkout or pay another way. If you first"
@@ -33,13 +34,23 @@ NEEDS_REVIEW = (
 )
 NEEDS_BUYER = (
     "The buyer must approve this payment. Give them `action_url` to open in a browser. Afterwards,"
-    " call complete_checkout again with the same arguments to get the order. Do not create another"
-    " checkout."
+    " call complete_checkout again with the same arguments to get the order, or get_checkout if"
+    " they are paying at `buyer_url`. Do not create another checkout."
 )
 READY = (
     "Nothing has been charged. Once the buyer has agreed to the total, call complete_checkout with"
     " this checkout_id, a payment, and `amount_total` as `expected_amount_total`."
 )
+HAND_OVER = (
+    "If you have no payment token, give the buyer `buyer_url` exactly as it is. That page asks for"
+    " any missing email and address, and takes the payment. When they say that they have paid, call"
+    " get_checkout for the order. Never ask for a card number."
+)
+NEEDS_PAYMENT = (
+    "If you have no payment token, tell the buyer that you cannot pay this merchant. Never invent a"
+    " token or ask for a card number."
+)
+CHECK_STATUS = "Call get_checkout to see whether this checkout needs a payment."
 FREE = "The total is zero. Call complete_checkout with this checkout_id and no payment."
 NOT_READY = "Correct the errors in `messages` with update_checkout before you pay."
 CLOSED = "This checkout can no longer be paid. If the buyer still wants it, call create_checkout."

@@ -123,11 +123,18 @@ def _next_step(checkout: dict[str, Any]) -> str:
         return advice.PENDING
     if checkout["status"] != Status.OPEN:
         return advice.CLOSED
-    if any(message["type"] == "error" for message in checkout.get("messages", ())):
-        return advice.NOT_READY
-    if not checkout["amount_total"]:
+    errors = [message for message in checkout.get("messages", ()) if message["type"] == "error"]
+    if not (errors or checkout["amount_total"]):
         return advice.FREE
-    return advice.READY
+    next_step = advice.NOT_READY if errors else advice.READY
+    page_can_fix = all(error["field"].startswith("shipping_") for error in errors)
+    if (
+        page_can_fix
+        and checkout["buyer_url"]
+        and shop_of(checkout["merchant_id"]).takes_buyer_payments
+    ):
+        return f"{next_step} {advice.HAND_OVER}"
+    return next_step
 
 
 def _recent_equal_purchase(caller: Caller, checkout: dict[str, Any]) -> str | None:

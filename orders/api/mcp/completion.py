@@ -7,6 +7,7 @@ from typing import Any
 
 import orjson
 from django.db import InterfaceError, OperationalError
+from rest_framework.exceptions import ValidationError
 
 from idempotency.responses import Answer, Claim
 from orders.api.mcp import advice
@@ -15,6 +16,7 @@ from orders.api.mcp.attempts import complete_once
 from orders.api.mcp.checkouts import payment_handlers
 from orders.api.mcp.order_status import status_fields
 from orders.api.problems import response_for
+from orders.api.protocols.buyer_advice import NO_TOKEN, buyer_advice, cause_of
 from orders.api.protocols.checkouts import unless_lost
 from orders.api.protocols.pay import pay
 from orders.api.validation.inputs import CompleteInput, validated
@@ -35,7 +37,11 @@ INCONCLUSIVE = ("service_unavailable", "internal_error", "idempotency_request_in
 
 def complete_checkout(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     checkout_id, key = pop_checkout_id(arguments), pop_key(arguments)
-    fields = validated(CompleteInput, arguments)
+    try:
+        fields = validated(CompleteInput, arguments)
+    except ValidationError as error:
+        problem = orjson.loads(response_for(error, caller.request).content)
+        return _advised_error(caller, checkout_id, problem)
     claim = caller.claim("complete_checkout", key=key, checkout_id=checkout_id, body=arguments)
     try:
         with unless_lost(caller.call(), checkout_id):
@@ -124,7 +130,7 @@ def _after_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> d
     if code == "not_found":
         return advice.error_document(problem)
     try:
-        return _superseded(caller, checkout_id) or _error(caller, problem)
+        return _superseded(caller, checkout_id) or _error(caller, checkout_id, problem)
     except NotFound:
         return advice.error_document(problem)
     except (Refusal, OperationalError, InterfaceError):
@@ -140,6 +146,23 @@ def _superseded(caller: Caller, checkout_id: str) -> dict[str, Any] | None:
     return None
 
 
-def _error(caller: Caller, problem: dict[str, Any]) -> dict[str, Any]:
+def _error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> dict[str, Any]:
     handlers = payment_handlers(caller.principal.merchant_id)
-    return advice.error_document(problem) | {"payment_handlers": handlers}
+    return _advised_error(caller, checkout_id, problem) | {"payment_handlers": handlers}
+
+
+def _advised_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) -> dict[str, Any]:
+    """Return the error, with the buyer's page as a next step if that can help."""
+    result, cause = (
+        advice.error_document(problem),
+        cause_of(problem["code"], problem.get("errors", ())),
+    )
+    page = buyer_advice(caller.request, caller.principal, checkout_id, cause=cause)
+    if page is None:
+        return result | {"next_step": advice.CHECK_STATUS} if cause == NO_TOKEN else result
+    if cause == NO_TOKEN:
+        result["error"]["message"] += f" {page.message}"
+        result["next_step"] = advice.HAND_OVER if page.can_pay else advice.NEEDS_PAYMENT
+    else:
+        result["next_step"] += f" {page.message}"
+    return result | {"buyer_url": page.url}

@@ -91,7 +91,7 @@ PAYMENT = _object(
     },
     "handler",
     "token",
-    description="Required unless the total is zero.",
+    description="Required unless the total is zero. Never invent a token.",
 )
 
 FIND_PRODUCTS = _object(
@@ -174,6 +174,7 @@ COMPLETION = _result(
         "checkout_id": _text(),
         "order_id": _text(),
         "order": {"type": "object"},
+        "buyer_url": _text("After an error: the buyer's page, to use as `next_step` says."),
         "order_url": _text("The page where the buyer can see the order."),
         **ORDER_STATUS,
         "action_url": ACTION_URL,

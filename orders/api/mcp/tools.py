@@ -18,6 +18,7 @@ from orders.api.mcp_server.servers import Server, Tool, ToolCall, ToolResult
 from orders.api.problems import response_for
 from orders.api.protocols.platforms import refuse_if_disabled
 from orders.api.protocols.shops import shop_of
+from orders.api.public_url import optional_public_url
 from orders.core.access import Principal
 
 Action = Callable[[Caller, Arguments], dict[str, Any]]
@@ -27,8 +28,11 @@ NULLABLE = ("shipping_address", "shipping_option")
 
 INSTRUCTIONS = """\
 These tools buy from the merchant {name}. Call find_products, then create_checkout. Use \
-update_checkout for the address, shipping option and discount codes. When the buyer agrees to the \
-total, call complete_checkout. Amounts are integers in minor units: 1500 usd is $15.00.
+update_checkout for the address, shipping option and discount codes. Amounts are integers in minor \
+units: 1500 usd is $15.00.
+
+If you have a payment token, call complete_checkout when the buyer agrees to the total. \
+{without_token}
 
 A checkout is charged at most once. If complete_checkout times out, fails to respond or returns \
 `pending`, call it again with the same checkout_id. Never create a second checkout to retry: that \
@@ -48,7 +52,12 @@ def _instructions(request: HttpRequest) -> str:
     shop = shop_of(principal_of(request).merchant_id)
     handlers = checkouts.payment_handlers(shop.id)
     names = [f"{handler['handler']} ({', '.join(handler['methods'])})" for handler in handlers]
-    return INSTRUCTIONS.format(name=shop.name, handlers="; ".join(names) or "none yet")
+    has_page = shop.takes_buyer_payments and optional_public_url(request)
+    return INSTRUCTIONS.format(
+        name=shop.name,
+        without_token=advice.HAND_OVER if has_page else advice.NEEDS_PAYMENT,
+        handlers="; ".join(names) or "none yet",
+    )
 
 
 def _run(action: Action, call: ToolCall, *, read_only: bool) -> ToolResult:
@@ -113,9 +122,9 @@ TOOLS = (
         checkouts.create_checkout,
         "Create a checkout",
         "Start a purchase and get its total, shipping options and payment handlers. The merchant"
-        " sets the prices, and nothing is charged yet. Next, call update_checkout to change it or"
-        " complete_checkout to pay. Create one checkout per purchase. Never create another to"
-        " retry a payment: call complete_checkout again instead.",
+        " sets the prices, and nothing is charged yet. `next_step` says how to pay: with a token in"
+        " complete_checkout or, if the merchant offers it, by giving the buyer `buyer_url`. Create"
+        " one checkout per purchase, and never another to retry a payment.",
         schemas.CREATE_CHECKOUT,
         schemas.CHECKOUT,
         idempotent=False,
@@ -125,15 +134,16 @@ TOOLS = (
         "Update a checkout",
         "Change an open checkout and get its new total. Each field that you send replaces the old"
         " value, so `line_items` must list every item. Send only `checkout_id` to get the current"
-        " prices. Next, confirm the total with the buyer and call complete_checkout.",
+        " prices. Next, confirm the total with the buyer and follow `next_step`.",
         schemas.UPDATE_CHECKOUT,
         schemas.CHECKOUT,
     ),
     _tool(
         checkouts.get_checkout,
         "Get a checkout",
-        "Read a checkout's total and status, and its `order_id` once it is paid. `completing` means"
-        " that a payment's outcome is not known yet: wait, and do not create another checkout.",
+        "Read a checkout's total and status, and its `order_id` once it is paid. Call it after the"
+        " buyer has used `buyer_url`: only `completed` means paid. `completing` means that a"
+        " payment's outcome is not known yet: wait, and do not create another checkout.",
         schemas.GET_CHECKOUT,
         schemas.CHECKOUT,
         read_only=True,
@@ -142,6 +152,8 @@ TOOLS = (
         completion.complete_checkout,
         "Pay for a checkout",
         "Charge the buyer and place the order. Call it only when the buyer has agreed to the total."
+        " It needs a provider's payment token unless the total is zero. If you have none, the"
+        " checkout's `next_step` says whether the buyer can pay at `buyer_url` instead."
         " It is safe to retry: a checkout is charged at most once, even with a new"
         " idempotency_key, and a retry returns the same order. After a timeout or the status"
         " `pending`, call it again with the same arguments, and never create another checkout. For"

@@ -179,7 +179,8 @@ COMPLETE_CHECKOUT: dict[str, Any] = {
         " the outcome is not known yet and is NOT a failure. Wait for the `Retry-After` delay,"
         " then retry with the same Idempotency-Key or retrieve the operation at `Location`. Only"
         " a 402 response means that the payment was declined. To try another payment method, use"
-        " a new key."
+        " a new key. If you have no payment token, omit `payment`: the 400 response says whether"
+        " the buyer can pay at `buyer_url`. After they have paid, the checkout has an `order_id`."
     ),
     "parameters": [key_parameter(required=True), PREFER, MANDATE],
     "request": CompleteInput,
@@ -233,7 +234,8 @@ COMPLETE_CHECKOUT: dict[str, Any] = {
             ),
             "payment_requires_action": (
                 "The buyer must authenticate. This result is final for the idempotency key: use a"
-                " new key with `payment.return_url` or another payment method."
+                " new key with `payment.return_url` or another payment method, or give the buyer"
+                " the URL in the `Link` header, if there is one."
             ),
             "payment_handler_misconfigured": (
                 "The provider rejected the merchant's credentials, account or request. Nothing"

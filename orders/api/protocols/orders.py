@@ -83,8 +83,12 @@ class PlacedOrder:
         return ""
 
 
-def placed_order(order_id: str, *, base_url: str) -> PlacedOrder:
-    """Read an order from one snapshot. The caller has checked who may see it."""
+def placed_order(order_id: str, *, base_url: str, reader: str = "") -> PlacedOrder:
+    """Read an order from one snapshot. The caller has checked who may see it.
+
+    The link is for the actor `reader`, by default the order's own. It can pay if the checkout
+    reopens, so one actor must not get another's.
+    """
     with one_moment():
         order = Order.objects.select_related("checkout").get(id=order_id)
         operations = list(order.operations.order_by("retry_count"))
@@ -95,7 +99,7 @@ def placed_order(order_id: str, *, base_url: str) -> PlacedOrder:
             *_offline_refunds(order),
         ]
         shipped_at = _shipped_at(order) if order.status == Order.Status.SHIPPED else None
-    url = buyer_url(order.checkout_id, actor=order.actor, base_url=base_url)
+    url = buyer_url(order.checkout_id, actor=reader or order.actor, base_url=base_url)
     checkout = order.checkout
     session = Session(checkout=checkout, status=checkout.status, buyer=order.buyer, buyer_url=url)
     return PlacedOrder(

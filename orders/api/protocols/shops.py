@@ -29,6 +29,7 @@ class Shop:
     # Configured but not offered. The core rejects a payment at one, unless it has been made.
     withheld: tuple[str, ...] = ()
     takes_buyer_payments: bool = False  # an offered handler has a form on the buyer's page
+    verifies_buyer_entry: bool = False  # the buyer can pay there without the agent's mandate
 
 
 _shops: ExpiringCache[str, Shop] = ExpiringCache()
@@ -63,6 +64,7 @@ def merchant_of_public_url() -> str | None:
 def _read_shop(merchant_id: str) -> Shop:
     merchant, stored = Merchant.objects.get(id=merchant_id), AgentSettings.of(merchant_id)
     configured, offered = payment_settings_of(merchant, stored.payment), offered_handlers(merchant)
+    forms = [form for name, form in payment_forms_of(merchant).items() if name in offered]
     return Shop(
         id=merchant.id,
         name=merchant.name,
@@ -70,7 +72,8 @@ def _read_shop(merchant_id: str) -> Shop:
         links=stored.links,
         handlers={name: values for name, values in configured.items() if name in offered},
         withheld=tuple(name for name in configured if name not in offered),
-        takes_buyer_payments=not payment_forms_of(merchant).keys().isdisjoint(offered),
+        takes_buyer_payments=bool(forms),
+        verifies_buyer_entry=any(form.verifies_entry for form in forms),
     )
 
 

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import timedelta
+from http import HTTPStatus
 
 import orjson
 from django.http import HttpResponse
 from django.utils import timezone
 from drf_spectacular.utils import extend_schema
+from rest_framework.exceptions import ValidationError
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -18,6 +20,8 @@ from orders.api.authentication import AGENT, MERCHANT, OPERATOR, Forbidden
 from orders.api.capacity import slow_request
 from orders.api.idempotent import claim_from, key_of, prefers_async, reply, required_key
 from orders.api.openapi import schemas
+from orders.api.problems import response_for
+from orders.api.protocols.buyer_advice import buyer_advice, cause_of
 from orders.api.protocols.pay import pay
 from orders.api.public_url import optional_public_url
 from orders.api.rest.endpoints import DirectEndpoint
@@ -35,6 +39,7 @@ from orders.checkouts.seen_totals import show_checkout
 from orders.checkouts.store_checkout import create_store_checkout, update_checkout
 from orders.core.checkouts import checkout_as_seen_by, with_buyer_url
 from orders.core.key_aliases import resolve_alias
+from orders.core.rules.mandate_rules import MandateError
 from orders.errors import Invalid
 from orders.payments.retries import keys
 
@@ -123,6 +128,26 @@ class CompleteCheckout(DirectEndpoint):
     @extend_schema(**schemas.COMPLETE_CHECKOUT)
     def post(self, request: Request, checkout_id: str) -> HttpResponse:
         """Charge the checkout and make its order, at most once, however often this is sent."""
+        try:
+            response = self._complete(request, checkout_id)
+        except (Invalid, ValidationError, MandateError) as error:
+            response = response_for(error, request._request)
+        # Like any replay, that of a decline must need no SQL.
+        if response.status_code >= HTTPStatus.BAD_REQUEST and "Idempotent-Replayed" not in response:
+            self._add_buyer_advice(response, checkout_id)
+        return response
+
+    def _add_buyer_advice(self, response: HttpResponse, checkout_id: str) -> None:
+        problem = orjson.loads(response.content)
+        cause = cause_of(problem["code"], problem.get("errors", ()))
+        advice = buyer_advice(self.request._request, self.principal, checkout_id, cause=cause)
+        if advice and advice.can_pay:
+            response.headers["Link"] = f'<{advice.url}>; rel="payment"'
+        if advice and "operation" not in problem:  # a provider's error is stored for replays
+            detail = f"{problem['detail']} {advice.message}"
+            response.content = orjson.dumps(problem | {"detail": detail, "buyer_url": advice.url})
+
+    def _complete(self, request: Request, checkout_id: str) -> HttpResponse:
         body, now, principal = self.body, timezone.now(), self.principal
         read_key = required_key if principal.idempotency_required else key_of
         key = read_key(request._request)

@@ -50,7 +50,7 @@ def render_checkout(
         "currency": checkout.currency.upper(),
         "line_items": line_items,
         "totals": amounts.totals(quote),
-        "messages": [*session_messages(session, shipping), *errors],
+        "messages": [*session_messages(session, shipping, shop), *errors],
         "links": [
             {"type": kind, "url": shop.links[name]}
             for name, kind in LINK_TYPES.items()

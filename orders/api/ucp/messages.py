@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from orders.api.protocols.buyer_advice import decline_message
 from orders.api.protocols.pay import MANDATE_REQUIRED
 from orders.api.protocols.sessions import LATE_PAYMENT, Session, Status
+from orders.api.protocols.shops import Shop
 from orders.api.ucp.fulfillment import OPTION, Shipping, shipping_of
 from orders.errors import Refusal
 from orders.stores.quotes import Message
@@ -56,7 +58,9 @@ def json_path(native_field: str, shipping: Shipping) -> str:
     return ""
 
 
-def session_messages(session: Session, shipping: Shipping) -> list[dict[str, Any]]:
+def session_messages(
+    session: Session, shipping: Shipping, shop: Shop | None = None
+) -> list[dict[str, Any]]:
     """Return what the platform must know about the checkout's current state."""
     messages = [_store_message(message, session, shipping) for message in session.messages]
     needs_address = any(message.code == "address_required" for message in session.messages)
@@ -67,7 +71,7 @@ def session_messages(session: Session, shipping: Shipping) -> list[dict[str, Any
             {"type": "warning", "code": "address_not_saved", "content": content, "path": path}
         )
     if session.payment_error:
-        messages.append(error("payment_failed", session.payment_error, INSTRUMENTS))
+        messages.append(error("payment_failed", decline_message(session, shop), INSTRUMENTS))
     if session.price_changed:
         content = (
             "The checkout or its prices have changed, and nothing was charged. If the buyer accepts"

@@ -18,6 +18,7 @@ from rest_framework.exceptions import ValidationError
 from idempotency.responses import Answer
 from orders.api.problems import flat_errors
 from orders.api.protocols import checkouts, completion
+from orders.api.protocols.buyer_advice import NO_TOKEN, buyer_advice, cause_of
 from orders.api.protocols.calls import Call
 from orders.api.protocols.sessions import Session
 from orders.api.public_url import public_url
@@ -131,6 +132,10 @@ def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, conte
         if earlier is None:
             return _refused(caller, call, checkout_id, error)
         fields = earlier  # the handler was offered when this key was first used
+    except ProtocolError as error:
+        if ".credential" in error.path:
+            error.content += _buyer_advice(caller, checkout_id, NO_TOKEN)
+        raise
     webhooks.subscribe(
         call,
         profile=caller.profile,
@@ -142,7 +147,10 @@ def complete(caller: Caller, checkout_id: str, checkout: Any, *, key: str, conte
     except completion.OutcomeUnknown as unknown:
         return call.respond(unknown.session)
     except ValidationError as error:
-        raise _invalid(error, Shipping()) from error
+        invalid = _invalid(error, Shipping())
+        cause = cause_of(invalid.code, flat_errors(error.detail))
+        invalid.content += _buyer_advice(caller, checkout_id, cause)
+        raise invalid from error
     except Refusal as error:
         is_incomplete = error.code in NOT_READY_CODES
         return _refused(caller, call, checkout_id, error, is_incomplete=is_incomplete)
@@ -162,7 +170,9 @@ def get_order(caller: Caller, order_id: str) -> Answer:
     with checkouts.unless_lost(_call(caller), order_id):
         order = access.order(caller.principal, _resource_id(order_id))
     version, base_url = caller.agreement.version, public_url(caller.request)
-    return done(render_order(order, version=version, base_url=base_url))
+    return done(
+        render_order(order, version=version, base_url=base_url, reader=caller.principal.actor)
+    )
 
 
 def _client_data(caller: Caller, cart: CartRequest) -> dict[str, Any]:
@@ -214,14 +224,24 @@ def _refused(
     if isinstance(refusal, NotFound) or _is_protocol_error(refusal):
         raise refusal
     session = replace(checkouts.read(call, checkout_id), payment_error="")
+    errors = messages.refusal_messages(refusal, session)
+    if errors:
+        cause = cause_of(refusal.code, refusal.members.get("errors", ()))
+        errors[0]["content"] += _buyer_advice(caller, checkout_id, cause)
     document = render_checkout(
         session,
         shop=caller.shop,
         agreement=caller.agreement,
-        errors=messages.refusal_messages(refusal, session),
+        errors=errors,
         is_incomplete=is_incomplete,
     )
     return done(document)
+
+
+def _buyer_advice(caller: Caller, checkout_id: str, cause: str) -> str:
+    """Return the text to append to an error's message; it can be empty."""
+    advice = buyer_advice(caller.request, caller.principal, checkout_id, cause=cause)
+    return f" {advice.message}" if advice else ""
 
 
 def _failure(

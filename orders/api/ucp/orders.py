@@ -20,9 +20,9 @@ CAPTURE_FAILED = {
 }
 
 
-def render_order(order: Order, *, version: str, base_url: str) -> dict[str, Any]:
+def render_order(order: Order, *, version: str, base_url: str, reader: str = "") -> dict[str, Any]:
     """Return the whole order as it is now."""
-    placed = placed_order(order.id, base_url=base_url)
+    placed = placed_order(order.id, base_url=base_url, reader=reader)
     lines = line_items(placed.order.checkout, placed.quote)
     references = [{"id": line["id"], "quantity": line["quantity"]} for line in lines]
     document = {

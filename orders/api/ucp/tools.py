@@ -38,7 +38,9 @@ RPC_CODES = {
 INSTRUCTIONS = (
     "The Universal Commerce Protocol's checkout and order tools. Every call needs your profile's"
     ' URL in meta["ucp-agent"].profile. Call create_checkout, then update_checkout until the status'
-    " is ready_for_complete, then complete_checkout. `messages` says what is missing."
+    " is ready_for_complete, then complete_checkout. `messages` says what is missing. If you"
+    " have no payment token, send no instrument: the result says whether the buyer can pay at"
+    " `continue_url`. After they have paid, get_checkout returns the order."
 )
 
 

@@ -34,6 +34,7 @@ from orders.webhooks.signature import signed_headers
 from tests.orders.api.rest.test_webhooks import ask, created
 from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import let_time_pass, send_due
+from tests.people import member_of
 from tests.protocols.acp import Acp
 from tests.protocols.ucp import Ucp, profile
 from tests.stores import add_product
@@ -289,3 +290,18 @@ class TestAcp:
             with pytest.raises(CommandError, match=problem):
                 register(acme, **arguments)
         assert not WebhookEndpoint.objects.filter(merchant=acme.id).exists()
+
+
+def test_the_delivery_page_does_not_show_the_platforms_link(acme, platform):
+    endpoint = register(acme, platform.url)
+    buy(Acp(acme))
+    send_due()
+    link = json.loads(platform.received[0].body)["data"]["permalink_url"]
+    path, _, secret = link.partition("_secret_")
+
+    page = member_of(acme, "viewer").see(
+        f"/orders/webhooks/{endpoint.deliveries.earliest('id').id}"
+    )
+
+    assert path in page
+    assert secret not in page

@@ -71,6 +71,7 @@ class TestSession:
         assert ready["fulfillment_details"] == details | {"phone_number": "+15035550100"}
         assert ready["links"] == [{"type": "terms_of_use", "url": "https://acme.example/terms"}]
         assert ready["capabilities"]["payment"]["handlers"][0]["config"]["merchant_id"] == "acct_1"
+        assert paid["order"]["permalink_url"] == ready.pop("continue_url")
         assert paid == ready | {"status": "completed", "order": paid["order"]}
         assert paid == acp.get(session_id).json()
         order = acme.order(paid["order"]["id"])

@@ -1,0 +1,91 @@
+"""Tell an agent that could not pay whether the buyer can pay on the buyer's page instead."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from django.db import InterfaceError, OperationalError
+from django.http import HttpRequest
+from django.utils import timezone
+
+from orders.api.protocols.sessions import Session, Status
+from orders.api.protocols.shops import Shop, shop_of
+from orders.api.public_url import optional_public_url
+from orders.core import access
+from orders.core.access import Principal
+from orders.core.buyer_links import buyer_url
+from orders.core.rules.checkout_rules import NotYourCart, refuse_others_cart
+from orders.errors import Invalid, NotFound
+
+# A cause is an error code of the REST API, or this.
+NO_TOKEN = "no_token"  # noqa: S105
+DECLINES = (
+    "payment_declined",
+    "payment_requires_action",
+    "payment_method_unknown",
+    "payment_method_unusable",
+)
+# Excludes a suspension, revocation or rejection: there, a person has told the agent to stop.
+MANDATE_LIMITS = (
+    "mandate_required",
+    "mandate_expired",
+    "mandate_not_started",
+    "mandate_scope_mismatch",
+    "mandate_limit_exceeded",
+)
+# No punctuation follows the URL, because it could be copied as part of the link.
+HAND_OVER = (
+    "pay at {url} with their own payment method. Give them that link, then read the checkout to"
+    " get the order."
+)
+WITHOUT_TOKEN = f"If you have no payment token, the buyer can {HAND_OVER}"
+ALTERNATIVE = f"The buyer can also {HAND_OVER}"
+NO_FORM = "The buyer's page cannot take payments for this merchant, so you need a payment token."
+
+
+class BuyerAdvice(NamedTuple):
+    url: str
+    message: str
+    can_pay: bool = True
+
+
+def cause_of(code: str, invalid_fields: Iterable[str]) -> str:
+    """Return the cause of one of the REST API's errors."""
+    lacks_token = code == Invalid.code and {"payment", "payment.token"} & set(invalid_fields)
+    return NO_TOKEN if lacks_token else code
+
+
+def buyer_advice(
+    request: HttpRequest, principal: Principal, checkout_id: str, *, cause: str
+) -> BuyerAdvice | None:
+    """Return the advice for a failed completion, if any. It never hides that failure by raising."""
+    if cause not in (NO_TOKEN, *DECLINES, *MANDATE_LIMITS):
+        return None
+    try:
+        shop = shop_of(principal.merchant_id)
+        can_pay = (
+            shop.verifies_buyer_entry if cause in MANDATE_LIMITS else shop.takes_buyer_payments
+        )
+        if not can_pay and cause != NO_TOKEN:
+            return None
+        checkout = access.checkout(principal, checkout_id)
+        refuse_others_cart(checkout, actor=principal.actor)
+    except (NotFound, NotYourCart, OperationalError, InterfaceError):
+        return None
+    base_url = optional_public_url(request)
+    if not (
+        base_url and checkout.amount_total and checkout.status_at(timezone.now()) == Status.OPEN
+    ):
+        return None
+    url = buyer_url(checkout.id, actor=principal.actor, base_url=base_url)
+    if not can_pay:
+        return BuyerAdvice(url, NO_FORM, can_pay=False)
+    return BuyerAdvice(url, (WITHOUT_TOKEN if cause == NO_TOKEN else ALTERNATIVE).format(url=url))
+
+
+def decline_message(session: Session, shop: Shop | None) -> str:
+    """Return the session's payment error, followed by the link if the buyer can pay there."""
+    if shop and shop.takes_buyer_payments and session.status == Status.OPEN:
+        return f"{session.payment_error} {ALTERNATIVE.format(url=session.buyer_url)}"
+    return session.payment_error
