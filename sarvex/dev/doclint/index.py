@@ -25,6 +25,7 @@ class Index:
     def __init__(self, root: Path) -> None:
         self.root = root
         found = [*root.iterdir(), *(path for name in FOLDERS for path in (root / name).rglob("*"))]
+        found = [path for path in found if "node_modules" not in path.parts]
         self.files = sorted(path for path in found if path.is_file() and path.suffix != ".pyc")
         relative = [path.relative_to(root) for path in self.files]
         self.paths = {f"/{part}" for path in relative for part in (path, *path.parents)}
