@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import datetime
 
 from django.conf import settings
@@ -48,8 +49,11 @@ def create_merchant(
     idempotency: str,
     time_zone: str = "UTC",
     order_payments: str = Merchant.OrderPayments.ONE,
+    after_store: Callable[[], None] | None = None,
 ) -> dict[str, str]:
     """Create a merchant and return its whole API keys by role; they cannot be shown again.
+
+    `after_store` runs in the same transaction, so nothing is stored if it raises.
 
     Raises:
         ValidationError: the id or another value is not one that a merchant can have.
@@ -68,6 +72,8 @@ def create_merchant(
     insert_merchant(merchant)
     if sealed:
         write_row(merchant_id, "stripe", sealed)
+    if after_store:
+        after_store()
     return {
         role: _new_key(merchant, role, name="default", created_by="system:command")[0]
         for role in ("merchant", "agent", "operator")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any
 
@@ -47,12 +47,14 @@ def set_provider(
     update: bool = False,
     skip_check: bool = False,
     confirmed: bool = False,
+    after_store: Callable[[], None] | None = None,
     actor: str,
     now: datetime,
 ) -> Accounts:
     """Validate credentials, check them at the provider and store them.
 
     With `update`, omitted fields keep their stored values. No transaction may be open.
+    `after_store` runs in the same transaction, so nothing is stored if it raises.
 
     Raises:
         NoSuchMerchant
@@ -87,6 +89,8 @@ def set_provider(
     with transaction.atomic(durable=True):
         find_merchant(merchant_id, lock=True)
         change.store()
+        if after_store:
+            after_store()
         change.notify(accounts, actor=actor, now=now)
         _record("set_provider", facts, merchant_id=merchant_id, actor=actor, now=now)
     return accounts

@@ -1,4 +1,4 @@
-"""Make a test purchase through the normal payment flow, with the provider's test token."""
+"""Make a test purchase through the normal payment flow."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ from orders.models import Merchant
 
 AMOUNT = 1000  # minor units
 ORDER_NUMBER_PREFIX = "TEST-"
+NEEDS_TEST_MODE = "A test purchase needs a provider with test credentials."
 
 
 class NotInTestMode(Invalid):
@@ -28,19 +29,13 @@ def testable_handlers(modes: Modes) -> list[str]:
     return [name for name in modes.test if capabilities_of(name).test_token]
 
 
-def make_test_purchase(
-    *, merchant: Merchant, handler: str, claim: Claim, now: datetime
-) -> tuple[str, Answer]:
-    """Return the checkout's id and the payment's response. A repeated claim buys nothing more.
+def create_test_checkout(*, merchant: Merchant, handler: str, claim: Claim, now: datetime) -> str:
+    """Return the checkout's id, the same for a repeated claim. Raises `NotInTestMode`.
 
     The order has a number of its own, which keeps it out of a connected store: that may be live.
-
-    Raises:
-        NotInTestMode: nothing was created.
-        Refusal: as `create_checkout` and `complete_checkout` do.
     """
-    if handler not in testable_handlers(modes_of(merchant)):
-        raise NotInTestMode("A test purchase needs a provider with test credentials.")
+    if handler not in modes_of(merchant).test:
+        raise NotInTestMode(NEEDS_TEST_MODE)
     amount = max(AMOUNT, amounts_of(handler).minimums.get(merchant.currency, 0))
     number = ORDER_NUMBER_PREFIX + sha256(claim.key.encode()).hexdigest()[:8].upper()
     basket = Basket(
@@ -49,7 +44,21 @@ def make_test_purchase(
         metadata={"merchant_order_id": number},
     )
     creation = replace(claim, key=f"{claim.key}:checkout", route="create_checkout", subject="")
-    checkout_id = orjson.loads(create_checkout(claim=creation, basket=basket, now=now).body)["id"]
+    return str(orjson.loads(create_checkout(claim=creation, basket=basket, now=now).body)["id"])
+
+
+def make_test_purchase(
+    *, merchant: Merchant, handler: str, claim: Claim, now: datetime
+) -> tuple[str, Answer]:
+    """Return the checkout's id and the payment's response. A repeated claim buys nothing more.
+
+    Raises:
+        NotInTestMode: nothing was created.
+        Refusal: as `create_checkout` and `complete_checkout` do.
+    """
+    if handler not in testable_handlers(modes_of(merchant)):
+        raise NotInTestMode(NEEDS_TEST_MODE)
+    checkout_id = create_test_checkout(merchant=merchant, handler=handler, claim=claim, now=now)
     response = complete_checkout(
         claim=replace(claim, route="complete_checkout", subject=checkout_id),
         payment=Payment(handler=handler, token=capabilities_of(handler).test_token),

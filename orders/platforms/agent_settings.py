@@ -25,7 +25,7 @@ from orders.platforms.payment_settings import FIELDS
 
 LINKS = {"terms": "Terms of service", "privacy": "Privacy policy", "returns": "Return policy"}
 HOSTNAME = re.compile(r"(?=.{1,253}$)(?!-)[a-z0-9-]{1,63}(?<!-)(\.(?!-)[a-z0-9-]{1,63}(?<!-))*")
-TEST_KEY_PREFIXES = ("pk_test_", "sandbox_")
+TEST_KEY_PREFIXES = ("pk_test_", "sandbox_", "test_")
 
 Changes = dict[str, dict[str, Any]]  # audit entry type → its facts
 

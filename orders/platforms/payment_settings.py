@@ -47,7 +47,7 @@ FIELDS: dict[str, tuple[CredentialField, ...]] = {
             label="Publishable key",
             pattern=r"pk_(test|live)_[A-Za-z0-9_]{1,250}",
             hint="Must start with pk_test_ or pk_live_. Never enter a secret key here.",
-            help="Google Pay needs it to create Stripe tokens.",
+            help="The buyer's page and Google Pay need it. It is next to your secret key.",
         ),
         GOOGLE_PAY,
     ),

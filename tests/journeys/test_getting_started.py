@@ -78,6 +78,7 @@ def test_an_invited_manager_refunds_a_first_order(visit, size, stripe, woo, mail
     inspect(manager, "webhook-missing", "Stripe is set up for test payments.")
     manager.follow("Set up the Stripe webhook")
     manager.fill("Webhook signing secret (optional)", "whsec_test")
+    manager.fill("Publishable key (optional)", secret_key.replace("sk_", "pk_"))
     manager.press("Check and save")
     manager.see("1 of 4 steps complete.")
 
@@ -100,8 +101,22 @@ def test_an_invited_manager_refunds_a_first_order(visit, size, stripe, woo, mail
     inspect(manager, "keys", "3 of 4 steps complete.")
     manager.follow("Continue setup")
 
-    manager.press("Make a test purchase")
-    inspect(manager, "order", "The test purchase succeeded.")
+    inspect(manager, "purchase", "3 of 4 steps complete.")
+    with manager.page.context.expect_page() as opened:
+        manager.press("Pay as a buyer with Stripe")
+    for label, value in {
+        "Email": email,
+        "Card number": "4242 4242 4242 4242",
+        "Expiry date": "1230",
+        "Security code": "123",
+    }.items():
+        opened.value.get_by_role("textbox", name=label).fill(value)
+    opened.value.get_by_role("button", name="Pay 10.00 USD").click()
+    opened.value.get_by_role("heading", name="Order confirmed").wait_for()
+    opened.value.close()
+    manager.go("/orders/")
+    manager.follow(re.compile("TEST-"))
+    inspect(manager, "order", "Test purchase")
     manager.follow("Refund")
     manager.press("Refund 10.00 USD")
     manager.see("10.00 USD refunded.")

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import json
+from functools import partial
 from typing import Any
 
 from django.core.exceptions import NON_FIELD_ERRORS, ValidationError
 from django.core.management.base import BaseCommand, CommandError, CommandParser
+from django.utils import timezone
 
 from orders.merchants.merchants import AlreadyThere, create_merchant
 from orders.merchants.set_merchant import key_problems
+from orders.platforms.page_keys import set_page_key
 
 
 class Command(BaseCommand):
@@ -32,6 +35,9 @@ class Command(BaseCommand):
         )
         parser.add_argument(
             "--stripe-webhook-secret", default="", help="Stripe webhook signing secret"
+        )
+        parser.add_argument(
+            "--stripe-publishable-key", default="", help="Stripe's public key, for the buyer's page"
         )
         parser.add_argument(
             "--skip-key-check", action="store_true", help="do not check the secret key at Stripe"
@@ -76,6 +82,14 @@ class Command(BaseCommand):
                 idempotency=options["idempotency"],
                 time_zone=options["time_zone"],
                 order_payments=options["order_payments"],
+                after_store=partial(
+                    set_page_key,
+                    merchant_id=options["merchant_id"],
+                    handler="stripe",
+                    key=options["stripe_publishable_key"],
+                    actor="system:command",
+                    now=timezone.now(),
+                ),
             )
         except ValidationError as error:
             raise CommandError(in_one_line(error)) from error

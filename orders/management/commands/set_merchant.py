@@ -28,6 +28,7 @@ from orders.merchants.set_merchant import (
     MayBeAnotherAccount,
     set_merchant,
 )
+from orders.platforms.page_keys import kept_key_warnings, stored_page_key
 
 PROMPTS = {SECRET_KEY: "Stripe secret key: ", WEBHOOK_SECRET: "Stripe webhook signing secret: "}
 WARNING = """\
@@ -133,6 +134,9 @@ class Command(BaseCommand):
         self.stdout.write(f"{merchant_id} has a new {', '.join(names)}")
         if accounts:
             self.stdout.write(f"  it charges through {accounts.next or 'an account not known'}")
+            key = stored_page_key(merchant_id, "stripe")
+            for warning in kept_key_warnings(merchant_id, "stripe", accounts, previous_key=key):
+                self.stdout.write(f"warning: {warning} Use set_provider --update.")
 
     def _set(
         self, merchant_id: str, changes: dict[str, str], limits: dict[str, int], *, is_sure: bool

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 import textwrap
 from argparse import RawDescriptionHelpFormatter
+from functools import partial
 from typing import Any
 
 from django.core.exceptions import ValidationError
@@ -24,7 +25,7 @@ from orders.management.commands.create_merchant import in_one_line
 from orders.merchants.credential_change import KeyReplacedMeanwhile, NeedsConfirmation
 from orders.merchants.credentials import schemas
 from orders.merchants.credentials_file import MAX_BYTES, UnreadableCredentials, parse_credentials
-from orders.merchants.lookup import NoSuchMerchant
+from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.merchants.providers import webhook_url
 from orders.merchants.set_provider import (
     CannotRemove,
@@ -32,6 +33,13 @@ from orders.merchants.set_provider import (
     set_provider,
     set_provider_disabled,
     warnings_of,
+)
+from orders.platforms.page_keys import (
+    PAGE_KEY,
+    kept_key_warnings,
+    page_key_field,
+    set_page_key,
+    stored_page_key,
 )
 
 ACTOR = "system:command"
@@ -61,7 +69,8 @@ class Command(BaseCommand):
         """List each handler's fields below the options."""
         lines = []
         for name, schema in schemas().items():
-            lines += [f"fields of {name}:", *map(_describe, schema.fields), ""]
+            fields = filter(None, [*schema.fields, page_key_field(name)])
+            lines += [f"fields of {name}:", *map(_describe, fields), ""]
         options |= {"epilog": "\n".join(lines), "formatter_class": HelpFormatter}
         return super().create_parser(prog_name, subcommand, **options)
 
@@ -115,25 +124,45 @@ class Command(BaseCommand):
             raise CommandError(f"{str(error).rstrip('.')}; nothing was changed") from None
 
     def _set(self, merchant_id: str, handler: str, options: dict[str, Any]) -> None:
+        values, now = dict(parse_credentials(_read_input())), timezone.now()
+        previous_key = stored_page_key(find_merchant(merchant_id).id, handler)
+        key_field, save_key = page_key_field(handler), None
+        if key_field and PAGE_KEY in values:
+            try:
+                key = key_field.clean(values.pop(PAGE_KEY))
+            except ValueError as error:
+                raise ValidationError({PAGE_KEY: str(error)}) from None
+            save_key = partial(
+                set_page_key,
+                merchant_id=merchant_id,
+                handler=handler,
+                key=key,
+                actor=ACTOR,
+                now=now,
+            )
         accounts = set_provider(
             merchant_id=merchant_id,
             handler=handler,
-            values=parse_credentials(_read_input()),
+            values=values,
             update=options["update"],
             skip_check=options["skip_key_check"],
             confirmed=options["yes"],
+            after_store=save_key,
             actor=ACTOR,
-            now=timezone.now(),
+            now=now,
         )
         unchecked = " without a check" if options["skip_key_check"] else ""
         self.stdout.write(f"{label_of(handler)} credentials of {merchant_id} stored{unchecked}")
         self.stdout.write(f"  account:     {accounts.next or 'unknown'}")
         self.stdout.write(f"  webhook URL: {webhook_url(merchant_id, handler)}")
+        if key_field and not stored_page_key(merchant_id, handler):
+            self.stdout.write(f"  to take cards on the buyer's page, add the field {PAGE_KEY}")
         if accounts.present not in ("", accounts.next):
             self.stderr.write(f"warning: the previous account was {accounts.present}")
             if accounts.spending_warning:
                 self.stderr.write(f"warning: {accounts.spending_warning}")
-        for problem in accounts.key_check.problems:
+        kept = kept_key_warnings(merchant_id, handler, accounts, previous_key=previous_key)
+        for problem in (*accounts.key_check.problems, *kept):
             self.stderr.write(f"warning: {problem}")
 
     def _switch(self, merchant_id: str, handler: str, *, disabled: bool) -> None:

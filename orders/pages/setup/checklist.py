@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from http import HTTPStatus
+from urllib.parse import urlencode
 
 import orjson
 from django.contrib import messages
@@ -12,16 +13,25 @@ from django.shortcuts import redirect
 from django.utils import timezone
 from django.views.decorators.http import require_POST, require_safe
 
-from orders.errors import Refusal
+from idempotency.responses import Claim
+from orders.core.buyer_links import buyer_url
+from orders.errors import Invalid, Refusal
+from orders.handlers.modes import offered_handlers
 from orders.handlers.registry import label_of
 from orders.merchants.providers import modes_of
 from orders.merchants.setup_progress import setup_progress
-from orders.merchants.trial_purchase import make_test_purchase, testable_handlers
-from orders.models import Member
+from orders.merchants.trial_purchase import (
+    create_test_checkout,
+    make_test_purchase,
+    testable_handlers,
+)
+from orders.models import Member, Merchant
 from orders.pages.permissions import for_managers, for_members, viewer_of
 from orders.pages.rendering import page
 from orders.pages.setup.store_step import store_choices
 from orders.payments.retries.keys import RequestInProgress
+from orders.platforms.page_keys import page_key_problem
+from orders.platforms.payment_settings import payment_forms_of
 from orders.ui.forms.claims import claim_of, is_intent, new_intent
 
 SECTION = "setup"
@@ -31,11 +41,20 @@ SECTION = "setup"
 @for_members
 def checklist(request: HttpRequest, member: Member) -> HttpResponse:
     progress, modes = setup_progress(member.merchant), modes_of(member.merchant, only_enabled=True)
+    forms, offered = payment_forms_of(member.merchant), offered_handlers(member.merchant)
+    key_problems = {
+        name: page_key_problem(member.merchant_id, name) for name in (*modes.test, *modes.other)
+    }
     context = {
         "progress": progress,
         "modes": modes,
         "connected": [provider for provider in progress.providers if provider.is_configured],
         "testable": [(name, label_of(name), new_intent()) for name in testable_handlers(modes)],
+        "testable_on_page": [
+            (name, label_of(name), new_intent()) for name in modes.test if name in forms
+        ],
+        "providers": [(row, key_problems.get(row.handler)) for row in progress.providers],
+        "needs_token": bool(offered) and forms.keys().isdisjoint(offered),
         "store_choices": store_choices(),
     }
     return page(request, member, "setup.html", context, section=SECTION)
@@ -44,7 +63,7 @@ def checklist(request: HttpRequest, member: Member) -> HttpResponse:
 @require_POST
 @for_managers
 def purchase(request: HttpRequest, member: Member) -> HttpResponse:
-    """Make a test purchase and open it. A form that is sent twice makes one."""
+    """Make a test purchase, or open the buyer's page for one. A repeated form makes one."""
     handler, intent = request.POST.get("handler", ""), request.POST.get("intent", "")
     if not (is_intent(intent) and handler.isprintable()):
         raise BadRequest("not a form of the checklist")
@@ -57,6 +76,8 @@ def purchase(request: HttpRequest, member: Member) -> HttpResponse:
         intent=intent,
     )
     try:
+        if "on_page" in request.POST:
+            return _open_buyer_page(member.merchant, handler, claim)
         checkout_id, response = make_test_purchase(
             merchant=member.merchant, handler=handler, claim=claim, now=timezone.now()
         )
@@ -74,3 +95,14 @@ def purchase(request: HttpRequest, member: Member) -> HttpResponse:
         detail = orjson.loads(response.body).get("detail", "")
         messages.error(request, f"The test purchase failed. {detail}")
     return redirect("pages:purchase", purchase_id=checkout_id)
+
+
+def _open_buyer_page(merchant: Merchant, handler: str, claim: Claim) -> HttpResponse:
+    if handler not in payment_forms_of(merchant):
+        raise Invalid("This provider is not set up for the buyer's page.")
+    checkout_id = create_test_checkout(
+        merchant=merchant, handler=handler, claim=claim, now=timezone.now()
+    )
+    # A relative URL, because the content security policy lets forms redirect only to this host.
+    url = buyer_url(checkout_id, actor=claim.actor, base_url="")
+    return redirect(f"{url}?{urlencode({'method': handler})}")

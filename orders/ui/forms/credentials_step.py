@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import partial
 from typing import Any
 
 from django import forms
@@ -21,6 +22,13 @@ from orders.merchants.credentials import readable_values, schemas
 from orders.merchants.providers import webhook_url
 from orders.merchants.set_provider import set_provider, warnings_of
 from orders.models import Merchant, ProviderCredential
+from orders.platforms.page_keys import (
+    PAGE_KEY,
+    kept_key_warnings,
+    page_key_field,
+    set_page_key,
+    stored_page_key,
+)
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.steps import Step
 from orders.ui.viewer import Viewer
@@ -45,6 +53,8 @@ class CredentialsForm(StepForm):
             self.fields[field.name] = self._field(
                 field, required=field.name in entered, must_retype=field.name in to_retype
             )
+        if key_field := self.step.key_field:
+            self.fields[PAGE_KEY] = self._field(key_field, required=False, must_retype=False)
         self.fields["confirmed"] = forms.BooleanField(
             label="Save the credentials despite this warning", required=False
         )
@@ -68,13 +78,24 @@ class CredentialsForm(StepForm):
             help_text=f"{field.help} {note}".strip(),
         )
 
+    def clean(self) -> dict[str, Any] | None:
+        """Reject a malformed public key without rendering it: it may be a secret."""
+        if key_field := self.step.key_field:
+            try:
+                key = key_field.clean(self.data.get(PAGE_KEY, self.step.stored_key))
+                self.cleaned_data[PAGE_KEY] = key
+            except ValueError as error:
+                self.add_error(PAGE_KEY, str(error))
+                self.data = {**self.data, PAGE_KEY: self.step.stored_key}
+        return super().clean()
+
     def sections(self) -> dict[str, list[forms.BoundField]]:
         """Split the fields at the webhook's secret, which follows the webhook's instructions."""
         fields = [self[field.name] for field in self.step.fields]
         names, secret = [field.name for field in fields], self.step.schema.webhook.secret_field
         split = names.index(secret) if secret in names else len(names)
         return {
-            "first": fields[:split],
+            "first": fields[:split] + ([self[PAGE_KEY]] if self.step.key_field else []),
             "webhook": fields[split : split + 1],
             "other": fields[split + 1 :],
         }
@@ -110,6 +131,7 @@ class CredentialsStep(Step[Merchant]):
         self.handler, self.label, self.schema = handler, label_of(handler), schemas()[handler]
         self.fields = [f for f in self.schema.fields if viewer.is_staff or not f.is_staff_only]
         self.stored = ProviderCredential.of(row, handler)
+        self.key_field, self.stored_key = page_key_field(handler), stored_page_key(row.id, handler)
 
     @property
     def title(self) -> str:
@@ -138,7 +160,8 @@ class CredentialsStep(Step[Merchant]):
     def initial(self) -> dict[str, Any]:
         """Fill in the stored values that are not secret."""
         values = readable_values(self.stored)
-        return {field.name: values.get(field.name) for field in self.fields if not field.secret}
+        shown = {field.name: values.get(field.name) for field in self.fields if not field.secret}
+        return {PAGE_KEY: self.stored_key, **shown}
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> str:
         if obstacles := self.obstacles():
@@ -151,6 +174,7 @@ class CredentialsStep(Step[Merchant]):
                 values={name: form_data[name] for name in names},
                 update=True,
                 confirmed=form_data["confirmed"],
+                after_store=partial(self._save_key, form_data, claim.actor),
                 actor=claim.actor,
                 now=timezone.now(),
             )
@@ -168,7 +192,20 @@ class CredentialsStep(Step[Merchant]):
             raise Invalid(f"{message[:1].upper()}{message[1:]}.") from None
         saved = f"The {self.label} credentials are saved. Account: {accounts.next or 'unknown'}."
         warnings = [*accounts.key_check.problems, *self._stale_secret_warning(accounts, names)]
+        warnings += kept_key_warnings(
+            self.row.id, self.handler, accounts, previous_key=self.stored_key
+        )
         return " ".join([saved, *map(self._with_labels, warnings)])
+
+    def _save_key(self, form_data: dict[str, Any], actor: str) -> None:
+        if self.key_field:
+            set_page_key(
+                merchant_id=self.row.id,
+                handler=self.handler,
+                key=form_data[PAGE_KEY],
+                actor=actor,
+                now=timezone.now(),
+            )
 
     def _stale_secret_warning(self, accounts: Accounts, changed: list[str]) -> list[str]:
         """Going live usually needs a new webhook, whose secret is easily forgotten."""

@@ -10,7 +10,14 @@ from orders.handlers.credentials import CredentialField, CredentialSchema
 from orders.handlers.registry import configured_handlers
 from orders.handlers.stripe import StripeHandler
 from orders.merchants.credentials import save_credentials, schemas
-from orders.models import CheckoutSession, Merchant, Order, ProviderCredential, StoreOrder
+from orders.models import (
+    AgentSettings,
+    CheckoutSession,
+    Merchant,
+    Order,
+    ProviderCredential,
+    StoreOrder,
+)
 from tests.http_store import http_store  # noqa: F401
 from tests.orders.merchants.test_set_provider import row, shop_without_provider
 from tests.people import member_of
@@ -206,9 +213,12 @@ class TestPurchase:
         assert "The test purchase succeeded." in manager.send(PURCHASE, form).text
         assert Order.objects.get(merchant=acme.id).amount_captured == 17500
 
-    def test_is_refused_once_the_credentials_are_live(self, acme):
+    @pytest.mark.parametrize("button", [{}, {"on_page": ""}])
+    def test_is_refused_once_the_credentials_are_live(self, acme, button):
         manager = member_of(acme, "manager")
-        form = manager.form(SETUP)
+        form = manager.form(SETUP) | button
+        live_key = {"stripe": {"publishable_key": "pk_live_1"}}
+        AgentSettings.objects.create(merchant_id=acme.id, payment=live_key)
         set_key(acme, acme.account.replace("_test_", "_live_"))
 
         page = manager.send(PURCHASE, form).text
@@ -218,10 +228,22 @@ class TestPurchase:
         assert PURCHASE not in page
         assert not CheckoutSession.objects.filter(merchant=acme.id).exists()
 
-    def test_needs_a_reusable_test_token(self):
-        manager = member_of(open_shop("acme", handlers=("paypal",)), "manager")
+    def test_on_the_page_opens_one_checkout_at_the_chosen_provider(self):
+        shop = open_shop("acme", handlers=("braintree", "paypal"))
+        manager = member_of(shop, "manager")
+        form = {"intent": "a" * 32, "handler": "paypal", "on_page": ""}
+        assert "Pay as a buyer with PayPal" in manager.see(SETUP)
 
-        page = manager.send(PURCHASE, {"intent": "a" * 32, "handler": "paypal"}).text
+        for _ in range(2):
+            assert "Continue to PayPal" in manager.send(PURCHASE, form).text
+
+        assert CheckoutSession.objects.filter(merchant=shop.id).count() == 1
+
+    @pytest.mark.parametrize("button", [{}, {"on_page": ""}])
+    def test_needs_a_reusable_test_token_or_a_form(self, button):
+        manager = member_of(open_shop("acme", handlers=("shop_pay",)), "manager")
+
+        page = manager.send(PURCHASE, {"intent": "a" * 32, "handler": "shop_pay", **button}).text
 
         assert "The test purchase failed" in page
         assert "Make your first purchase through the API" in page
