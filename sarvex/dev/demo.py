@@ -16,6 +16,7 @@ from sarvex.dev.supervisor import Supervisor
 
 MERCHANT = "demo"
 WOO_MERCHANT, WOO_MEMBER = "demo-woo", "woo-manager"
+BUY_PATH = "/buy"  # at the demo shop
 DISCOUNT_CODE = "WELCOME10"
 PAYPAL_RECIPIENT = "supplier@example.com"
 ROLES = ("merchant", "agent", "operator")
@@ -119,8 +120,10 @@ def tell(demo: Demo, address: str) -> None:
         show(f"  API key      {role:8} {demo.api_keys[role]}")
 
 
-def first_step(demo: Demo, address: str) -> str:
-    """Return the line that says what to try first: the page of the cart's order."""
+def first_step(demo: Demo, address: str, buy_url: str = "") -> str:
+    """Return the line that says what to try first."""
+    if buy_url and demo.handlers and not demo.has_remote_store:
+        return f"Try first: pay for an agent's cart in your browser at {buy_url}"
     return f"Try first: sign in as demo-manager at {address}/orders/{demo.cart_order}"
 
 
@@ -131,7 +134,7 @@ def show_mcp(demo: Demo, address: str) -> None:
     show("  MCP            paste this into your MCP client's configuration:")
     show(f"    {json.dumps({'mcpServers': {'sarvex': server}})}")
     if "stripe" in demo.handlers:
-        show('    then ask:    "Buy a TEE-M. Pay with handler stripe and token pm_card_visa."')
+        show('    then ask:    "Put a TEE-M in a cart, and give me the link to pay."')
     show("")
 
 

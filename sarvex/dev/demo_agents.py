@@ -5,14 +5,14 @@ from __future__ import annotations
 from django.utils import timezone
 
 from orders.models import AgentSettings
-from orders.platforms.agent_settings import LINKS, set_agent_settings
+from orders.platforms.agent_settings import LINKS, flat_values, set_agent_settings
+from orders.sandbox.client import SandboxControl
 from sarvex.dev.demo import MERCHANT
 
 # Placeholders: only the Stripe simulator receives tokens that are made with them.
 STRIPE_SETTINGS = {
     "stripe.account_id": "acct_demo",
     "stripe.network_id": "profile_demo",
-    "stripe.publishable_key": "pk_test_demo",
     "stripe.google_pay_merchant_id": "01234567890123456789",
 }
 
@@ -27,4 +27,24 @@ def seed_agent_settings(*, simulates_stripe: bool) -> None:
         values=links | (STRIPE_SETTINGS if simulates_stripe else {}),
         actor="system:command",
         now=timezone.now(),
+    )
+
+
+def seed_public_keys(
+    sandbox: SandboxControl,
+    handlers: list[str],
+    *,
+    merchant_id: str = MERCHANT,
+    account: str = MERCHANT,
+) -> None:
+    """Add the simulators' public keys that a demo merchant lacks."""
+    stored = flat_values(AgentSettings.of(merchant_id))
+    missing = {
+        f"{handler}.{name}": key
+        for handler in handlers
+        for name, key in sandbox.provider(handler, account).act("public_keys").items()
+        if f"{handler}.{name}" not in stored
+    }
+    set_agent_settings(
+        merchant_id=merchant_id, values=missing, actor="system:command", now=timezone.now()
     )

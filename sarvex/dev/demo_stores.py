@@ -6,15 +6,18 @@ from typing import Any
 
 from django.utils import timezone
 
-from orders.models import DiscountCode, Merchant, Product
+from orders.merchants.credentials import readable_values
+from orders.models import DiscountCode, Merchant, Product, ProviderCredential
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
-from orders.stores.catalogue.entries import create_entry
+from orders.stores.catalogue.entries import create_entry, update_entry
 from orders.stores.connect import set_store
 from sarvex.dev.demo import DISCOUNT_CODE, MERCHANT, WOO_MERCHANT, WooDemo
+from sarvex.dev.demo_agents import seed_public_keys
 from sarvex.dev.demo_providers import remove_endpoints
 
 ACTOR = "system:command"
+PICTURES = "/static/sarvex/demo/"
 # SKU, name, price in cents, stock. Without shipping options or tax rates, no address is needed.
 CATALOGUE = (
     ("TEE-S", "Black tee, small", 1500, 100_000),
@@ -38,6 +41,15 @@ def seed_catalogue() -> None:
         create_entry(DiscountCode, values={"code": DISCOUNT_CODE, "percent_off": "10"}, **common)
 
 
+def seed_pictures(service_url: str) -> None:
+    """Point the demo's products at the bundled pictures, unless a developer chose others."""
+    for product in Product.objects.filter(merchant=MERCHANT, sku__in=[row[0] for row in CATALOGUE]):
+        if not product.image_url or PICTURES in product.image_url:
+            name = product.sku.partition("-")[0].lower()
+            url = f"{service_url.rstrip('/')}{PICTURES}{name}.svg"
+            update_entry(product, changes={"image_url": url}, actor=ACTOR, now=timezone.now())
+
+
 def connect_shop(sandbox: SandboxControl, woo: WooDemo, *, service_url: str) -> None:
     """Connect the second merchant to its shop and to Stripe's webhooks, at today's ports.
 
@@ -47,7 +59,8 @@ def connect_shop(sandbox: SandboxControl, woo: WooDemo, *, service_url: str) -> 
     if not shop.request("GET", "wc/v3/products").json():
         _fill(shop)
     credentials = shop.credentials()
-    store = Merchant.objects.get(id=WOO_MERCHANT).store
+    merchant = Merchant.objects.get(id=WOO_MERCHANT)
+    store = merchant.store
     has_moved = store is not None and store.url == woo.credentials.get("url") != credentials["url"]
     if has_moved or not woo.credentials:
         set_store(
@@ -60,6 +73,11 @@ def connect_shop(sandbox: SandboxControl, woo: WooDemo, *, service_url: str) -> 
             moved=has_moved,
         )
     woo.credentials = credentials
+    stored = readable_values(ProviderCredential.of(merchant, "stripe"))
+    if stored.get("secret_key") == woo.stripe_secret_key:
+        seed_public_keys(
+            sandbox, ["stripe"], merchant_id=WOO_MERCHANT, account=woo.stripe_secret_key
+        )
     path = f"/handlers/stripe/{WOO_MERCHANT}/events"
     remove_endpoints(sandbox, path)
     sandbox.register_webhook(

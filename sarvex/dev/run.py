@@ -90,6 +90,7 @@ class Stack:
         self.ending, self.impatient = ending, impatient
         self.reservation: socket.socket | None = None
         self.address = f"http://127.0.0.1:{port}"
+        self.buy_url = ""
         self.wants_database = not os.environ.get("DATABASE_URL")
         self.wants_redis = not os.environ.get("REDIS_URL")
         self.api_base_settings: dict[str, str] = {}  # by handler
@@ -251,6 +252,8 @@ class Stack:
             self._show_other_demos(demonstration)
         if "stripe" in demonstration.handlers:
             self._run_demo("sarvex.dev.purchase_demo")
+            if order_id := self._demo().cart_order:
+                self._say_detail(f"the cart's order is at {self.address}/orders/{order_id}")
         demo.tell(demonstration, self.address)
 
     def _seed_samples(self) -> None:
@@ -283,11 +286,12 @@ class Stack:
         return "see the lines above" + ("" if self.verbose else f" and {self.details_file}")
 
     def _start_shop(self) -> None:
-        """Receive the demo merchant's webhooks, and print or log them."""
+        """Receive the demo merchant's webhooks, and hand out buyer links."""
         port = ports.port_for(self.home, "shop")
         shop = [sys.executable, "-m", "sarvex.dev.shop", str(port)]
         self.supervisor.start({"shop": shop}, prints=self.verbose)
         self._await("the demo merchant's shop", port, "/")
+        self.buy_url = f"http://127.0.0.1:{port}{demo.BUY_PATH}"
 
     def _demo(self) -> demo.Demo:
         """Return this database's demo. The embedded one has no fixed URL to name it by."""
@@ -303,7 +307,7 @@ class Stack:
             show(f"  Stripe API   {self.sandbox_url}   account key {account_key}")
         show(f"ready {self.address}")
         if self.wants_demo:
-            show(demo.first_step(self._demo(), self.address))
+            show(demo.first_step(self._demo(), self.address, self.buy_url))
         while not self.ending.wait(0.5):
             self.supervisor.tend()
             self._tend_servers()

@@ -49,7 +49,7 @@ def _service_url() -> str:
 
 def _connect(demonstration: Demo, handlers: list[str]) -> None:
     # Both import models.
-    from sarvex.dev.demo_agents import seed_agent_settings
+    from sarvex.dev.demo_agents import seed_agent_settings, seed_public_keys
     from sarvex.dev.demo_providers import connect, prepare_spending
 
     sandbox, service_url = _sandbox(), _service_url()
@@ -59,18 +59,20 @@ def _connect(demonstration: Demo, handlers: list[str]) -> None:
     if "stripe" in demonstration.handlers:
         prepare_spending(sandbox, demonstration, service_url=service_url)
     seed_agent_settings(simulates_stripe="stripe" in demonstration.handlers)
+    seed_public_keys(sandbox, demonstration.handlers)
 
 
 def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
     """Each part is created once, also in a home from before stores existed."""
     # Both import models.
     from orders.models import Merchant
-    from sarvex.dev.demo_stores import connect_shop, seed_catalogue
+    from sarvex.dev.demo_stores import connect_shop, seed_catalogue, seed_pictures
 
     demonstration.has_remote_store = Merchant.objects.get(id=MERCHANT).store is not None
     if not demonstration.has_catalogue:
         seed_catalogue()
         demonstration.has_catalogue = True
+    seed_pictures(os.environ.get("SARVEX_URL") or _service_url())
     if not with_shop:
         return
     woo = demonstration.woo

@@ -1,4 +1,4 @@
-"""The demo merchant's shop at `make run`: it prints a line for each webhook that it verifies.
+"""The demo merchant's shop at `make run`: it hands out buyer links and prints webhooks.
 
 `python -m sarvex.dev.shop PORT`. At each start it has events sent to itself, and to none of its
 former addresses. docs/webhooks.md says how a real shop does it.
@@ -20,16 +20,21 @@ from sarvex.dev.burst import Api, Failed
 from sarvex.dev.console import show
 
 PATH = "/demo-shop"
+CART = {"line_items": [{"sku": "TEE-M", "quantity": 2}, {"sku": "MUG", "quantity": 1}]}
 ENDPOINTS = f"/merchants/{demo.MERCHANT}/webhook-endpoints"
 
 
 class Shop(BaseHTTPRequestHandler):
-    """Takes webhooks, and answers 200 to whoever asks whether it is there."""
+    """Serves webhooks, new carts and the readiness check."""
 
     secret = ""
+    agent: Api
 
     def do_GET(self) -> None:
-        self._answer(200)
+        if self.path.rstrip("/") == demo.BUY_PATH:
+            self._open_cart()
+        else:
+            self._answer(200)
 
     def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
@@ -41,6 +46,18 @@ class Shop(BaseHTTPRequestHandler):
         else:
             show(f"shop: verified {line_of(event)}")
             self._answer(204)
+
+    def _open_cart(self) -> None:
+        """Create a cart as the demo agent, and redirect to its buyer's page."""
+        body, headers = json.dumps(CART).encode(), {"Content-Type": "application/json"}
+        try:
+            checkout = self.agent.read("POST", "/checkout", body=body, headers=headers)
+        except Failed as failure:
+            self.send_error(502, "The demo cart could not be created", str(failure))
+            return
+        self.send_response(303)
+        self.send_header("Location", checkout["buyer_url"])
+        self.end_headers()
 
     def _answer(self, status: int) -> None:
         self.send_response(status)
@@ -72,6 +89,7 @@ def main(port: int) -> None:
     demonstration = demo.read(Path(os.environ["SARVEX_HOME"]))
     assert demonstration is not None, "the demo merchant is there"
     api = Api(f"http://127.0.0.1:{os.environ['PORT']}", demonstration.api_keys["merchant"])
+    Shop.agent = Api(api.base, demonstration.api_keys["agent"])
     try:
         Shop.secret = register(api, f"http://127.0.0.1:{port}{PATH}")
     except Failed as failure:

@@ -147,6 +147,7 @@ class TestDemonstration:
             self.fits_one_screen(stack)
             self.prints_later_emails(stack)
 
+            self.offers_a_cart_at_four_providers(stack)
             self.sells_from_the_catalogue(stack)
             self.sells_to_the_official_mcp_client(stack)
             self.sells_from_the_woocommerce_shop(stack)
@@ -241,7 +242,7 @@ class TestDemonstration:
         assert "sample purchases" not in third.details
 
     def shows_the_cart_and_links_to_its_order(self, stack):
-        url = stack.await_line("Try first").split()[-1]
+        [url] = re.findall(r"the cart's order is at (\S+)", stack.details)
         assert re.search(r"^  cart +50 +50 +1 +1 +\d+$", stack.printed, re.MULTILINE), stack.printed
         assert "mandate spent 30.00 of 100.00 USD" in stack.printed
         assert sum(map(int, re.findall(r"(\d+) got ", stack.printed))) == 50
@@ -252,7 +253,15 @@ class TestDemonstration:
         assert "Black tee, medium" in page.text
         assert "mnd_" in page.text
 
+    def offers_a_cart_at_four_providers(self, stack):
+        page = requests.get(stack.await_line("Try first").split()[-1], timeout=PATIENCE).text
+
+        assert set(re.findall(r"\?method=(\w+)", page)) == set(HANDLERS) - {"shop_pay"}
+        pictures = re.findall(rf'<img src="({stack.url}/.*?)"', page)
+        assert [requests.get(url, timeout=PATIENCE).status_code for url in pictures] == [200, 200]
+
     def fits_one_screen(self, stack):
+        stack.await_line("Try first")
         mail_log = stack.home / "logs/mailbox.log"
         eventually(lambda: "Dispute of" in mail_log.read_text(), "the samples' emails are sent")
         assert len(stack.lines) <= 22, stack.printed  # a first `make run` adds two for .venv

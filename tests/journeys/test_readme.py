@@ -14,12 +14,12 @@ def test_repeating_the_request_returns_the_same_order(acme, web):
     [example] = [block for block in blocks if "curl" in block["lines"]]
     last_command = example["lines"].rpartition("\n\n")[2]
 
-    first, retry = subprocess.check_output(
+    link, first, retry = subprocess.check_output(
         ["/bin/sh", "-euc", f"{example['lines']}echo\n{last_command}"],
         env=os.environ | {"SARVEX": web, "AGENT_KEY": acme.keys["agent"], "NO_PROXY": "*"},
         text=True,
     ).splitlines()
 
-    assert as_pattern(example["prints"]).fullmatch(f"{first}\n")
+    assert as_pattern(example["prints"]).fullmatch(f"{link}\n{first}\n")
     assert retry == first
     assert acme.provider().summary().charges == 1

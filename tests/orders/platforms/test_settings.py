@@ -11,7 +11,7 @@ from orders.api.protocols import caches, platforms
 from orders.api.protocols.shops import merchant_of_host, shop_of
 from orders.models import Platform
 from sarvex.dev import demo
-from sarvex.dev.demo_agents import seed_agent_settings
+from sarvex.dev.demo_agents import seed_agent_settings, seed_public_keys
 from tests.orders.platforms.commands import audited, run
 from tests.shop import open_shop
 
@@ -104,6 +104,7 @@ class TestPublicSettings:
         seed_agent_settings(simulates_stripe=True)
         run("set_agent_settings", demo.MERCHANT, "--returns=")
         seed_agent_settings(simulates_stripe=True)
+        seed_public_keys(stripe, ["stripe"])
 
         assert set(shop_of(demo.MERCHANT).links) == {"terms", "privacy"}
         assert shop_of(demo.MERCHANT).handlers["stripe"].publishable_key == "pk_test_demo"
