@@ -156,7 +156,7 @@ class Command(BaseCommand):
         self.stdout.write(f"  account:     {accounts.next or 'unknown'}")
         self.stdout.write(f"  webhook URL: {webhook_url(merchant_id, handler)}")
         if key_field and not stored_page_key(merchant_id, handler):
-            self.stdout.write(f"  to take cards on the buyer's page, add the field {PAGE_KEY}")
+            self.stdout.write(f"  to let buyers pay in a browser, add the field {PAGE_KEY}")
         if accounts.present not in ("", accounts.next):
             self.stderr.write(f"warning: the previous account was {accounts.present}")
             if accounts.spending_warning:

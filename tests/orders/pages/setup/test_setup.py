@@ -235,7 +235,8 @@ class TestPurchase:
         assert "Pay as a buyer with PayPal" in manager.see(SETUP)
 
         for _ in range(2):
-            assert "Continue to PayPal" in manager.send(PURCHASE, form).text
+            link = manager.client.post(PURCHASE, form)["Location"]
+            assert "Continue to PayPal" in manager.see(manager.client.get(link)["Location"])
 
         assert CheckoutSession.objects.filter(merchant=shop.id).count() == 1
 
