@@ -129,6 +129,8 @@ def test_every_exchange_and_webhook_matches_the_schemas(shop, checkout_api, webh
         # The schema describes the `metadata.` prefix only in prose.
         extra = item["additionalData"].items()
         item["additionalData"] = {name: text for name, text in extra if "metadata." not in name}
+        if event.type == "OFFER_CLOSED":  # its schema lacks this field, which its example has
+            del item["additionalData"]["hmacSignature"]
         assert [error.message for error in validator.iter_errors(body)] == []
 
     assert (len(exchanges), len(events)) == (24, 26)
