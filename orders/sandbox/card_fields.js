@@ -37,6 +37,7 @@ const sandboxCard = {
     grid.style.cssText = "display: grid; grid-template-columns: 1fr 1fr; gap: 0.75rem";
     for (const [kind, text] of Object.entries(this.labels)) {
       const label = grid.appendChild(document.createElement("label"));
+      label.style.cssText = "display: grid; gap: 0.25rem";
       label.append(text, this.input(kind));
       if (kind === "number") label.style.gridColumn = "1 / -1";
     }

@@ -94,7 +94,7 @@ def test_a_cart_is_paid_after_a_decline_and_a_challenge(buyer, handler):
     buyer.press(re.compile("^Express"))
     buyer.see("45.00 USD")
     if handler == "stripe":
-        enter_card(buyer, "")
+        buyer.see("Card number")
         buyer.show("buyer-pay")
 
     pay(buyer, handler, DECLINED)

@@ -5,8 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from orders.base.countries import NEEDS_STATE, countries
-from orders.handlers.stripe.charge_params import COUNTRIES
+from orders.base.countries import COUNTRIES, NEEDS_STATE, countries
 
 NOT_APPLICABLE = "N/A"  # as Adyen's own form sends it
 MAX_LENGTHS = {

@@ -13,10 +13,10 @@ from typing import Any
 
 import orjson
 
+from orders.base.countries import COUNTRIES
 from orders.base.text import single_line
 from orders.handlers.base import ChargeRequest
 from orders.handlers.payment_forms import Browser
-from orders.handlers.stripe.charge_params import COUNTRIES
 
 MAX_LENGTH, MAX_DEVICE_DATA = 255, 2048
 EMAIL = re.compile(r"[A-Za-z0-9_.+'-]+@([A-Za-z0-9-]+\.)+[A-Za-z]{2,}")

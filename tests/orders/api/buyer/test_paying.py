@@ -4,6 +4,7 @@ from datetime import timedelta
 from functools import partial
 
 import pytest
+import requests
 from django.conf import settings
 from django.utils import timezone
 
@@ -157,6 +158,42 @@ class TestOneCharge:
         assert tab.pay(first) == tab.pay(second) == {"url": tab.link, "error": ""}
         assert "Do not pay again" in tab.go(tab.link)
         assert len(shop.operations()) == 1
+
+
+class TestApprovalAtPayPal:
+    @pytest.fixture
+    def shop(self, stripe):
+        return stocked(open_shop("acme", handlers=("paypal",)))
+
+    def approve(self, tab, token=None):
+        """Return the URL to which PayPal sends the buyer back."""
+        url, choice = tab.pay(token)["url"], {"choice": "complete"}
+        return requests.post(url, choice, allow_redirects=False, timeout=10).headers["Location"]
+
+    def test_only_the_stored_order_is_charged_and_only_once(self, shop, cart):
+        tab, agents_token = Tab(shop, cart), shop.token(amount=3000)
+        url = self.approve(tab, agents_token) + f"&token={agents_token}"
+
+        assert all("Order confirmed" in tab.go(url) for _ in range(2))
+
+        [payment] = shop.provider().payments()
+        assert payment.reference != agents_token
+
+    def test_the_approval_lapses_if_the_agent_paid_meanwhile(self, shop, cart):
+        tab = Tab(shop, cart)
+        url = self.approve(tab)
+        shop.complete(cart, new_key(), shop.token(amount=3000))
+
+        assert "Order confirmed" in tab.go(url)
+        assert charges(shop) == [3000]
+
+    def test_the_approval_does_not_pay_for_a_changed_cart(self, shop, cart):
+        tab = Tab(shop, cart)
+        url = self.approve(tab)
+        change_cart(shop, cart, shipping_address=ADDRESS)
+
+        assert "has changed" in tab.go(url)
+        assert charges(shop) == []
 
 
 class TestMandates:

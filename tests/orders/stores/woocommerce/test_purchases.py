@@ -11,6 +11,7 @@ from django.utils import timezone
 from orders.models import Store, StoreOrder
 from orders.stores.connect import set_store
 from orders.stores.sender import sync_due
+from tests import buyer
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
 from tests.shop import new_key
 from tests.stores import create_cart, items
@@ -72,6 +73,21 @@ def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
     assert [coupon["code"] for coupon in order["coupon_lines"]] == ["save"]
     assert (woo.stock("MUG"), woo.gateway_refunds()) == (7, 0)
     assert acme.order(order_id)["merchant_order_id"] == order["number"]
+
+
+def test_a_buyer_adds_the_address_and_pays_on_the_page(acme, woo):
+    woo.edit_product("MUG", image="https://shop.example/mug.png")
+    buyer.add_public_keys(acme)
+    tab = buyer.Tab(acme, create_cart(acme, items(MUG=3), discount_codes=["SAVE"]).json()["id"])
+    assert "https://shop.example/mug.png" in tab.text
+
+    assert "Pay 31.93 USD" in tab.submit(email=buyer.EMAIL, **buyer.ADDRESS)
+    tab.pay(tab.card())
+    sync(acme.orders()[0]["order_id"])
+
+    [order] = woo.orders()
+    assert (order["total"], order["shipping"]["state"]) == ("31.93", "MA")
+    assert order["billing"]["email"] == buyer.EMAIL
 
 
 def test_a_void_cancels_the_pending_order(acme, woo):
