@@ -16,6 +16,7 @@ from orders.handlers.adyen.tokens import TEST_CARD
 from orders.models import ApiKey, DiscountCode, Merchant, Order, Platform, Product, ShippingOption
 from tests.buyer import ADDRESS, EMAIL, Tab, add_public_keys
 from tests.mandates import new_mandate, spent_and_held
+from tests.protocols.acp import Acp
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key, open_shop
 from tests.stores import add_product, change_cart, items, open_cart
@@ -72,6 +73,14 @@ def test_a_merchant_priced_checkout_asks_only_for_the_email(shop):
     assert charges(shop) == [3500]
 
 
+def test_the_buyer_corrects_the_email_of_a_cart_without_delivery(shop):
+    tab = Tab(shop, open_cart(shop, buyer={"email": "wrong@example.com"}))
+
+    tab.pay(tab.card())
+
+    assert shop.orders()[0]["buyer"] == {"email": EMAIL}
+
+
 def test_a_free_checkout_needs_no_card(shop):
     DiscountCode.objects.create(merchant_id=shop.id, code="FREE", percent_off=100)
     tab = Tab(shop, open_cart(shop, discount_codes=["FREE"]))
@@ -108,6 +117,33 @@ class TestDelivery:
 
         assert shop.complete(cart, new_key()).json()["code"] == "amount_changed"
 
+    @pytest.mark.parametrize("role", ["agent", "merchant"])
+    def test_no_token_pays_for_an_address_that_its_owner_has_not_read(self, shop, role):
+        cart = open_cart(shop, role=role)
+        Tab(shop, cart, f"{role}:default").submit(email=EMAIL, **ADDRESS)
+        complete = partial(shop.complete, cart, new_key(), role=role, expected_amount_total=3000)
+
+        assert complete().json()["code"] == "amount_changed"
+        shop.get(f"/checkout/{cart}", role=role)
+        assert complete().status == 200
+
+    def test_the_platform_keeps_its_data_and_sees_the_new_address(self, shop):
+        agent = Acp(shop)
+        cart = agent.open(metadata={"chat": "7"})
+
+        Tab(shop, cart).submit(email=EMAIL, **ADDRESS)
+
+        session = agent.get(cart).json()
+        assert session["metadata"] == {"chat": "7"}
+        assert session["fulfillment_details"]["address"]["city"] == "Boston"
+
+    def test_a_withdrawn_option_is_replaced_on_the_page(self, shop):
+        _, express = add_delivery(shop)
+        tab = Tab(shop, open_cart(shop, shipping_address=ADDRESS, shipping_option=express.id))
+        express.delete()
+
+        assert "Choose another delivery option" in tab.go(tab.pay(tab.card())["url"])
+
     def test_a_link_shows_no_address_once_the_cart_is_another_agents(self, shop):
         add_delivery(shop)
         shop.another_key("agent", "other")
@@ -118,6 +154,7 @@ class TestDelivery:
 
         assert not tab.can_pay
         assert "Main Street" not in tab.text
+        assert shop.get(f"/checkout/{cart}", role="agent").status == 404
 
 
 class TestTheTotalThatWasShown:
@@ -224,6 +261,14 @@ class TestMandates:
 
         assert sum(spent_and_held(shop, mandate)) == 1500
 
+    def test_a_method_that_the_mandate_can_stop_is_not_the_default(self, stripe):
+        shop = stocked(open_shop("acme", handlers=("adyen", "paypal")))
+        new_mandate(shop, max_total=2000, enforce=True)
+        assert "Continue to PayPal" in Tab(shop, open_cart(shop)).text
+
+        new_mandate(shop, max_total=2000)  # Sarvex never chooses between two
+        assert "Continue to PayPal" in Tab(shop, open_cart(shop), query="?method=adyen").text
+
 
 class TestCardTesting:
     def test_declines_stop_a_link_and_then_an_ip_address(self, shop, monkeypatch):
@@ -281,7 +326,7 @@ class TestWhoCanPay:
         link = read_link(tab.link.rpartition("/")[2])
         old = tickets.new_ticket(link, now=timezone.now() - timedelta(minutes=61)).path
 
-        tab.go(old)
+        assert "was not sent" in tab.go(f"{old}/return")
         assert tab.can_pay  # renewed by the browser's cookie
         tab.client.cookies.clear()
         assert "expired" in tab.go(old)
