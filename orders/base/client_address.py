@@ -15,7 +15,11 @@ def counted_address(request: HttpRequest) -> str | None:
 
     Whoever has one IPv6 address has the whole /64 around it, so that is counted as one.
     """
-    address = client_address(request)
+    return subscriber_address(client_address(request))
+
+
+def subscriber_address(address: str | None) -> str | None:
+    """Return an IPv6 address's /64 network, or any other address unchanged."""
     if address is None or ":" not in address:
         return address
     return str(ip_network((address, HOUSEHOLD), strict=False).network_address)

@@ -27,6 +27,8 @@ from orders.payments.retries.keys import Change
 from orders.stores.base import UnknownProducts
 from orders.stores.quotes import Cart
 
+# The protocols' own copies of the buyer and address, in `client_data`.
+CLIENT_CONTACTS = ("buyer", "fulfillment_details", "shipping")
 # A change to one of these makes a new version of the checkout.
 VERSIONED = (
     "line_items",
@@ -110,11 +112,15 @@ def update_checkout(
         checkout.pricing["updated_by"] = "" if by_buyer else claim.actor  # read by 0.3.0
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
             checkout.pricing["is_shared"] = True
-        if changes:  # an earlier request's data may describe what was just replaced
+        if by_buyer:
+            _forget_replaced_contacts(checkout, changes)
+        elif changes:  # an earlier request's data may describe what was just replaced
             checkout.client_data = changes.get("client_data")
         rows: Rows = [checkout]
         if _terms(checkout) != before:
             checkout.version += 1
+            if by_buyer:
+                checkout.pricing |= {"buyer_version": checkout.version, "is_shared": False}
             _assign(checkout, claim.actor)
             checkout.queue_for_indexing()
             entry = audit_lines.of_checkout(
@@ -166,6 +172,14 @@ def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
     if checkout.orders.exists():  # whose amounts and quote are read from it
         raise Invalid("This checkout has had an order, so it cannot be changed. Create a new one.")
     return checkout
+
+
+def _forget_replaced_contacts(checkout: CheckoutSession, changes: Mapping[str, Any]) -> None:
+    if checkout.client_data and changes.keys() & {"buyer", "shipping_address"}:
+        checkout.client_data = {
+            protocol: {name: value for name, value in kept.items() if name not in CLIENT_CONTACTS}
+            for protocol, kept in checkout.client_data.items()
+        }
 
 
 def _assign(checkout: CheckoutSession, actor: str) -> None:

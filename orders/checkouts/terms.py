@@ -142,6 +142,7 @@ def refuse_other_total(
     The error itself does not count as giving the total: its response can be lost, and the retry
     would then pay.
     """
+    _refuse_unread_buyer_change(checkout, seen or seen_by(checkout, actor))
     if expected is not None:
         refuse_other_amount(checkout, expected)
         return
@@ -156,5 +157,15 @@ def refuse_other_total(
             f"The checkout has changed since you last read it, and its total is now {total}."
             " Nothing was charged. To accept that total, read the checkout again or send"
             " `expected_amount_total`.",
+            amount_total=checkout.amount_total,
+        )
+
+
+def _refuse_unread_buyer_change(checkout: CheckoutSession, seen: Seen | None) -> None:
+    """Anyone with the link can change the address, so naming the total is not enough."""
+    if seen and seen.version < (checkout.pricing or {}).get("buyer_version", 0):
+        raise TotalNotSeen(
+            "The checkout was changed on the buyer's page. Nothing was charged. Read it again, and"
+            " check its address and total before you pay.",
             amount_total=checkout.amount_total,
         )

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 from hashlib import sha256
-from math import ceil
 from typing import Any
 from urllib.parse import urlencode
 
 import orjson
-from django.conf import settings
 from django.db import connection
 from django.http import HttpRequest
 from django.utils import timezone
@@ -32,23 +30,17 @@ from orders.api.validation.inputs import (
     Text,
     validated,
 )
-from orders.base.client_address import client_address, counted_address
+from orders.base.client_address import client_address
 from orders.base.text import single_line
 from orders.checkouts.seen_totals import Seen
 from orders.checkouts.terms import refuse_other_total
-from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.core.responses import done
-from orders.errors import RateLimited
+from orders.core.rules.decline_limits import refuse_declined_address
 from orders.handlers.payment_forms import Browser, FormUnavailable, RedirectForm
 from orders.payments.retries import keys
 
 MAX_RISK_BYTES = 32 * 1024
 MAX_USER_AGENT_LENGTH = 500
-DECLINED = 402
-# One IP address can have as many declines as this many checkouts.
-CHECKOUTS_PER_ADDRESS = 3
-
-address_declines = RateCounter("address_declines")
 
 
 class AttemptInput(Members):
@@ -78,20 +70,20 @@ def complete_attempt(
     """
     checkout, handler, token = purchase.checkout, attempt.get("handler", ""), attempt.get("token")
     page = FromPage(seen=_confirm_total(purchase, attempt), browser=_browser(request, purchase))
-    fields: dict[str, Any] = {"buyer": {"email": checkout.buyer.get("email") or attempt["email"]}}
+    fields: dict[str, Any] = {"buyer": {"email": purchase.fixed_email or attempt["email"]}}
     if checkout.amount_total:
         if (form := purchase.forms.get(handler)) is None:
             raise FormUnavailable("The handler is not offered.")
         payment = {"handler": handler, "token": token, "method": method_of(handler)}
         fields |= validated(CompleteInput, {"payment": payment})
-        _refuse_after_declines(request, purchase)
+        refuse_declined_address(checkout.merchant_id, page.browser.ip_address)
         connection.close()
         with slow_request(checkout.merchant_id):
             form.check_token(fields["payment"]["token"], purchase.visit(ticket))
         browser = replace(page.browser, risk=attempt.get("risk", {}))
         page = replace(page, browser=browser, is_buyers_own=form.verifies_entry)
     key = sha256(orjson.dumps([attempt["key"], handler, token])).hexdigest()[:32]
-    response = pay(
+    return pay(
         request,
         purchase.principal,
         purchase.claim(request, "complete_checkout", key),
@@ -101,9 +93,6 @@ def complete_attempt(
         from_page=page,
         now=timezone.now(),
     )
-    if response.status == DECLINED and (counter := _decline_counter(request, purchase)):
-        address_declines.add(*counter)
-    return response
 
 
 def start_redirect(
@@ -115,7 +104,7 @@ def start_redirect(
 ) -> str:
     """Create a payment for the buyer to approve, store its token, and return the provider's URL."""
     _confirm_total(purchase, attempt)
-    _refuse_after_declines(request, purchase)
+    refuse_declined_address(purchase.checkout.merchant_id, client_address(request) or "")
     ticket = new_ticket(ticket.link, now=timezone.now())
     url, email = public_url(request) + ticket.path, attempt["email"]
     connection.close()
@@ -161,17 +150,3 @@ def _browser(request: HttpRequest, purchase: OpenPurchase) -> Browser:
         user_agent=single_line(request.headers.get("User-Agent"))[:MAX_USER_AGENT_LENGTH],
         wants_challenge=purchase.principal.requires_mandate,
     )
-
-
-def _refuse_after_declines(request: HttpRequest, purchase: OpenPurchase) -> None:
-    """Stop a card tester who has many links. The core limits each checkout and agent."""
-    if (counter := _decline_counter(request, purchase)) and address_declines.wait(*counter):
-        REFUSED.labels(address_declines.name).inc()
-        raise RateLimited("Too many payments from this IP address were declined.")
-
-
-def _decline_counter(request: HttpRequest, purchase: OpenPurchase) -> tuple[str, Limit] | None:
-    address = counted_address(request)
-    amount = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_ADDRESS
-    limit = Limit(amount, ceil(settings.SARVEX_DECLINE_WINDOW.total_seconds()))
-    return (f"{purchase.checkout.merchant_id}/{address}", limit) if address and amount else None

@@ -62,7 +62,9 @@ class AddressForm(forms.Form):
         values = self.cleaned_data | {"phone": phone}
         address = {name: value for name, value in values.items() if value}
         buyer = {"name": address["name"]} | checkout.buyer | {"email": address.pop("email")}
-        return {"buyer": buyer, "shipping_address": address}
+        changes = {"buyer": buyer, "shipping_address": address}
+        has_moved = checkout.shipping_address not in (None, address)
+        return {**changes, "shipping_option": None} if has_moved else changes
 
 
 def change_purchase(request: HttpRequest, purchase: OpenPurchase, changes: dict[str, Any]) -> None:

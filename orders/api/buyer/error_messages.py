@@ -17,13 +17,17 @@ NOT_ALLOWED = (
     " Pay another way, or contact the shop."
 )
 MAY_BE_PAID = "Another payment for this purchase may have gone through. Do not pay again."
+EXPIRED = "The page had expired, so your payment was not sent. Try again."
+NOT_AVAILABLE = "The shop can no longer sell this order as it is. Your payment was not sent."
 MESSAGES = {
     "amount_changed": "Your order has changed. Check it and its total before you pay.",
     "approval_rejected": NOT_ALLOWED,
     "approval_required": "The shop must approve this purchase first. Try again later.",
     "checkout_in_progress": MAY_BE_PAID,
+    "checkout_not_ready": NOT_AVAILABLE,
     "idempotency_request_in_progress": MAY_BE_PAID,
     "merchant_order_already_paid": "This order has already been paid. Do not pay again.",
+    "out_of_stock": NOT_AVAILABLE,
     "payment_method_unusable": UNAVAILABLE,
     "rate_limited": "There have been too many attempts. Try again later.",
     "service_unavailable": "The shop is busy. Try again in a moment.",
@@ -39,8 +43,6 @@ def message_for(error: Exception) -> str:
         log.warning("payment_form_unavailable", error=str(error))
         return UNAVAILABLE
     if isinstance(error, Refusal):
-        if error.code in ("out_of_stock", "checkout_not_ready"):
-            return error.detail
         if error.code.startswith("mandate_"):
             return NOT_ALLOWED
         return MESSAGES.get(error.code, "The shop cannot accept this order. Contact the shop.")

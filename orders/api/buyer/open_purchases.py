@@ -14,6 +14,7 @@ from orders.api.buyer.tickets import Ticket
 from orders.api.protocols.calls import Call
 from orders.api.protocols.shops import shop_of
 from orders.base.actor_names import PEOPLE
+from orders.checkouts.terms import default_mandate
 from orders.core.access import Principal
 from orders.core.buyer_links import BuyerLink
 from orders.core.charge_details import Payment, order_details, shipping_details
@@ -44,6 +45,11 @@ class OpenPurchase:
         checkout = self.checkout
         is_locked = checkout.is_merchants_own and self.principal.is_agent
         return checkout.pricing is not None and not is_locked and not checkout.orders.exists()
+
+    @property
+    def fixed_email(self) -> str:
+        """The email that the merchant has set; empty if the buyer can choose it."""
+        return "" if self.is_changeable else self.checkout.buyer.get("email", "")
 
     def visit(self, ticket: Ticket, *, email: str = "") -> Visit:
         checkout = self.checkout
@@ -85,6 +91,9 @@ def read_open_purchase(link: BuyerLink, *, now: datetime) -> OpenPurchase | None
     if principal is None or checkout.belongs_to_other_agent_than(principal.actor):
         return None
     forms = _forms(checkout, principal)
+    if principal.requires_mandate:  # the other forms pay under the mandate, so they come last
+        verified = {name: form for name, form in forms.items() if form.verifies_entry}
+        forms = verified | (forms if default_mandate(checkout, principal, now=now) else {})
     if checkout.amount_total and not forms:
         return None
     return OpenPurchase(checkout=checkout, status=status, principal=principal, forms=forms)

@@ -50,6 +50,7 @@ def payment_page(
         "path": ticket.path,
         "notice": notice or purchase.status.last_payment,
         "is_changeable": purchase.is_changeable,
+        "fixed_email": purchase.fixed_email,
         "needs_address": any(error.field.startswith("shipping_address") for error in errors),
     }
     if context["is_changeable"] and (

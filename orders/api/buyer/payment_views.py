@@ -17,14 +17,14 @@ from orders.api.bodies import read_body
 from orders.api.buyer import attempts
 from orders.api.buyer.buyer_responses import HEADERS, failure_page, page, redirect
 from orders.api.buyer.delivery import AddressForm, change_purchase
-from orders.api.buyer.error_messages import EXPECTED_ERRORS, UNAVAILABLE, message_for
+from orders.api.buyer.error_messages import EXPECTED_ERRORS, EXPIRED, UNAVAILABLE, message_for
 from orders.api.buyer.open_purchases import OpenPurchase, read_open_purchase
 from orders.api.buyer.payment_page import payment_page
 from orders.api.buyer.tickets import Ticket, read_ticket, remembered_link
 from orders.api.validation.inputs import validated
 from orders.checkouts.offers import PriceChanged
 from orders.core.rate_counters import REFUSED, Limit, RateCounter
-from orders.core.rules.checkout_rules import AmountChanged
+from orders.core.rules.checkout_rules import AmountChanged, CheckoutNotReady, OutOfStock
 from orders.handlers.payment_forms import RedirectForm
 
 # For one checkout. Each request can reach a provider or the store.
@@ -48,8 +48,7 @@ def _while_open(view: View) -> Callable[..., HttpResponse]:
     def dispatch(request: HttpRequest, checkout_id: str, secret: str) -> HttpResponse:
         ticket = read_ticket(checkout_id, secret, now=timezone.now())
         if ticket is None:
-            link = remembered_link(request, checkout_id)
-            return _leave(request, link.path) if link else page("expired", status=404)
+            return _renew(request, checkout_id)
         try:
             purchase = read_open_purchase(ticket.link, now=timezone.now())
             if purchase is None:
@@ -126,14 +125,14 @@ def _complete(
 def _after_error(
     request: HttpRequest, purchase: OpenPurchase, ticket: Ticket, error: Exception
 ) -> Next:
-    if isinstance(error, PriceChanged):
+    if isinstance(error, PriceChanged | OutOfStock | CheckoutNotReady):
         try:
             change_purchase(request, purchase, {})
         except EXPECTED_ERRORS as not_repriced:
             error = not_repriced
     if read_open_purchase(ticket.link, now=timezone.now()) is None:
         return Next(ticket.link.path)
-    if isinstance(error, AmountChanged):
+    if isinstance(error, AmountChanged | OutOfStock | CheckoutNotReady):
         return Next(_page_url(ticket, notice=message_for(error)))
     return Next(error=message_for(error))
 
@@ -148,7 +147,15 @@ def _page_url(ticket: Ticket, *, method: str = "", notice: str = "") -> str:
 def _read_notice(request: HttpRequest, ticket: Ticket) -> str:
     with suppress(signing.BadSignature):
         return str(signing.loads(request.GET.get("notice", ""), salt=ticket.id))
-    return ""
+    return EXPIRED if "expired" in request.GET else ""
+
+
+def _renew(request: HttpRequest, checkout_id: str) -> HttpResponse:
+    link = remembered_link(request, checkout_id)
+    if link is None:
+        return page("expired", status=404)
+    was_attempt = request.path.endswith(("/attempts", "/return"))
+    return _leave(request, f"{link.path}?expired" if was_attempt else link.path)
 
 
 def _leave(request: HttpRequest, url: str) -> HttpResponse:

@@ -1,4 +1,4 @@
-"""Short-lived payment URLs, which keep the permanent link from the providers' scripts."""
+"""Short-lived payment URLs, which keep the permanent link out of the providers' logs."""
 
 from __future__ import annotations
 

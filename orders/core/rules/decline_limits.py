@@ -13,6 +13,7 @@ from math import ceil
 from django.conf import settings
 from django.db import transaction
 
+from orders.base.client_address import subscriber_address
 from orders.core.operation_messages import CAUSES
 from orders.core.rate_counters import REFUSED, Limit, RateCounter
 from orders.errors import RateLimited
@@ -29,7 +30,11 @@ NOT_DECLINES = frozenset(CAUSES) | {
     "payment_canceled",
 }
 
+# On the buyer's page, one IP address can have as many declines as this many checkouts.
+CHECKOUTS_PER_ADDRESS = 3
+
 agent_declines = RateCounter("agent_declines")
+address_declines = RateCounter("address_declines")
 
 
 def is_decline(outcome: Outcome | None) -> bool:
@@ -45,6 +50,9 @@ def count_decline(charge: Operation, outcome: Outcome | None, *, now: datetime) 
     if limit := _agent_limit(charge.actor):
         count = partial(agent_declines.add, f"{charge.merchant_id}/{charge.actor}", limit)
         transaction.on_commit(count, robust=True)
+    ip_address = charge.handler_request.get("browser", {}).get("ip_address", "")
+    if counter := _address_counter(charge.merchant_id, ip_address):
+        transaction.on_commit(partial(address_declines.add, *counter), robust=True)
 
 
 def agent_wait(*, merchant_id: str, actor: str) -> float:
@@ -72,6 +80,21 @@ def refuse_after_declines(checkout: CheckoutSession, *, agent_wait: float, now: 
         + (", but the checkout expires before then." if expires_first else "."),
         retry_after=wait,
     )
+
+
+def refuse_declined_address(merchant_id: str, ip_address: str) -> None:
+    """Raise `RateLimited` for a card tester with many links. Call it outside a transaction."""
+    if (counter := _address_counter(merchant_id, ip_address)) and address_declines.wait(*counter):
+        REFUSED.labels(address_declines.name).inc()
+        raise RateLimited("Too many payments from this IP address were declined.")
+
+
+def _address_counter(merchant_id: str, ip_address: str) -> tuple[str, Limit] | None:
+    amount = settings.SARVEX_CHECKOUT_DECLINE_LIMIT * CHECKOUTS_PER_ADDRESS
+    if not (amount and ip_address):
+        return None
+    limit = Limit(amount, ceil(settings.SARVEX_DECLINE_WINDOW.total_seconds()))
+    return f"{merchant_id}/{subscriber_address(ip_address)}", limit
 
 
 def _checkout_wait(checkout: CheckoutSession, now: datetime) -> float:

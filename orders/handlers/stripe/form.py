@@ -27,6 +27,7 @@ POLICY: dict[str, tuple[str, ...]] = {
 VISIT_KEY = "sarvex_visit"
 PAYMENT_METHOD_ID = re.compile(r"pm_\w{1,250}", re.ASCII)
 CLOCK_TOLERANCE = timedelta(minutes=2)
+NO_CHALLENGE = "This purchase needs a card that supports 3-D Secure. Use another card."
 NOT_ENTERED = "This card could not be verified. Enter it again on this page."
 
 
@@ -77,3 +78,7 @@ class StripeForm(CardForm):
             or age > timezone.now() - visit.opened_at + CLOCK_TOLERANCE
         ):
             raise TokenRejected(NOT_ENTERED)
+        # An agent can turn an unused `tok_` into such a card, and then only the bank can stop it.
+        usage = member(member(method, "card"), "three_d_secure_usage")
+        if visit.wants_challenge and not usage.get("supported"):
+            raise TokenRejected(NO_CHALLENGE)
