@@ -100,6 +100,7 @@ _TO_BE_AUTHENTICATED = (
 )  # fmt: skip
 # Brand and last four digits, as on https://docs.stripe.com/testing.
 _ORDINARY = {
+    "amex_threeDSecureNotSupported": ("amex", "0005"),
     "visa": ("visa", "4242"), "visa_debit": ("visa", "5556"),
     "mastercard": ("mastercard", "4444"), "mastercard_debit": ("mastercard", "3222"),
     "mastercard_prepaid": ("mastercard", "5100"), "amex": ("amex", "0005"),

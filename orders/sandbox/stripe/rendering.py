@@ -171,7 +171,9 @@ def _payment_method(method: PaymentMethod, document: Document) -> None:
         document["card"].update(
             generated_from=None,
             regulated_status="unregulated",
-            three_d_secure_usage={"supported": True},
+            three_d_secure_usage={
+                "supported": not method.card.endswith("threeDSecureNotSupported")
+            },
         )
 
 

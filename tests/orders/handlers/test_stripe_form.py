@@ -91,6 +91,16 @@ def test_rejects_every_other_token(till, stripe, form, visit, token):
             form.check_token(other, visit)
 
 
+def test_a_card_without_3ds_cannot_waive_a_mandate(till, form, visit):
+    card = {"type": "card", "card": {"token": "tok_amex_threeDSecureNotSupported"}}
+    bound = {"metadata": form.fields(visit).config["metadata"]}
+    token = till.handler.client.v1.payment_methods.create(card | bound).id
+
+    form.check_token(token, visit)
+    with pytest.raises(TokenRejected, match="3-D Secure"):
+        form.check_token(token, replace(visit, wants_challenge=True))
+
+
 def test_rejects_a_card_that_is_older_than_the_visit(form, visit, token):
     with pytest.raises(TokenRejected):
         form.check_token(token, replace(visit, opened_at=visit.opened_at + timedelta(minutes=10)))

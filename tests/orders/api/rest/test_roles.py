@@ -12,6 +12,7 @@ from django.db.models.functions import Now
 from django.urls import URLPattern, URLResolver, get_resolver
 
 from orders.api import authentication
+from orders.api.buyer.urls import VISIT
 from orders.api.urls import WEBHOOK_DELIVERY, WEBHOOK_ENDPOINT
 from orders.models import ApiKey
 from orders.sandbox.client import SandboxControl
@@ -125,6 +126,7 @@ OPEN_TO_ALL = {
     "onboarding/return",  # a static page
     r"^pay/(?P<link>\w+)(?P<returning>/return)?$",  # the link is the buyer's secret
     r"^buyer(?:/(?P<link>[\s\S]*))?$",  # likewise
+    *(f"{VISIT}{action}$" for action in ("", "/attempts", "/return")),  # likewise
     "healthz",
     "readyz",
     "metrics",  # has a token of its own
