@@ -6,17 +6,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from orders.handlers.adyen import records, references
+from orders.handlers.adyen.disputes import CHARGEBACK as CHARGEBACK
+from orders.handlers.adyen.disputes import CLOSED as CLOSED
+from orders.handlers.adyen.disputes import STAGES as STAGES
+from orders.handlers.adyen.disputes import disputes_of
 from orders.handlers.adyen.records import DISPUTE_STAGES, Record
 from orders.handlers.base import ProviderPayment, Reversal
-
-STAGES = list(DISPUTE_STAGES)
-CHARGEBACK = ("NOTIFICATION_OF_CHARGEBACK", "CHARGEBACK")
-# Values of the unsigned `disputeStatus`. It closes a stage, but never returns disputed money.
-CLOSED = {
-    ("inquiry", "Expired"): "won",
-    ("open", "Accepted"): "lost",
-    ("open", "Lost"): "lost",
-}
 
 
 def payment_of(events: Iterable[Record], merchant_id: str) -> ProviderPayment:
@@ -53,7 +48,7 @@ def payment_of(events: Iterable[Record], merchant_id: str) -> ProviderPayment:
         shop_order_digits=source.shop_order_digits,
         is_undecided=authorisation is None and (captured > 0 or not is_closed),
         refunded_amount=sum(refund.amount for refund in refunds if refund.status != "failed"),
-        reversals=(*refunds, *_disputes(history)),
+        reversals=(*refunds, *disputes_of(history)),
         fraud_warning="early_fraud_warning" if is_fraud else "",
         capture_failed=capture_failed,
         has_expired=status == "voided" and any(event.code == "EXPIRE" for event in history),
@@ -147,48 +142,3 @@ def _refund_sender(group: list[Record]) -> references.Reference:
     """Return our refund request. A refund in the Customer Area carries the charge's reference."""
     senders = (event.sender for event in group if event.sender.kind == references.REFUND)
     return next(senders, references.Reference())
-
-
-def _disputes(history: list[Record]) -> Iterator[Reversal]:
-    stages = [event for event in history if event.code in DISPUTE_STAGES and event.success]
-    # Report rows and some webhooks lack the dispute's id. They belong to the first dispute.
-    ids = [event.reference for event in stages if event.reference != event.payment]
-    known = {event.reference for event in stages if not event.from_report} & set(ids)
-    groups: dict[str, list[Record]] = defaultdict(list)
-    for event in stages:
-        first = ids[0] if ids else event.reference
-        groups[event.reference if event.reference in known else first].append(event)
-    for reference, group in groups.items():
-        latest = max(group, key=_progress)
-        stage = DISPUTE_STAGES[latest.code]
-        status = CLOSED.get((stage, latest.dispute_status), stage)
-        deadlines = [records.parse_time(event.defend_by) for event in group]
-        yield Reversal(
-            kind="dispute",
-            reference=reference,
-            amount=latest.amount,
-            currency=latest.currency,
-            status=status,
-            reason=group[0].reason,
-            answer_due_at=max(filter(None, deadlines), default=None),
-            is_under_review=status in ("inquiry", "open") and _is_defended(latest, group, history),
-        )
-
-
-def _is_defended(latest: Record, group: list[Record], history: list[Record]) -> bool:
-    """Whether the dispute's current stage was answered. A chargeback's notice starts its stage."""
-    codes = CHARGEBACK if latest.code in CHARGEBACK else (latest.code,)
-    stage = [event for event in group if event.code in codes]
-    began_at = min(event.at for event in stage)
-    references = {event.reference for event in group}
-    return any(event.dispute_status == "Responded" for event in stage) or any(
-        event.code == records.DEFENDED
-        and event.success
-        and event.reference in references
-        and event.at >= began_at
-        for event in history
-    )
-
-
-def _progress(event: Record) -> tuple[int, bool]:
-    return STAGES.index(event.code), (DISPUTE_STAGES[event.code], event.dispute_status) in CLOSED

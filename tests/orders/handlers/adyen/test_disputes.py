@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from datetime import timedelta
+
 import pytest
 
 from orders.models import ExternalMovement
 from tests.orders.handlers.adyen.support import payment_of, post, signed_item, webhook
+from tests.orders.handlers.adyen.test_payment_state import SALE, event, state
 
 
 @pytest.fixture
@@ -44,3 +48,36 @@ def test_arbitration_ends_the_dispute(send, code, status):
 
 def test_a_stage_that_names_only_the_dispute_finds_its_payment(send):
     assert send("PREARBITRATION_LOST", "Lost", original="").status == "lost"
+
+
+@pytest.mark.parametrize("code", ["CHARGEBACK_REVERSED", "PREARBITRATION_ISSUER_WITHDRAWN"])
+def test_a_pending_win_stays_under_review(send, code):
+    dispute = send(code, "Pending")
+
+    assert (dispute.status, dispute.is_under_review) == ("open", True)
+    assert send(code, "Won").status == "won"
+
+
+@pytest.mark.parametrize(
+    ("stages", "expected"),
+    [
+        ("CHARGEBACK_REVERSED:report", "open"),
+        ("CHARGEBACK_REVERSED:Won CHARGEBACK_REVERSED:report", "won"),
+        ("CHARGEBACK_REVERSED:Pending ISSUER_RESPONSE_TIMEFRAME_EXPIRED:Won", "won"),
+        ("CHARGEBACK_REVERSED:Pending REQUEST_FOR_INFORMATION:Expired", "open"),
+        ("PREARBITRATION_OPEN:Undefended DISPUTE_DEFENSE_PERIOD_ENDED:Undefended", "lost"),
+        ("PREARBITRATION_ACCEPTED:Pending ISSUER_COMMENTS:", "open"),
+        ("SCHEME_ARBITRATION:Pending PREARBITRATION_ISSUER_WITHDRAWN:Won", "won"),
+        ("SECOND_CHARGEBACK:Lost SCHEME_ARBITRATION_WON:Won", "won"),
+    ],
+)
+def test_the_status_after_a_chargeback(stages, expected):
+    events = [SALE, event("CHARGEBACK", "D")]
+    for day, stage in enumerate(stages.split(), 1):
+        code, status = stage.split(":")
+        fields = {"from_report": True} if status == "report" else {"dispute_status": status}
+        events.append(replace(event(code, "D", **fields), at=SALE.at + timedelta(days=day)))
+
+    [dispute] = state(events).reversals
+
+    assert (dispute.status, dispute.is_under_review) == (expected, expected == "open")
