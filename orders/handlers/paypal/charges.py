@@ -29,6 +29,7 @@ NO_SUCH_ORDER = Outcome(
     message="The token is not the id of a PayPal order of this merchant, or the order has expired.",
 )
 ALREADY_USED = "The PayPal order has already been used."
+ADDRESS_REJECTED = "address_rejected"
 ADDRESS_REMOVED = "PayPal rejected the shipping address, so a retry will omit it."
 OTHER_APP = (
     "PayPal denied access to the order, which may belong to another PayPal app."
@@ -74,10 +75,13 @@ def _check_rejection(client: Client, request: ChargeRequest, error: PayPalError)
     if outcome := _existing_outcome(order, request):
         return outcome
     if error.issue == errors.INVALID_ADDRESS:
+        if request.browser:  # the page creates a new order for each attempt
+            message = "The delivery address was rejected by PayPal. Check it and try again."
+            return replace(rejection, code=ADDRESS_REJECTED, message=message)
         with suppress(PayPalError):
             if updates.remove_address(client, order, request):
                 return replace(
-                    errors.not_sent(error), code="address_rejected", message=ADDRESS_REMOVED
+                    errors.not_sent(error), code=ADDRESS_REJECTED, message=ADDRESS_REMOVED
                 )
     return _other_app(error) if error.is_denied else rejection
 

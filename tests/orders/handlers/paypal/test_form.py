@@ -6,7 +6,8 @@ import pytest
 import requests
 
 from orders.handlers.payment_forms import FormUnavailable, OrderDetails, TokenRejected
-from tests.orders.handlers.paypal.calls import handler_of, order_at, start, visit
+from tests.buyer import Tab
+from tests.orders.handlers.paypal.calls import ADDRESS, handler_of, order_at, start, visit
 from tests.shop import new_key, open_shop
 
 
@@ -64,6 +65,18 @@ def test_creates_the_order_without_rejected_details(shop):
     assert details(**bad_address) == {"items"}
     assert details(**bad_buyer) == {"shipping"}
     assert details(**bad_address, **bad_buyer) == set()
+
+
+def test_tells_the_buyer_about_an_address_that_fails_the_capture(shop):
+    tab = Tab(shop, shop.checkout(shipping_address=ADDRESS | {"postal_code": "00000"}))
+
+    def approve():
+        url, button = tab.pay()["url"], {"choice": "complete"}
+        response = requests.post(url, button, allow_redirects=False, timeout=10)
+        return tab.go(response.headers["Location"])
+
+    assert "delivery address was rejected" in approve()
+    assert tab.can_pay
 
 
 def test_is_unavailable_while_paypal_fails(shop, paypal):
