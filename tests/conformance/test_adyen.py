@@ -109,7 +109,8 @@ def test_every_exchange_and_webhook_matches_the_schemas(shop, checkout_api, webh
     use_every_call(shop)
     use_challenges(shop)
     api = OpenAPI.from_dict(checkout_api, config=Config(spec_validator_cls=None))
-    exchanges = shop.provider().requests(method="POST", path="/v72/*")
+    posts = shop.provider().requests(method="POST")
+    exchanges = [entry for entry in posts if entry["path"].startswith("/v72/")]
 
     for exchange in exchanges:
         headers = {"X-API-Key": "masked", **exchange["headers"]}
