@@ -15,6 +15,7 @@ from django.utils.crypto import constant_time_compare, salted_hmac
 # Log masking removes whatever follows `_secret_`.
 SEPARATOR = "_secret_"
 TAG_LENGTH = 16
+ID_PREFIX = "cs_"
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,9 +42,19 @@ def buyer_url(checkout_id: str, *, actor: str, base_url: str) -> str:
     return base_url.rstrip("/") + BuyerLink(checkout_id, _tag(actor)).path
 
 
+def short_buyer_url(checkout_id: str, *, actor: str, base_url: str) -> str:
+    """Return the link without the id's prefix, for the `buyer_url` field.
+
+    Scripts from the released tutorials find a checkout's id by searching its response for `cs_`.
+    """
+    segment = BuyerLink(checkout_id, _tag(actor)).segment
+    return f"{base_url.rstrip('/')}/buyer/{segment.removeprefix(ID_PREFIX)}"
+
+
 def read_link(segment: str) -> BuyerLink | None:
     """Verify the last path segment of a link, also against earlier secret keys."""
     checkout_id, _, secret = segment.partition(SEPARATOR)
+    checkout_id = checkout_id if "_" in checkout_id else ID_PREFIX + checkout_id
     tag = secret[:TAG_LENGTH]
     for secret_key in (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS):
         if constant_time_compare(secret, _secret(checkout_id, tag, secret_key)):

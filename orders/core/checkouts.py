@@ -9,7 +9,7 @@ from idempotency.models import Arrival, IdempotencyRecord
 from orders.core import access
 from orders.core.access import Principal
 from orders.core.api_objects.documents import CompleteAttemptDocument, checkout_document
-from orders.core.buyer_links import buyer_url
+from orders.core.buyer_links import short_buyer_url
 from orders.core.request_log import first_request
 from orders.core.rules.checkout_rules import CheckoutSeen
 from orders.core.rules.restore_rules import refuse_after_restore
@@ -77,7 +77,7 @@ def checkout_as_it_stands(
 def with_buyer_url(document: dict[str, Any], *, actor: str, base_url: str) -> dict[str, Any]:
     """Add the actor's link to a checkout. It can pay, so return it only to that actor."""
     has_link = base_url and not actor.startswith("operator:")
-    url = buyer_url(document["id"], actor=actor, base_url=base_url) if has_link else None
+    url = short_buyer_url(document["id"], actor=actor, base_url=base_url) if has_link else None
     return document | {"buyer_url": url}
 
 

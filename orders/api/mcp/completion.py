@@ -157,7 +157,7 @@ def _advised_error(caller: Caller, checkout_id: str, problem: dict[str, Any]) ->
         advice.error_document(problem),
         cause_of(problem["code"], problem.get("errors", ())),
     )
-    page = buyer_advice(caller.request, caller.principal, checkout_id, cause=cause)
+    page = buyer_advice(caller.request, caller.principal, checkout_id, cause=cause, short=True)
     if page is None:
         return result | {"next_step": advice.CHECK_STATUS} if cause == NO_TOKEN else result
     if cause == NO_TOKEN:

@@ -14,7 +14,7 @@ from orders.api.protocols.shops import Shop, shop_of
 from orders.api.public_url import optional_public_url
 from orders.core import access
 from orders.core.access import Principal
-from orders.core.buyer_links import buyer_url
+from orders.core.buyer_links import buyer_url, short_buyer_url
 from orders.core.rules.checkout_rules import NotYourCart, refuse_others_cart
 from orders.errors import Invalid, NotFound
 
@@ -57,7 +57,7 @@ def cause_of(code: str, invalid_fields: Iterable[str]) -> str:
 
 
 def buyer_advice(
-    request: HttpRequest, principal: Principal, checkout_id: str, *, cause: str
+    request: HttpRequest, principal: Principal, checkout_id: str, *, cause: str, short: bool = False
 ) -> BuyerAdvice | None:
     """Return the advice for a failed completion, if any. It never hides that failure by raising."""
     if cause not in (NO_TOKEN, *DECLINES, *MANDATE_LIMITS):
@@ -78,7 +78,8 @@ def buyer_advice(
         base_url and checkout.amount_total and checkout.status_at(timezone.now()) == Status.OPEN
     ):
         return None
-    url = buyer_url(checkout.id, actor=principal.actor, base_url=base_url)
+    make_url = short_buyer_url if short else buyer_url
+    url = make_url(checkout.id, actor=principal.actor, base_url=base_url)
     if not can_pay:
         return BuyerAdvice(url, NO_FORM, can_pay=False)
     return BuyerAdvice(url, (WITHOUT_TOKEN if cause == NO_TOKEN else ALTERNATIVE).format(url=url))

@@ -140,7 +140,9 @@ class CompleteCheckout(DirectEndpoint):
     def _add_buyer_advice(self, response: HttpResponse, checkout_id: str) -> None:
         problem = orjson.loads(response.content)
         cause = cause_of(problem["code"], problem.get("errors", ()))
-        advice = buyer_advice(self.request._request, self.principal, checkout_id, cause=cause)
+        advice = buyer_advice(
+            self.request._request, self.principal, checkout_id, cause=cause, short=True
+        )
         if advice and advice.can_pay:
             response.headers["Link"] = f'<{advice.url}>; rel="payment"'
         if advice and "operation" not in problem:  # a provider's error is stored for replays
