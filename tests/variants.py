@@ -36,7 +36,7 @@ class Variant:
     lists_lag: bool = False
     # Automatic or manual capture is a setting of the account, not of a charge.
     has_capture_mode: bool = False
-    # The handler has a `prepare_charge` step.
+    # `prepare_charge` returns an id for an ordinary charge.
     prepares: bool = False
 
 

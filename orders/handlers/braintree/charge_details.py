@@ -32,19 +32,18 @@ def optional_fields(request: ChargeRequest) -> dict[str, Any]:
         return {}
     return _present(
         purchaseOrderNumber=_matching(ORDER_NUMBER, request.order.reference),
-        # Braintree forbids these for a card that belongs to a customer in its vault.
-        customerDetails=None if request.customer else _customer(request.order.buyer),
+        **_contact(request.order.buyer, is_new_card=request.browser is not None),
         shipping=_present(shippingAddress=_address(request.shipping or {})),
         riskData=request.browser and _risk(request.browser),
     )
 
 
-def _customer(buyer: Mapping[str, str]) -> dict[str, Any]:
-    return _present(
-        **_names(buyer.get("name")),
-        email=_matching(EMAIL, buyer.get("email")),
-        phoneNumber=_matching(PHONE, buyer.get("phone")),
-    )
+def _contact(buyer: Mapping[str, str], *, is_new_card: bool) -> dict[str, Any]:
+    """Braintree forbids `customerDetails` for a vaulted card, which any API caller may send."""
+    email, phone = _matching(EMAIL, buyer.get("email")), _matching(PHONE, buyer.get("phone"))
+    if is_new_card:
+        return {"customerDetails": _present(email=email, phoneNumber=phone)}
+    return {"processingOverrides": _present(customerEmail=email)}
 
 
 def _address(address: Mapping[str, str]) -> dict[str, Any]:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from orders.clock import Stopwatch
 from orders.handlers.amounts import InexactAmount
 from orders.handlers.base import (
     AMOUNT_NOT_ALLOWED,
@@ -30,8 +31,8 @@ VAULTED = "cGF5bWVudG1ldGhvZF"
 DUPLICATE = errors.unknown("duplicate", "Braintree rejected the charge as a duplicate.")
 
 
-def charge(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) -> Outcome:
-    """Charge or authorise a nonce in the merchant account of the request's currency."""
+def prepare(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) -> str | Outcome:
+    """Check the request, and return its 3-D Secure decision or the charge's outcome."""
     if request.currency not in accounts:
         message = f"The merchant has no Braintree merchant account for {request.currency.upper()}."
         return declined(AMOUNT_NOT_ALLOWED, message)
@@ -40,23 +41,35 @@ def charge(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) 
     if request.token.startswith(VAULTED):
         return declined(PAYMENT_METHOD_UNUSABLE, "Send a nonce, not a vaulted payment method.")
     try:
+        with begun_within(request.begin_within):
+            return three_d_secure.decide(client, request, accounts[request.currency])
+    except READ_ERRORS as error:
+        return errors.before_sending(error)
+
+
+def charge(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) -> Outcome:
+    """Charge or authorise a nonce in the merchant account of the request's currency."""
+    started = Stopwatch.now()
+    decision = prepare(client, request, accounts)  # reads nothing if the request is prepared
+    if isinstance(decision, Outcome):
+        return decision
+    try:
         amount = AMOUNTS.to_text(request.amount, request.currency)
     except InexactAmount as error:
         return declined(AMOUNT_NOT_ALLOWED, str(error))
-    account = accounts[request.currency]
     fields: Node = {
         "paymentMethodId": request.token,
         "transaction": {
             "amount": amount,
-            "merchantAccountId": account,
+            "merchantAccountId": accounts[request.currency],
             "orderId": order_ids.pack(order_ids.CHARGE, request.metadata),
             **optional_fields(request),
         },
     }
     metadata = order_ids.from_request(request.metadata)
     try:
-        with begun_within(request.begin_within):
-            node = _send(client, request, fields, account)
+        with begun_within(request.begin_within - started.ago()):
+            node = _send(client, request, fields, decision)
     except Failure as failure:
         return _rejected(client, metadata, failure)
     try:
@@ -79,12 +92,8 @@ def look_up_charge(client: Client, request: LookUpRequest) -> Outcome:
     return _outcome(client, [transaction])
 
 
-def _send(client: Client, request: ChargeRequest, fields: Node, account: str) -> Node:
-    try:
-        requires_3ds = three_d_secure.is_required(client, request, account)
-    except READ_ERRORS as error:
-        raise Failure(errors.before_sending(error)) from None
-    if requires_3ds:
+def _send(client: Client, request: ChargeRequest, fields: Node, decision: str) -> Node:
+    if decision == three_d_secure.REQUIRED:
         document = queries.CHARGE_CARD if request.capture else queries.AUTHORIZE_CARD
         fields = fields | {"options": {"threeDSecureAuthentication": {"required": True}}}
     else:

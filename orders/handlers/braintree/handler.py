@@ -77,6 +77,12 @@ class BraintreeHandler(HttpHandler):
         """Return the API host of the merchant's environment."""
         return API[self.secrets["environment"]]
 
+    def prepare_charge(self, request: ChargeRequest) -> str | Outcome:
+        """Decide once whether the charge and its retries need 3-D Secure."""
+        if not self.secrets:
+            return self.no_credentials
+        return charges.prepare(self._client(), request, merchant_accounts(self.secrets))
+
     def charge(self, request: ChargeRequest) -> Outcome:
         """Charge or authorise a nonce."""
         if not self.secrets:

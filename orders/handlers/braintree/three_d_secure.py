@@ -9,13 +9,23 @@ from orders.handlers.braintree.errors import Failure, misconfigured
 from orders.handlers.braintree.nonces import read_card_nonce
 from orders.handlers.braintree.outcomes import WALLETS
 
+# Stored in `Operation.prepared`.
+REQUIRED, EXEMPT = "3ds_required", "3ds_exempt"
 
-def is_required(client: Client, request: ChargeRequest, account: str) -> bool:
-    """Whether Braintree must reject the nonce if it skipped 3-D Secure. Raises `READ_ERRORS`."""
+
+def decide(client: Client, request: ChargeRequest, account: str) -> str:
+    """Return `REQUIRED`, `EXEMPT`, or "" if no rule applies. Raises `READ_ERRORS`.
+
+    An earlier attempt's decision stands, because a retry with `apiRequestKey` must be identical.
+    """
+    if request.prepared or not (request.browser or (client.requires_3ds and request.order)):
+        return request.prepared
+    return REQUIRED if _is_required(client, request, account) else EXEMPT
+
+
+def _is_required(client: Client, request: ChargeRequest, account: str) -> bool:
     if request.browser:
         return client.requires_3ds or account_has_3ds(client, account)
-    if not client.requires_3ds or request.order is None:
-        return False
     nonce = read_card_nonce(client, request.token)
     if nonce is None:
         # An earlier attempt may have used it. The charge is still sent, so that a key shows that.

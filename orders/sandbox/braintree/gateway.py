@@ -23,6 +23,8 @@ def sale(
     if currency is None:
         raise ApiError("The merchant account is invalid.", "91513")
     validate(fields)
+    if fields.get("customerDetails") and "customer" in account["nonces"].get(nonce, {}):
+        raise ApiError("Customer details cannot be used with an existing customer.", "")
     details: Record = {
         "amount": _amount(fields["amount"], currency),
         "currency": currency,

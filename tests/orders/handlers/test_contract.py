@@ -9,7 +9,6 @@ import pytest
 from django.conf import settings
 
 from orders.handlers.base import PROVIDER, REFUND_PENDING, Result
-from orders.handlers.defaults import implements
 from tests import proof
 from tests.orders.handlers.acts import Act
 from tests.orders.handlers.providers import FAILURES, KINDS
@@ -48,9 +47,10 @@ def test_every_handler_is_tested():
 
 
 def test_the_variant_says_whether_the_handler_prepares(provider):
-    prepares = implements(provider.handler, "prepare_charge")
+    charge = Act(provider, "charge")
+    charge.run()
 
-    assert provider.variant.prepares == prepares
+    assert provider.variant.prepares == bool(charge.prepared)
 
 
 @each_kind

@@ -137,12 +137,25 @@ class TestOptionalData:
 
         sent = sent_inputs(braintree)[0]["transaction"]
         name = {"firstName": "Ada K.", "lastName": "Lovelace"}
-        contact = {"email": "ada@example.com", "phoneNumber": "+44 20 7946"}
         address = {"streetAddress": "1 Mall", "postalCode": "SW1A 1AA", "countryCodeAlpha2": "GB"}
-        assert sent["customerDetails"] == name | contact
+        assert sent["processingOverrides"] == {"customerEmail": "ada@example.com"}
         assert sent["shipping"] == {"shippingAddress": name | address}
         assert sent["purchaseOrderNumber"] == "#1001"
         assert "riskData" not in sent
+
+    def test_does_not_fail_a_vaulted_cards_nonce(self, shop):
+        checkout = shop.checkout(buyer={"email": "ada@example.com"})
+
+        assert shop.complete(checkout, new_key(), shop.token("vaulted")).status == 200
+
+    def test_has_customer_details_on_the_buyers_page(self, shop, braintree):
+        buyer = {"email": "ada@example.com", "name": "Ada Lovelace", "phone": "+44 20 7946"}
+        order = OrderDetails(reference="1001", buyer=buyer)
+        request = charge_request(shop.token(), order=order, browser=Browser(origin=""))
+
+        assert handler_of(shop).charge(request).result is Result.SUCCEEDED
+        sent = sent_inputs(braintree)[0]["transaction"]["customerDetails"]
+        assert sent == {"email": "ada@example.com", "phoneNumber": "+44 20 7946"}
 
     def test_omits_invalid_values(self, shop, braintree):
         for text, device_data in (("〒100", {"a": 1}), ("1234567890" * 2, "{")):

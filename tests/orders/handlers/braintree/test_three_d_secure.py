@@ -26,8 +26,21 @@ def charge(shop, token, **changes):
 
 class TestSetting:
     def test_is_off_by_default_and_costs_no_request(self, shop, braintree):
-        assert charge(shop, shop.token("unverified")).result is Result.SUCCEEDED
+        assert shop.complete(shop.checkout(), new_key(), shop.token("unverified")).status == 200
         assert braintree.requests(kind="read") == []
+        assert Operation.objects.get(merchant=shop.id).prepared == ""
+
+    @pytest.mark.usefixtures("with_keys")
+    def test_does_not_change_a_retry(self, shop, braintree):
+        reconfigure(shop, require_three_d_secure=True)
+        checkout, key, token = shop.checkout(), new_key(), shop.token()
+        braintree.fault("error_before", kind="charge", status=429)
+        assert shop.complete(checkout, key, token).status == 503
+        reconfigure(shop, require_three_d_secure=False)
+
+        assert shop.complete(checkout, key, token).status == 200
+        first, retry = sent_inputs(braintree)
+        assert retry == first
 
     @pytest.mark.parametrize("capture", ["automatic", "manual"])
     def test_declines_an_unverified_card_even_if_called_a_wallet(self, shop, capture):
