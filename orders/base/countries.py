@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cache
 from string import capwords
 
-from i18naddress import get_validation_rules, load_validation_data
+from i18naddress import (
+    InvalidAddressError,
+    get_validation_rules,
+    load_validation_data,
+    normalize_address,
+)
 
 # ISO 3166-1. The API accepts any two letters, such as UK, which a provider may reject.
 _COUNTRY_CODES = """
@@ -22,6 +28,13 @@ UM US UY UZ VA VC VE VG VI VN VU WF WS YE YT ZA ZM ZW
 COUNTRIES = frozenset(_COUNTRY_CODES.split())
 # Sales tax and delivery depend on the state here, and every store knows it by the same code.
 NEEDS_STATE = ("AU", "CA", "US")
+LIBRARY_FIELDS = {
+    "line1": "street_address",
+    "city": "city",
+    "state": "country_area",
+    "postal_code": "postal_code",
+    "country": "country_code",
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,6 +58,15 @@ def countries() -> dict[str, Country]:
         )
         for code in sorted(codes, key=lambda code: rules[code]["name"])
     }
+
+
+def is_valid_address(address: Mapping[str, str]) -> bool:
+    """Whether it has every field that its country requires, and its state and postal code agree."""
+    try:
+        normalize_address({name: address.get(key) or "" for key, name in LIBRARY_FIELDS.items()})
+    except InvalidAddressError:
+        return False
+    return True
 
 
 def _state_codes(country: str) -> dict[str, str]:

@@ -6,6 +6,7 @@ from typing import Any
 
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.handlers.base import (
+    ADDRESS_INVALID,
     AMOUNT_NOT_ALLOWED,
     BY_HAND,
     NOT_CONFIRMED,
@@ -22,6 +23,10 @@ CAUSES = {
     PAYMENT_METHOD_UNKNOWN: "The payment provider does not know this payment method.",
     PAYMENT_METHOD_UNUSABLE: "The payment method cannot be used for this purchase.",
     AMOUNT_NOT_ALLOWED: "The payment provider does not accept this amount.",
+    ADDRESS_INVALID: (
+        "The payment provider rejected the shipping address. Correct the address, or ask the shop"
+        " to correct it."
+    ),
     NOT_CONFIRMED: "The payment provider never attempted the payment.",
     "authentication_expired": "The buyer did not authenticate the payment in time.",
 }

@@ -31,6 +31,8 @@ PAYMENT_METHOD_UNKNOWN = "payment_method_unknown"
 PAYMENT_METHOD_UNUSABLE = "payment_method_unusable"
 # `DECLINED`: the amount is outside the account's limits.
 AMOUNT_NOT_ALLOWED = "amount_not_allowed"
+# `DECLINED`: the buyer must correct the shipping address.
+ADDRESS_INVALID = "shipping_address_invalid"
 # `DECLINED`: the provider created the payment but never attempted it. Held for `key_window`.
 NOT_CONFIRMED = "payment_not_confirmed"
 # `DECLINED`: the authorisation was released or expired before the capture.

@@ -108,7 +108,7 @@ def test_order_details_and_the_buyers_page_are_valid(schemas, shop):
     start(shop)
     start(shop, capture=False, shipping=None)
     assert charge(shop, order=DETAILS, shipping={"name": "Ada Lovelace", **ADDRESS})
-    assert not charge(shop, order=DETAILS, shipping=ADDRESS | {"postal_code": "00000"})
+    assert not charge(shop, order=DETAILS, shipping=ADDRESS | {"postal_code": "95000"})
 
     routes = {schemas.check_exchange(entry) for entry in exchanges(shop)}
 

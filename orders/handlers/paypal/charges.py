@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import replace
 from http import HTTPStatus
 
 from orders.currencies import format_amount
 from orders.handlers.base import (
+    ADDRESS_INVALID,
     PAYMENT_METHOD_UNKNOWN,
     PAYMENT_METHOD_UNUSABLE,
     ChargeRequest,
@@ -75,15 +75,23 @@ def _check_rejection(client: Client, request: ChargeRequest, error: PayPalError)
     if outcome := _existing_outcome(order, request):
         return outcome
     if error.issue == errors.INVALID_ADDRESS:
-        if request.browser:  # the page creates a new order for each attempt
-            message = "The delivery address was rejected by PayPal. Check it and try again."
-            return replace(rejection, code=ADDRESS_REJECTED, message=message)
-        with suppress(PayPalError):
-            if updates.remove_address(client, order, request):
-                return replace(
-                    errors.not_sent(error), code=ADDRESS_REJECTED, message=ADDRESS_REMOVED
-                )
+        return _address_rejected(client, order, request, error)
     return _other_app(error) if error.is_denied else rejection
+
+
+def _address_rejected(
+    client: Client, order: Order, request: ChargeRequest, error: PayPalError
+) -> Outcome:
+    """Let a retry pay without the checkout's address. The page would only create a new order."""
+    if request.browser:
+        return replace(error.outcome, code=ADDRESS_INVALID)
+    try:
+        if not updates.remove_address(client, order, request):
+            return error.outcome
+    except PayPalError as patch_error:
+        is_final = patch_error.outcome.result is Result.DECLINED or patch_error.is_denied
+        return error.outcome if is_final else errors.not_sent(patch_error)
+    return replace(errors.not_sent(error), code=ADDRESS_REJECTED, message=ADDRESS_REMOVED)
 
 
 def look_up(client: Client, request: LookUpRequest) -> Outcome:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from http import HTTPStatus
 from typing import Any
 
+from orders.base.countries import is_valid_address
 from orders.handlers.base import ChargeRequest
 from orders.handlers.paypal import custom_ids, errors, order_data
 from orders.handlers.paypal.client import Client
@@ -33,13 +35,15 @@ def apply(client: Client, order: Order, request: ChargeRequest) -> None:
 
 
 def remove_address(client: Client, order: Order, request: ChargeRequest) -> bool:
-    """Remove the order's address if it is the checkout's, and return whether that succeeded."""
+    """Remove the order's address if it is the checkout's, and say so. Raises `PayPalError`."""
     unit = dict(order.units[0])
     address = field(unit.pop("shipping", None), "address")
     if not address or address != order_data.shipping(request.shipping).get("address"):
         return False
     # PayPal has no `remove` for an address.
-    return _try_patch(client, order, [{"op": "replace", "path": _path(unit), "value": unit}])
+    patch = [{"op": "replace", "path": _path(unit), "value": unit}]
+    client.call("orders.patch_order", id=order.id, body=patch)
+    return True
 
 
 def _label(order: Order, request: ChargeRequest) -> Patch:
@@ -59,7 +63,7 @@ def _missing_data(order: Order, request: ChargeRequest) -> list[Patch]:
     patches = []
     if request.browser is None:  # the page's order already has all that PayPal accepted
         basket = order_data.basket(request.order, request.amount, request.currency)
-        patches = [_items(unit, basket), _address(unit, order_data.shipping(request.shipping))]
+        patches = [_items(unit, basket), _address(unit, request.shipping)]
     invoice_id = text(unit, "invoice_id")
     if not invoice_id or invoice_id.endswith(f"-{order.id}"):  # set by an earlier attempt
         patches.append([_set(unit, "invoice_id", order_data.invoice_id(request.order, order.id))])
@@ -77,11 +81,14 @@ def _items(unit: object, basket: dict[str, Any]) -> Patch:
     return [_set(unit, name, value) for name, value in basket.items()]
 
 
-def _address(unit: object, shipping: dict[str, Any]) -> Patch:
+def _address(unit: object, address: Mapping[str, str] | None) -> Patch:
     """Only an order's first attempt adds one, so that a retry does not undo `remove_address`."""
     is_retry = custom_ids.decode(custom_ids.CHARGE, text(unit, "custom_id")).operation
     if is_retry or field(unit, "shipping", "address"):
         return []
+    if not (address and is_valid_address(address)):  # PayPal may check it only at the capture
+        return []
+    shipping = order_data.shipping(address)
     missing = [name for name in shipping if not field(unit, "shipping", name)]
     return [_set(unit, f"shipping/{name}", shipping[name]) for name in missing]
 

@@ -137,7 +137,7 @@ def charge(account: Account, order_id: str, intent: str, *, wrong_amount: bool =
         raise reject(422, "ORDER_NOT_APPROVED")
     if unit.get("invoice_id") in account["invoices"]:
         raise reject(422, "DUPLICATE_INVOICE_ID")
-    if validation.address_of(unit).get("postal_code") == validation.UNDELIVERABLE:
+    if validation.address_of(unit).get("postal_code") in validation.UNDELIVERABLE:
         raise reject(422, "SHIPPING_ADDRESS_INVALID")
     amount, _ = parse_money(unit["amount"])
     attempt = {"order": order_id, "amount": amount, "record": None}

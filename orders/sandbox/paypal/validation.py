@@ -10,7 +10,7 @@ from .formats import Record, parse_money, reject
 MAX_TEXT_BYTES = 127
 DISCOUNTS = ("discount", "shipping_discount")
 WITHOUT_POSTAL_CODES = ("AE", "HK", "IE")  # a sample of PayPal's list
-UNDELIVERABLE = "00000"  # a postal code that passes validation, but fails the charge
+UNDELIVERABLE = ("00000", "95000")  # postal codes that pass validation, but fail the charge
 
 
 def check_unit(unit: Record) -> None:

@@ -43,6 +43,16 @@ def test_only_the_completion_moves_money(shop, button, capture, status, payments
     check(shop, redirect.token)  # a reload must reach the stored response
 
 
+def test_tells_the_buyer_to_correct_a_rejected_address(shop, paypal):
+    tab = Tab(shop, shop.checkout(shipping_address=ADDRESS | {"postal_code": "95000"}))
+    url = tab.pay()["url"]
+    approval = requests.post(url, {"choice": "complete"}, allow_redirects=False, timeout=10)
+
+    assert "Correct the address" in tab.go(approval.headers["Location"])
+    assert tab.can_pay
+    assert paypal.payments() == []
+
+
 def test_rejects_an_order_without_approval(shop):
     redirect = start(shop)
     assert press(redirect, choice="cancel") == "http://127.0.0.1/cancel"
@@ -65,18 +75,6 @@ def test_creates_the_order_without_rejected_details(shop):
     assert details(**bad_address) == {"items"}
     assert details(**bad_buyer) == {"shipping"}
     assert details(**bad_address, **bad_buyer) == set()
-
-
-def test_tells_the_buyer_about_an_address_that_fails_the_capture(shop):
-    tab = Tab(shop, shop.checkout(shipping_address=ADDRESS | {"postal_code": "00000"}))
-
-    def approve():
-        url, button = tab.pay()["url"], {"choice": "complete"}
-        response = requests.post(url, button, allow_redirects=False, timeout=10)
-        return tab.go(response.headers["Location"])
-
-    assert "delivery address was rejected" in approve()
-    assert tab.can_pay
 
 
 def test_is_unavailable_while_paypal_fails(shop, paypal):

@@ -59,7 +59,15 @@ def test_keeps_the_details_that_the_buyer_approved(shop, paypal):
 
 
 def test_omits_only_the_detail_that_paypal_rejects(shop):
-    order = pay(shop, shop.token(), shipping_address={"line1": "1 Main St", "country": "US"})
+    order = pay(shop, shop.token(), buyer={"email": "ada@bücher.example"})
+
+    assert order["purchase_units"][0].keys() >= {"shipping", "items", "invoice_id"}
+    assert "payer" not in order
+
+
+@pytest.mark.parametrize("change", [{"postal_code": "00000"}, {"state": "NY"}, {"country": "UK"}])
+def test_omits_an_invalid_address(shop, change):
+    order = pay(shop, shop.token(), shipping_address=ADDRESS | change)
 
     assert order["purchase_units"][0].keys() & {"shipping", "items", "invoice_id"} == {
         "items",
@@ -69,12 +77,22 @@ def test_omits_only_the_detail_that_paypal_rejects(shop):
 
 
 def test_a_retry_pays_without_an_address_that_failed_the_capture(shop, paypal):
-    checkout = shop.checkout(shipping_address=ADDRESS | {"postal_code": "00000"})
+    checkout = shop.checkout(shipping_address=ADDRESS | {"postal_code": "95000"})
     key, token = new_key(), shop.token()
 
     assert shop.complete(checkout, key, token).status == 503
     assert paypal.payments() == []
     assert shop.complete(checkout, key, token).status == 200
+
+
+@pytest.mark.parametrize("status", [500, 503])
+def test_a_failed_removal_of_the_address_is_not_final(shop, paypal, status):
+    checkout = shop.checkout(shipping_address=ADDRESS | {"postal_code": "95000"})
+    key, token = new_key(), shop.token()
+    paypal.fault("error_before", kind="other", method="PATCH", nth=2, status=status)
+
+    assert [shop.complete(checkout, key, token).status for _ in range(3)] == [503, 503, 200]
+    assert len(paypal.payments()) == 1
 
 
 def test_does_not_remove_an_address_that_the_buyer_chose(shop, paypal):
