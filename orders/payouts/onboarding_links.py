@@ -33,7 +33,7 @@ from orders.payments.retries import keys
 from orders.payouts.access import lock_beneficiary
 from orders.payouts.execute_mandate import BeneficiaryNotReady
 from orders.payouts.recipients import ProviderUnavailable
-from orders.payouts.renewal_links import new_renewal
+from orders.payouts.renewal_links import new_renewal, revoke_renewals
 
 ROUTE = "create_onboarding_link"
 RETURN_PATH = "onboarding/return"
@@ -74,6 +74,7 @@ def create_onboarding_link(
         entry = audit_lines.decided(claim, ROUTE, facts={"beneficiary_id": beneficiary.id}, now=now)
         change = f"requested a link that can set the bank account of “{beneficiary.name}”"
         rows += security_notice(claim.merchant, change, actor=claim.actor, now=now)
+        rows += revoke_renewals(beneficiary, now=now)
         response = done(beneficiary_document(beneficiary))
         return keys.Change(answer=response, result_id=beneficiary.id, rows=[*rows, entry])
 

@@ -12,6 +12,7 @@ from orders.handlers.payouts import Recipient, UnknownRecipient, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Beneficiary
 from orders.payouts.access import lock_beneficiary
+from orders.payouts.renewal_links import revoke_renewals
 
 
 class ProviderUnavailable(Refusal):
@@ -45,5 +46,8 @@ def refresh_beneficiary(beneficiary: Beneficiary) -> Beneficiary:
         locked = lock_beneficiary(
             merchant_id=beneficiary.merchant_id, beneficiary_id=beneficiary.id
         )
-        write(beneficiary_changed(locked, **status_fields(recipient), now=database_now()))
+        now = database_now()
+        is_activated = recipient.can_receive and locked.status != Beneficiary.Status.ACTIVE
+        revocation = revoke_renewals(locked, now=now) if is_activated else []
+        write([*beneficiary_changed(locked, **status_fields(recipient), now=now), *revocation])
     return locked

@@ -8,11 +8,8 @@ from __future__ import annotations
 from datetime import datetime, timedelta
 
 from django.db import transaction
-from django.db.models import QuerySet
 
-from audit.models import MutationAttempt
 from idempotency.rows import write
-from orders.core import audit_lines
 from orders.handlers.payouts import OnboardingLink
 from orders.mails.account_mails import queue_onboarding_renewal
 from orders.mails.security_notices import notify_managers
@@ -20,6 +17,7 @@ from orders.models import Beneficiary
 from orders.payouts.access import lock_beneficiary
 from orders.payouts.onboarding_links import ROUTE, provider_link
 from orders.payouts.recipients import refresh_beneficiary
+from orders.payouts.renewal_audit import ACTOR, audit_entries, audit_entry
 from orders.payouts.renewal_links import Renewal
 
 EMAIL_REQUESTED = "request_onboarding_email"
@@ -33,7 +31,7 @@ class TooManyEmails(Exception):
 
 
 class EmailExpired(Exception):
-    """The emailed URL is too old or used up."""
+    """The emailed URL is too old, used up or revoked."""
 
 
 class AlreadyActive(Exception):
@@ -42,11 +40,11 @@ class AlreadyActive(Exception):
 
 def request_email(renewal: Renewal, *, now: datetime) -> None:
     """Queue the email, unless one was queued moments ago. Raises `TooManyEmails`."""
-    beneficiary, actor = renewal.beneficiary, "system:onboarding"
-    key = f"onboarding-email:{beneficiary.id}"
+    beneficiary, actor = renewal.beneficiary, ACTOR
+    key = f"onboarding-email:{beneficiary.id}:{renewal.generation}"
     with transaction.atomic(durable=True):
         lock_beneficiary(merchant_id=beneficiary.merchant_id, beneficiary_id=beneficiary.id)
-        earlier = _entries(beneficiary, key, actor)
+        earlier = audit_entries(beneficiary, key, actor)
         if earlier.filter(attempted_at__gt=now - EMAIL_INTERVAL).exists():
             return
         if earlier.filter(attempted_at__gt=now - timedelta(days=1)).count() >= MAX_EMAILS_PER_DAY:
@@ -55,13 +53,14 @@ def request_email(renewal: Renewal, *, now: datetime) -> None:
         queue_onboarding_renewal(
             beneficiary, renewal.email, url=url, valid_for=EMAIL_VALID_FOR, actor=actor
         )
-        _audit(EMAIL_REQUESTED, beneficiary, key, actor, now=now)
+        write([audit_entry(EMAIL_REQUESTED, beneficiary, key, actor, now=now)])
 
 
 def check_email(renewal: Renewal, *, now: datetime) -> int:
     """Return how often the emailed URL has been used. Raises `EmailExpired`."""
-    uses = _entries(renewal.beneficiary, *_key_and_actor(renewal)).count()
-    if uses >= MAX_LINKS_PER_EMAIL or (now - EMAIL_VALID_FOR).timestamp() >= renewal.emailed_at:
+    uses = audit_entries(renewal.beneficiary, *_key_and_actor(renewal)).count()
+    is_too_old = (now - EMAIL_VALID_FOR).timestamp() >= renewal.emailed_at
+    if uses >= MAX_LINKS_PER_EMAIL or is_too_old or renewal.is_revoked():
         raise EmailExpired
     return uses
 
@@ -85,27 +84,10 @@ def renew_link(renewal: Renewal, *, now: datetime) -> OnboardingLink:
                 f" account of “{beneficiary.name}”"
             )
             notify_managers(beneficiary.merchant_id, change, actor=actor, now=now)
-        _audit(ROUTE, beneficiary, key, actor, now=now)
+        write([audit_entry(ROUTE, beneficiary, key, actor, now=now)])
     return provider_link(beneficiary, renewal.renew_url)
 
 
 def _key_and_actor(renewal: Renewal) -> tuple[str, str]:
     beneficiary_id = renewal.beneficiary.id
     return f"onboarding-link:{beneficiary_id}:{renewal.emailed_at}", f"recipient:{beneficiary_id}"
-
-
-def _entries(beneficiary: Beneficiary, key: str, actor: str) -> QuerySet[MutationAttempt]:
-    return MutationAttempt.objects.filter(
-        merchant_id=beneficiary.merchant_id, idempotency_key=key, actor=actor
-    )
-
-
-def _audit(
-    mutation_type: str, beneficiary: Beneficiary, key: str, actor: str, *, now: datetime
-) -> None:
-    facts = {"beneficiary_id": beneficiary.id}
-    entry = audit_lines.noted(
-        mutation_type, actor=actor, now=now, facts=facts, merchant_id=beneficiary.merchant_id
-    )
-    entry.idempotency_key = key
-    write([entry])

@@ -37,6 +37,8 @@ def onboarding_page(request: HttpRequest, route: str, step: Step) -> HttpRespons
             return _page("invalid", status=404)
         if renewal.beneficiary.status == Beneficiary.Status.ACTIVE:
             return _page("active", renewal)
+        if renewal.is_revoked():
+            return _page("invalid", status=404)
         return step(request, renewal)
     except (ProviderUnreadable, ServiceUnavailable, OperationalError, InterfaceError):
         log.warning("onboarding_page_unavailable", exc_info=True)

@@ -13,6 +13,7 @@ from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Beneficiary, Card, ConfirmationIntent, Mandate
 from orders.models.mandates import CHANGEABLE
+from orders.payouts.renewal_links import renewal_email
 from orders.ui.spending.labels import card_name, mandate_name
 from orders.ui.spending.links import link_with_id
 from orders.ui.spending.mandate_terms import Facts, change_facts, limit_facts, scope_facts
@@ -38,6 +39,8 @@ TERMS = (
     *("agent", "currency", "description", "skus", "handlers", "beneficiaries", "refunds_restore"),
 )
 TIMES = ("not_before", "expires_at")
+LINK_EFFECT = "Whoever opens the link can change the bank account that is paid."
+EMAIL_EFFECT = "The owner of this email address can set the bank account that is paid."
 BENEFICIARY_FIELDS = {
     "name": "Name",
     "email": "Email",
@@ -84,11 +87,7 @@ def request_facts(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
                 *_stored_mandate(intent, card.mandate_id, viewer),
             ]
         case Action.CREATE_ONBOARDING_LINK:
-            payee = Beneficiary.objects.get(merchant=intent.merchant_id, id=intent.subject)
-            facts = [
-                ("Beneficiary", link_with_id(viewer, payee.id, payee.name)),
-                ("Effect", "Whoever opens the link can change the bank account that is paid."),
-            ]
+            facts = _onboarding_link(intent, viewer)
     return facts + [(name, json.dumps(value, ensure_ascii=False)) for name, value in body.items()]
 
 
@@ -135,10 +134,17 @@ def _terms(mandate: Mandate, viewer: Viewer) -> Facts:
     return [("Agent", mandate.agent), *limit_facts(mandate), *scope_facts(mandate, viewer)]
 
 
+def _onboarding_link(intent: ConfirmationIntent, viewer: Viewer) -> Facts:
+    payee = Beneficiary.objects.get(merchant=intent.merchant_id, id=intent.subject)
+    name = ("Beneficiary", link_with_id(viewer, payee.id, payee.name))
+    if email := renewal_email(payee):
+        return [name, ("Email", email), ("Effect", f"{LINK_EFFECT} {EMAIL_EFFECT}")]
+    return [name, ("Effect", LINK_EFFECT)]
+
+
 def _new_beneficiary(body: dict[str, Any]) -> Facts:
     provider = label_of(body.pop("handler"))
-    effect = "The owner of this email address can set the bank account that is paid."
-    effects = [("Effect", effect)] if body.get("email") else []
+    effects = [("Effect", EMAIL_EFFECT)] if body.get("email") else []
     return [
         *((label, body.pop(name)) for name, label in BENEFICIARY_FIELDS.items() if name in body),
         ("Provider", provider),

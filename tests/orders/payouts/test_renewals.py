@@ -9,9 +9,10 @@ from django.contrib.auth.models import User
 from django.test import Client
 from django.utils import timezone
 
-from orders.models import Mail
+from orders.models import Beneficiary, Mail
+from orders.payouts.recipients import refresh_beneficiary
 from tests.orders.mails.conftest import mails  # noqa: F401
-from tests.orders.payouts.test_beneficiaries import finish, is_stored, read
+from tests.orders.payouts.test_beneficiaries import finish, is_stored, post_link, read
 from tests.patience import PATIENCE
 from tests.payouts import connect, post_beneficiary
 from tests.people import member_of
@@ -133,3 +134,33 @@ def test_needs_an_email_address_and_leaves_the_merchants_url_alone(acme):
 
     assert expire(plain.json()["onboarding_url"]).endswith("/onboarding/return")
     assert expire(own.json()["onboarding_url"]) == url
+
+
+def test_a_newer_link_revokes_earlier_renewals(acme, created, refresh_url, emailed):
+    newer = expire(post_link(acme, created["id"]).json()["onboarding_url"])
+
+    assert [Client().post(url).status_code for url in (refresh_url, emailed)] == [404, 404]
+    assert Client().post(newer).status_code == 200
+    assert Client().post(emailed_links(acme)[-1]).headers["Location"].startswith("http://127.")
+    post_link(acme, created["id"], return_url="https://shop.example.com/")
+    assert Client().post(newer).status_code == 404
+
+
+def test_activation_ends_renewals_even_if_restricted_later(acme, created, refresh_url, emailed):
+    connect(acme).finish_onboarding(created["destination"])
+    assert read(acme, created["id"])["status"] == "active"
+    assert "can receive payouts" in Client().get(refresh_url).text
+
+    connect(acme).restrict(created["destination"])
+    refresh_beneficiary(Beneficiary.objects.get(id=created["id"]))
+
+    assert [Client().post(url).status_code for url in (refresh_url, emailed)] == [404, 404]
+
+
+def test_an_active_accounts_link_is_not_renewable(acme, created):
+    finish(created["onboarding_url"])
+    assert read(acme, created["id"])["status"] == "active"
+
+    link = post_link(acme, created["id"]).json()["onboarding_url"]
+
+    assert expire(link).endswith("/onboarding/return")

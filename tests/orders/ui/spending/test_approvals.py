@@ -11,7 +11,7 @@ from tests.cards import new_card
 from tests.confirmations import new_intent, read_intent
 from tests.mandates import new_mandate, post_mandate
 from tests.orders.ui.spending.pages import BASE, section, text
-from tests.payouts import new_beneficiary
+from tests.payouts import new_beneficiary, post_beneficiary
 from tests.people import member_of
 from tests.shop import new_key
 
@@ -79,6 +79,11 @@ class TestRequest:
                 "create_onboarding_link",
                 {"subject": new_beneficiary(acme)},
                 "Beneficiary Northwind Printing ben_.* can change the bank account .*",
+            ),
+            (
+                "create_onboarding_link",
+                {"subject": post_beneficiary(acme, email="a@x.example").json()["id"]},
+                "Beneficiary .* Email a@x.example Effect .* The owner of this email address can .*",
             ),
             (
                 "create_card",
