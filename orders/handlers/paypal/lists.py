@@ -45,19 +45,23 @@ def payments_made(
         order_id = order_id_of(client, document)
         if order_id in seen:
             continue
-        if (order := find_order(client, order_id)) is None:
-            if after_restore and metadata.merchant_id(merchant_id) == merchant_id:
-                transaction = text(row, "transaction_id")
-                raise ProviderUnreadable(
-                    f"PayPal lists {transaction}, but does not show its order."
-                )
+        if order_id and (payment := _find_payment(client, order_id, merchant_id)):
+            seen.add(order_id)
+            yield replace(payment, reversals=())
+        elif after_restore and metadata.merchant_id(merchant_id) == merchant_id:
+            transaction = text(row, "transaction_id")
+            raise ProviderUnreadable(f"PayPal lists {transaction}, but does not show its order.")
+        else:
             # It may be another app's. Reconciliation reports our own charges that the list lacks.
             log.warning("paypal_row_without_order", transaction=text(row, "transaction_id"))
-        else:
-            seen.add(order_id)
-            needs_disputes = payments.may_have_chargeback(order)
-            order_disputes = payments.read_disputes(client, order) if needs_disputes else []
-            yield replace(payments.to_payment(order, order_disputes, merchant_id), reversals=())
+
+
+def _find_payment(client: Client, order_id: str, merchant_id: str) -> ProviderPayment | None:
+    if (order := find_order(client, order_id)) is None:
+        return payments.read_old(client, order_id, merchant_id)
+    needs_disputes = payments.may_have_chargeback(order)
+    order_disputes = payments.read_disputes(client, order) if needs_disputes else []
+    return payments.to_payment(order, order_disputes, merchant_id)
 
 
 def payments_reversed(client: Client, begin: datetime, end: datetime) -> Iterator[str]:

@@ -29,12 +29,16 @@ from orders.handlers.paypal.documents import (
 )
 from orders.handlers.paypal.errors import PayPalError, unreadable
 from orders.handlers.paypal.fields import parent_id, text
-from orders.handlers.paypal.reports import AUTHORIZATION, PAYMENT, REFUND, REVERSALS
+from orders.handlers.paypal.reports import AUTHORIZATION, PAYMENT, REFUND
 from orders.handlers.paypal.stored_ids import StoredIds
 
 SLACK = timedelta(hours=1)
 AUTHORIZATION_LIFE = timedelta(days=30)
 REPORT_HISTORY = timedelta(days=3 * 364)
+# Event codes that take a payment back: a reversal (also after a payment review, or of a wallet
+# payment), a chargeback and a rejected re-presentment. Holds and fees share their prefixes.
+TAKEN_BACK = ("T1106", "T1116", "T1118", "T1201", "T1207")
+GIVEN_BACK = ("T1202", "T1205", "T1208")  # a chargeback's reversal, reimbursement or cancellation
 
 
 def read(client: Client, order_id: str, *, look_up: LookUpRequest | None = None) -> Order:
@@ -118,7 +122,13 @@ class OldOrder:
 
     def for_look_up(self, request: LookUpRequest) -> Order:
         """Return the order, with `read_at` if the report covers the request."""
-        if request.reference in self._documents["refund"]:
+        refunds = self._documents["refund"]
+        if request.type == "refund" and request.reference not in refunds:
+            # Staff can enter any id, so the refund itself must name the capture.
+            document = read_refund(self._client, request.reference)
+            if parent_id(document, "captures") in self._documents["capture"]:
+                refunds[request.reference] = document
+        if request.reference in refunds:
             return self.order
         try:
             until, account = reports.read_status(self._client, self._now())
@@ -127,6 +137,8 @@ class OldOrder:
         if all(capture.has_failed for capture in self.order.captures):
             self._search_captures()
         self.search_refunds()
+        if self._lacks_refund():
+            return self.order
         is_covered = request.sent_at is not None and until >= request.sent_at + LATEST_ARRIVAL
         is_complete = is_covered and account == self._client.merchant_id and not self._has_gaps
         return replace(self.order, read_at=until if is_complete else None)
@@ -140,8 +152,22 @@ class OldOrder:
         """Whether PayPal itself is known to have taken a capture back."""
         if self._stored.ids["reversal"]:
             return True
-        codes = {text(row, "transaction_event_code") for row in self._rows_about_captures()}
-        return any(code.startswith(REVERSALS) for code in codes - {REFUND})
+        codes = [text(row, "transaction_event_code") for row in self._rows_about_captures()]
+        return sum(code in TAKEN_BACK for code in codes) > sum(code in GIVEN_BACK for code in codes)
+
+    def _lacks_refund(self) -> bool:
+        """Whether a capture's status implies more than its completed refunds add up to."""
+        order = self.order
+        for capture in order.captures:
+            refunded = sum(
+                refund.amount
+                for refund in order.refunds
+                if refund.status == "COMPLETED" and refund.capture_id in ("", capture.id)
+            )
+            minimum = {"PARTIALLY_REFUNDED": 1, "REFUNDED": capture.amount}.get(capture.status, 0)
+            if refunded < minimum:
+                return True
+        return False
 
     def _lacks_capture(self) -> bool:
         order = self.order

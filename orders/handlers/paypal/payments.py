@@ -28,14 +28,13 @@ RETURNED = ("REFUNDED", "REVERSED")
 
 def read(client: Client, order_id: str, merchant_id: str) -> ProviderPayment:
     """Return a payment. Lists lag, so known ids are read directly. Raises `PayPalError`."""
-    stored = stored_ids.load(client.history, order_id)
     try:
         order = read_order(client, order_id)
     except PayPalError as error:
-        old = OldOrder(client, order_id, stored)
-        if not (error.is_not_found and old.find()):
-            raise
-        return _read_old(client, old, stored.ids["dispute"], merchant_id)
+        if error.is_not_found and (payment := read_old(client, order_id, merchant_id)):
+            return payment
+        raise
+    stored = stored_ids.load(client.history, order_id)
     capture_ids = {capture.id for capture in order.captures}
     for refund_id in sorted(stored.ids["refund"] - {refund.id for refund in order.refunds}):
         document = read_refund(client, refund_id)
@@ -44,12 +43,15 @@ def read(client: Client, order_id: str, merchant_id: str) -> ProviderPayment:
     return to_payment(order, read_disputes(client, order, stored.ids["dispute"]), merchant_id)
 
 
-def _read_old(
-    client: Client, old: OldOrder, dispute_ids: set[str], merchant_id: str
-) -> ProviderPayment:
+def read_old(client: Client, order_id: str, merchant_id: str) -> ProviderPayment | None:
+    """Rebuild a payment that Sarvex knows without reading its order. Raises `PayPalError`."""
+    stored = stored_ids.load(client.history, order_id)
+    old = OldOrder(client, order_id, stored)
+    if not old.find():
+        return None
     old.search_refunds()
     order = old.order
-    payment = to_payment(order, read_disputes(client, order, dispute_ids), merchant_id)
+    payment = to_payment(order, read_disputes(client, order, stored.ids["dispute"]), merchant_id)
     if payment.captured_amount < order.captured_amount and not old.is_reversed():
         raise unreadable()  # a refund that is not reported yet would look like a failed capture
     return payment

@@ -107,7 +107,7 @@ def events(account: Account, request: Request) -> Record:
 def _row(account: Account, row: Record) -> Record:
     collection, record_id = row["record"]
     record = account[collection][record_id]
-    is_debit = row["code"].startswith("T11")
+    is_debit = row["code"] in ("T1106", "T1107")
     status = "P" if record["status"] == "PENDING" else "S"
     info = {
         "transaction_id": record_id,

@@ -212,7 +212,17 @@ class PayPalSimulator(Simulator):
             raise ValueError("the dispute has ended")
         record["outcome"] = "RESOLVED_SELLER_FAVOUR" if won else "RESOLVED_BUYER_FAVOUR"
         record["updated"] = account.clock.now()
-        if not won:
+        if won:
+            release = {
+                **account["captures"][record["capture"]],
+                "id": formats.new_id(),
+                "collection": "holds",
+                "amount": record["amount"],
+                "parent": ["captures", record["capture"]],
+            }
+            account["holds"][release["id"]] = release
+            ledger.add_row(account, "T1111", release)
+        else:
             record["stage"] = "CHARGEBACK"
             if ledger.refundable(account, account["captures"][record["capture"]]):
                 self.reverse(account, record["order"])

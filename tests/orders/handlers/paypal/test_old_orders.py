@@ -6,10 +6,12 @@ import pytest
 
 from audit.models import MutationAttempt
 from orders.clock import database_now
-from orders.handlers.paypal import stored_ids
+from orders.handlers.base import NO_SUCH_ID, Result
+from orders.handlers.paypal import reports, stored_ids
 from orders.models import Operation
-from orders.payments.look_up import look_up
+from orders.payments.look_up import ask, look_up
 from tests.orders.handlers.paypal.calls import handler_of, reference_of
+from tests.orders.handlers.paypal.test_reconciliation import reconcile
 from tests.shop import new_key
 
 
@@ -113,3 +115,48 @@ def test_an_unresolved_charge_gets_its_order(shop, paypal, behaviour):
 
     assert status_after_look_up(shop) == "succeeded"
     assert len(shop.orders()) == 1
+
+
+@pytest.mark.parametrize("is_the_rest", [False, True])
+def test_a_refund_that_only_the_capture_shows_stays_unknown(
+    stripe, shop, paypal, monkeypatch, is_the_rest
+):
+    order_id = shop.buy()
+    purge(shop, order_id)
+    if is_the_rest:
+        shop.ask(order_id, "refund", {"amount": 3000})
+    paypal.fault("drop_after", kind="refund")
+    assert shop.ask(order_id, "refund", {"amount": 500}).status == 202
+    monkeypatch.setattr(reports, "rows", lambda *_: [])  # the simulator's report omits nothing
+    shop.let_time_pass(3600)
+    stripe.shift_clock(4 * 3600)
+
+    assert status_after_look_up(shop) == "indeterminate"
+
+
+def test_staff_can_name_a_refund_of_its_capture(shop, paypal):
+    other = paypal.refund_outside(reference_of(shop, shop.buy()), 500)
+    order_id = shop.buy()
+    payment = purge(shop, order_id)
+    paypal.fault("drop_before", kind="refund")
+    shop.ask(order_id, "refund", {"amount": 500})
+    operation = Operation.objects.get(merchant=shop.id, type="refund")
+
+    assert ask(operation, other).code == NO_SUCH_ID
+    assert ask(operation, paypal.refund_outside(payment, 500)).result is Result.SUCCEEDED
+
+
+def test_a_won_dispute_does_not_explain_returned_money(stripe, shop, paypal):
+    payment = purge(shop, shop.buy())
+    paypal.end_dispute(paypal.dispute(payment), won=True)
+    stripe.shift_clock(4 * 3600)
+    paypal.refund_outside(payment, 3500)
+
+    assert handler_of(shop).read_payment(payment) is None
+
+
+def test_its_purchase_day_reconciles(stripe, shop):
+    for capture in ("automatic", "manual"):
+        purge(shop, shop.buy(capture=capture))
+
+    assert reconcile(stripe, shop) == []

@@ -92,11 +92,10 @@ def test_an_incomplete_list_is_an_error(shop, paypal, fault):
         listed(shop, since=5 * HOUR)
 
 
-@pytest.mark.parametrize("path", ["/v2/payments/captures/*", "/v2/checkout/orders/*"])
-def test_a_payment_that_paypal_hides_is_reported_and_blocks_nothing(stripe, shop, paypal, path):
+def test_a_payment_that_paypal_hides_is_reported_and_blocks_nothing(stripe, shop, paypal):
     shop.buy()
     shop.buy()
-    paypal.fault("error_before", path=path, status=404)
+    paypal.fault("error_before", path="/v2/payments/captures/*", status=404)
 
     assert reconcile(stripe, shop) == [(NOT_AT_THE_PROVIDER, False)]
 
