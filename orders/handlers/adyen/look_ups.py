@@ -75,7 +75,7 @@ class LookUps:
         # A closed offer must not hide an authorisation that has another id.
         if request.reference and not (request.was_redirected and request.reference in candidates):
             candidates = [request.reference]
-        groups = by_payment(records_of(self.history.about_payments(candidates)))
+        groups = by_payment(records.about_payments(self.history, candidates))
         events = max(groups.values(), key=_is_authorised, default=set())
         payment, authorisation = self._state(events), authorisation_in(events)
         if payment and authorisation and payment.operation_id != request.operation_id:
@@ -176,7 +176,7 @@ class LookUps:
         return replace(outcome, result=Result.DECLINED, code="refund_failed", message=message)
 
     def _events(self, payment: str) -> set[Record]:
-        return records_of(self.history.about_payments([payment]))
+        return records.about_payments(self.history, [payment])
 
     def _state(self, events: set[Record]) -> ProviderPayment | None:
         return payment_of(events, self.history.merchant_id) if events else None

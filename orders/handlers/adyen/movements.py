@@ -32,6 +32,7 @@ REFUND_REASONS = {
     "requested_by_customer": "CUSTOMER REQUEST",
 }
 REFUSED = ("Refused", "Cancelled", "Error")
+UNDECIDED = ("Received", "Pending")
 # Without a hand-off nobody receives their `action`, so these can never be authorised.
 NEEDS_SHOPPER = ("RedirectShopper", "IdentifyShopper", "ChallengeShopper")
 
@@ -112,7 +113,7 @@ def charge_outcome(
         return cards.refusal(reason, reference=payment if is_own else "")
     if not is_own:
         return TAKEN
-    if result_code in ("Received", "Pending"):
+    if result_code in UNDECIDED:
         return pending(references.SALE, payment)
     if result_code != "Authorised" or not payment:
         return UNREADABLE

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from dataclasses import asdict, dataclass
+from collections.abc import Collection, Iterable
+from dataclasses import asdict, dataclass, replace
 from datetime import datetime
 from typing import Any
 
 from orders.handlers.adyen import references
 from orders.handlers.base import Outcome, ProviderEventData, Result
-from orders.handlers.history import StoredEvent
+from orders.handlers.history import EventHistory, StoredEvent
 
 AUTHORISATION, TECHNICAL_CANCEL, REPORT = "AUTHORISATION", "TECHNICAL_CANCEL", "REPORT_AVAILABLE"
 CAPTURE, CAPTURE_FAILED = "CAPTURE", "CAPTURE_FAILED"
@@ -125,6 +125,23 @@ class Record:
 def records_of(events: Iterable[StoredEvent]) -> set[Record]:
     """Read stored events back."""
     return {_record(event.evidence) for event in events}
+
+
+def about_payments(history: EventHistory, payments: Collection[str]) -> set[Record]:
+    """Return payments' events, including arbitration that 0.3.0 stored without its payment."""
+    found = records_of(history.about_payments(payments))
+    disputed = {
+        reference: event.payment
+        for event in found
+        if event.code in DISPUTE_STAGES
+        for reference in (event.reference, event.payment)
+    }
+    return found | {
+        replace(event, payment=payment)
+        for reference, payment in disputed.items()
+        for event in records_of(history.about_object(reference))
+        if event.code in DISPUTE_STAGES and event.amount and not event.payment
+    }
 
 
 def _record(evidence: dict[str, Any]) -> Record:

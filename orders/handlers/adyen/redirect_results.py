@@ -43,6 +43,8 @@ def _outcome(response: dict[str, Any], request: LookUpRequest, reference: str) -
         return movements.UNREADABLE
     if named and named != reference and not _is_lost_attempt(named, reference):
         return NOT_THIS_CHARGE
+    if named == reference and result_code in movements.UNDECIDED:
+        return movements.charge_outcome(response, request, reference)
     is_final = result_code in movements.REFUSED or (
         result_code == "Authorised" and "amount" in response
     )

@@ -8,11 +8,15 @@ from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
+import structlog
+
 from orders.handlers.adyen import records
 from orders.handlers.adyen.account import AMOUNTS
 from orders.handlers.adyen.records import Record
 from orders.handlers.adyen.references import PSP_REFERENCE
 from orders.handlers.amounts import InexactAmount
+
+log = structlog.get_logger(__name__)
 
 AUTHORISED, CAPTURED = "Authorised (PC)", "Captured (PC)"
 MODIFICATION, MODIFICATION_REFERENCE = (
@@ -74,7 +78,7 @@ def parse_report(content: bytes, *, merchant_account: str, zone: ZoneInfo) -> li
                 found.append(_record(row, zone))
             except MalformedReport as error:
                 raise MalformedReport(f"line {line}: {error}") from None
-    # A reversal without an amount booked only fees.
+    # A reversal without an amount booked only fees, or could not be told apart from them.
     return [row for row in found if row.amount or row.code not in records.REVERSALS]
 
 
@@ -137,7 +141,12 @@ def _amount(row: Mapping[str, str], code: str, column: str) -> tuple[int, str]:
     if is_return or main_currency == payment_currency:
         amount = abs(_number(row, "Main Amount", main_currency))
     if amount and is_return:
-        return _without_fees(row, code, amount, main_currency)
+        try:
+            return _without_fees(row, code, amount, main_currency)
+        except MalformedReport as error:
+            payment = row["Psp Reference"]
+            log.warning("adyen_report_row_skipped", payment=payment, type=code, reason=str(error))
+            return 0, main_currency
     if not amount and column == CAPTURED:
         raise MalformedReport(f"{column} has no amount")
     return amount, payment_currency  # zero for a card verification

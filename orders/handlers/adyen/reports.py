@@ -217,7 +217,7 @@ class Reports:
         ordered = sorted(payments)
         for start in range(0, len(ordered), BATCH_SIZE):
             batch = ordered[start : start + BATCH_SIZE]
-            groups = by_payment(records_of(self._history.about_payments(batch)))
+            groups = by_payment(records.about_payments(self._history, batch))
             yield from ((reference, groups.get(reference, set())) for reference in batch)
 
     def _received(

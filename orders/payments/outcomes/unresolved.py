@@ -66,6 +66,8 @@ def _is_still_pending(operation: Operation, outcome: Outcome, *, now: datetime) 
     """Whether a look-up merely failed, so that the last known pending state still applies."""
     if operation.continued_at and outcome.code == KEY_TAKEN:
         return False  # the buyer has paid an attempt that a restore lost
+    if operation.continued_at and outcome.waiting_for == PROVIDER:
+        return False  # the provider has the challenge's result
     is_informative = outcome.reference or outcome.code in (
         NO_SUCH_ID,
         OTHER_PAYMENT,

@@ -7,7 +7,9 @@ from datetime import timedelta
 
 import pytest
 
-from orders.models import ExternalMovement
+from orders.handlers.adyen import webhooks
+from orders.models import ExternalMovement, Order
+from orders.payments.sync.provider_changes import read_and_sync
 from tests.orders.handlers.adyen.support import payment_of, post, signed_item, webhook
 from tests.orders.handlers.adyen.test_payment_state import SALE, event, state
 
@@ -44,6 +46,15 @@ def send(shop):
 def test_arbitration_ends_the_dispute(send, code, status):
     assert send("PREARBITRATION_DECLINED", "Pending").status == "open"
     assert send(code, status).status == status.lower()
+
+
+def test_arbitration_that_0_3_0_stored_without_its_payment_counts(shop, send, monkeypatch):
+    monkeypatch.setattr(webhooks, "_payment", lambda _: "")
+    assert send("SCHEME_ARBITRATION_WON", "Won").status == "open"
+
+    read_and_sync(Order.objects.get(merchant=shop.id), actor="system:tests", request_id="")
+
+    assert ExternalMovement.objects.get(merchant=shop.id).status == "won"
 
 
 def test_a_stage_that_names_only_the_dispute_finds_its_payment(send):

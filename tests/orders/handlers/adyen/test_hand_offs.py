@@ -173,6 +173,19 @@ class TestReturn:
         shop.deliver_events()
         assert hand_off.retry().status == 200
 
+    @pytest.mark.parametrize(("result_code", "is_named"), [("Received", True), ("Pending", False)])
+    def test_a_pending_response_waits_for_adyen(self, shop, hand_off, result_code, is_named):
+        body = {"resultCode": result_code, "pspReference": "QFQTPCQ8HXSKGK82"}
+        if is_named:
+            request = json.loads(sent(shop, "/v72/payments")[0]["body"])
+            body["merchantReference"] = request["reference"]
+        shop.provider().fault("error_after", path=DETAILS, status=200, body=json.dumps(body))
+        visit(hand_off.answer())
+
+        assert visit(hand_off.link)["Location"] == RETURN_URL
+        assert hand_off.retry().json()["waiting_for"] == "provider"
+        assert last_operation(shop).reference == (body["pspReference"] if is_named else "")
+
     def test_another_amount_makes_no_order(self, shop, hand_off):
         shop.provider().fault("wrong_amount", path=DETAILS)
         visit(hand_off.answer())
