@@ -11,13 +11,14 @@ from orders.core.rules.transitions import LEADS_TO, checks, obstacles
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.handlers.registry import amounts_of, handler_for
-from orders.models import ExternalMovement, Operation, Order
+from orders.models import ExternalMovement, Operation, Order, ProviderEvent
 
 UNDER_WAY = [
     Operation.Status.ACCEPTED,
     Operation.Status.SUBMITTING,
     Operation.Status.INDETERMINATE,
 ]
+WAITING_DISPUTE = "The provider has reported a dispute whose details are not available yet."
 
 
 class OrderRefusal(Refusal):
@@ -96,12 +97,28 @@ def refuse_while_refunded(order: Order, *, despite_refund: bool) -> None:
     )
 
 
+def has_waiting_dispute(order: Order) -> bool:
+    """Whether a verified event about an undecided or lost dispute has yet to be applied."""
+    events = ProviderEvent.objects.filter(
+        merchant=order.merchant_id,
+        handler=order.payment_handler,
+        payment=order.payment_reference,
+        processed_at=None,
+        # Braintree reports every new dispute as at least an inquiry.
+        pending__reversal_status__in=("inquiry", "open", "lost"),
+    )
+    return bool(order.payment_reference) and events.exists()
+
+
 def refuse_if_charged_back(order: Order) -> None:
-    """Raise `InvalidTransition` if an open or lost dispute covers the whole remaining payment."""
-    if not order.amount_disputed or order.amount_undisputed:
+    """Raise `InvalidTransition` if a dispute covers, or may cover, the whole remaining payment."""
+    if order.amount_disputed and not order.amount_undisputed:
+        disputed = format_amount(order.amount_disputed, order.currency)
+        violation = f"A dispute of {disputed} covers the entire remaining payment."
+    elif has_waiting_dispute(order):
+        violation = WAITING_DISPUTE
+    else:
         return
-    disputed = format_amount(order.amount_disputed, order.currency)
-    violation = f"A dispute of {disputed} covers the entire remaining payment."
     raise InvalidTransition(
         f"The order cannot be shipped. {violation} To ship anyway, set despite_dispute to true.",
         order=order,

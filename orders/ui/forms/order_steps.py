@@ -12,6 +12,7 @@ from idempotency.responses import Answer, Claim
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
+from orders.core.rules.order_rules import WAITING_DISPUTE, has_waiting_dispute
 from orders.core.rules.transitions import obstacles
 from orders.core.wording import (
     BEING_REFUNDED,
@@ -292,7 +293,8 @@ class ShipForm(ParcelForm):
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
         order = self.step.row
-        self.ask_only_if("despite_dispute", is_asked=order.must_not_ship)
+        is_disputed = order.must_not_ship or self.step.awaits_dispute
+        self.ask_only_if("despite_dispute", is_asked=is_disputed)
         self.ask_only_if("despite_refund", is_asked=order.is_being_refunded)
         self.ask_only_if("despite_failed_capture", is_asked=order.capture_failed)
         is_held = bool(order.fraud_warning) and order.status in Order.UNSHIPPED
@@ -319,6 +321,11 @@ class Ship(OrderStep):
     verb, route, permission = "ship", "ship_order", "orders.ship_order"
     title, button_words = "Ship", "Mark as shipped"
     form_class = ShipForm
+
+    @cached_property
+    def awaits_dispute(self) -> bool:
+        """Whether an unshipped order has a dispute that only a webhook shows so far."""
+        return self.row.status in Order.UNSHIPPED and has_waiting_dispute(self.row)
 
     @cached_property
     def duplicate_notice(self) -> str:
@@ -350,6 +357,8 @@ class Ship(OrderStep):
                 f"The buyer's bank disputes this payment and has withdrawn {money}. If you ship,"
                 " you may lose both the items and the payment."
             )
+        if self.awaits_dispute:
+            return WAITING_DISPUTE
         if order.is_being_refunded:
             return BEING_REFUNDED
         return difference(order) if order.provider_differs else refund_that_waits(order)

@@ -78,3 +78,24 @@ def test_an_event_that_is_never_confirmed_ends_after_a_day():
     event = ProviderEvent.objects.filter(merchant=shop.id).latest("id")
     assert event.processed_at is not None
     assert event.effect.startswith("not confirmed")
+
+
+@pytest.mark.parametrize("handler", ["stripe", "braintree", "shop_pay"])
+def test_a_waiting_dispute_stops_shipping(handler):
+    shop, payment = purchase(handler)
+    order_id = shop.orders()[0]["order_id"]
+    with lagging(shop, payment):
+        shop.provider().dispute(payment)
+
+    response = shop.ask(order_id, "ship")
+
+    assert (response.status, response.json().get("code")) == (409, "invalid_transition")
+    assert shop.ask(order_id, "ship", {"despite_dispute": True}).status == 200
+
+
+def test_a_waiting_refund_does_not_stop_shipping():
+    shop, payment = purchase("stripe")
+    with lagging(shop, payment):
+        shop.provider().refund_outside(payment, 500)
+
+    assert shop.ask(shop.orders()[0]["order_id"], "ship").status == 200

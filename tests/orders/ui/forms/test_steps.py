@@ -9,6 +9,7 @@ import pytest
 from idempotency.models import IdempotencyRecord
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
+from tests.orders.reconciliation.test_lagging_reads import lagging
 from tests.orders.ui.conftest import Desk, desk_of
 from tests.shop import Shop, open_shop
 from tests.threads import at_once
@@ -178,6 +179,17 @@ class TestShipping:
         form = desk.person.opens(desk.path(order_id, "ship"), despite_dispute="on")
         assert "The order is shipped." in form.send().text
         assert TWICE in form.send().text
+
+    def test_a_waiting_dispute_needs_confirmation(self, acme, desk):
+        order_id = acme.bought()
+        path, payment = desk.path(order_id, "ship"), acme.order(order_id)["payment"]["reference"]
+        with lagging(acme, payment):
+            acme.provider().dispute(payment)
+
+        page = desk.person.opens(path).send().text
+        assert "has reported a dispute" in page
+        assert "Ship despite the dispute" in page
+        assert "The order is shipped." in desk.person.opens(path, despite_dispute="on").send().text
 
     def test_by_two_people_is_done_by_the_first(
         self, acme: Shop, stripe: SandboxControl, desk: Desk
