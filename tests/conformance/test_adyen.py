@@ -208,7 +208,6 @@ def test_every_example_webhook_is_stored_and_applied(shop, webhooks_api):
     payment = handler_of(shop).read_payment("9913140798220028")
     assert (payment.amount, payment.currency, payment.capture_failed) == (1000, "eur", True)
     reversals = [(reversal.kind, reversal.status) for reversal in payment.reversals]
-    assert reversals == [("refund", "failed"), ("dispute", "open")]
-    # The later stages' examples name no payment besides their own id.
-    [dispute] = handler_of(shop).read_payment("QFQTPCQ8HXSKGK82").reversals
-    assert dispute.status == "lost"
+    # The later stages' examples name only the dispute, which leads to its payment.
+    assert reversals == [("refund", "failed"), ("dispute", "lost")]
+    assert handler_of(shop).read_payment("QFQTPCQ8HXSKGK82").reversals == ()
