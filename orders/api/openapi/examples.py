@@ -151,7 +151,7 @@ _refunded_order = _order(amount_refunded=500, payment_status=Order.Payment.PARTI
 
 OPEN_CHECKOUT = {
     **checkout_document(_checkout, now=AT),
-    "buyer_url": f"https://pay.example.com/buyer/{_checkout.id[3:]}_secret_{'0123456789abcdef' * 3}",
+    "buyer_url": f"https://pay.example.com/buyer/{_checkout.id[3:]}_secret_{'0123abcd' * 6}",
 }
 STORE_CHECKOUT = {
     **OPEN_CHECKOUT,
