@@ -163,7 +163,7 @@ class TestTheDocument:
         codes = set(re.findall(r"`([a-z]+(?:_[a-z]+)+)`", json.dumps(document())))
         members = {"decline_code", "order_id", "next_cursor", "unit_amount", "amount_refundable"}
         members |= {"waiting_for", "next_action", "google_pay", "apple_pay"}
-        members |= {"approval_url", "onboarding_url", "beneficiary_id", "max_per_day"}
+        members |= {"approval_url", "buyer_url", "onboarding_url", "beneficiary_id", "max_per_day"}
         members |= set(ConfirmationIntent.Action.values)
 
         assert codes - set(REFUSALS) - members == set()

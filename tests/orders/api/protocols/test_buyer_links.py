@@ -72,7 +72,7 @@ def test_a_merchant_does_not_get_the_agents_link_with_its_order(acme):
 
     order = merchant.order(acme.bought()).json()
 
-    assert order["permalink_url"] == link_of(Rest(merchant.shop), order["checkout_id"])
+    assert read_link(order["permalink_url"].rpartition("/")[2]).is_for("merchant:default")
 
 
 def test_a_checkout_needs_no_public_url(acme):
