@@ -119,7 +119,7 @@ def update_checkout(
         rows: Rows = [checkout]
         if _terms(checkout) != before:
             checkout.version += 1
-            if by_buyer:
+            if by_buyer and changes:
                 checkout.pricing |= {"buyer_version": checkout.version, "is_shared": False}
             _assign(checkout, claim.actor)
             checkout.queue_for_indexing()
