@@ -4,19 +4,15 @@ from __future__ import annotations
 
 import csv
 import io
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
-
-import structlog
 
 from orders.handlers.adyen import records
 from orders.handlers.adyen.account import AMOUNTS
 from orders.handlers.adyen.records import Record
 from orders.handlers.adyen.references import PSP_REFERENCE
 from orders.handlers.amounts import InexactAmount
-
-log = structlog.get_logger(__name__)
 
 AUTHORISED, CAPTURED = "Authorised (PC)", "Captured (PC)"
 MODIFICATION, MODIFICATION_REFERENCE = (
@@ -68,8 +64,21 @@ class MalformedReport(ValueError):
     """The report cannot be read without guessing. The message says where and why."""
 
 
-def parse_report(content: bytes, *, merchant_account: str, zone: ZoneInfo) -> list[Record]:
-    """Return the merchant account's rows that correspond to webhooks. Raises `MalformedReport`."""
+class UnclearAmount(MalformedReport):
+    """A reversal's amount cannot be separated from its fees."""
+
+
+def parse_report(
+    content: bytes,
+    *,
+    merchant_account: str,
+    zone: ZoneInfo,
+    has_webhook: Callable[[str, str], bool] = lambda _payment, _code: False,
+) -> list[Record]:
+    """Return the merchant account's rows that correspond to webhooks. Raises `MalformedReport`.
+
+    A row with an unclear amount is left out only if a webhook has reported the same change.
+    """
     found = []
     for line, row in _rows(content):
         is_own = row["Merchant Account"].lower() == merchant_account.lower()
@@ -77,8 +86,11 @@ def parse_report(content: bytes, *, merchant_account: str, zone: ZoneInfo) -> li
             try:
                 found.append(_record(row, zone))
             except MalformedReport as error:
+                code, _ = RECORD_TYPES[row["Record Type"].lower()]
+                if isinstance(error, UnclearAmount) and has_webhook(row["Psp Reference"], code):
+                    continue
                 raise MalformedReport(f"line {line}: {error}") from None
-    # A reversal without an amount booked only fees, or could not be told apart from them.
+    # A reversal without an amount booked only fees.
     return [row for row in found if row.amount or row.code not in records.REVERSALS]
 
 
@@ -144,9 +156,7 @@ def _amount(row: Mapping[str, str], code: str, column: str) -> tuple[int, str]:
         try:
             return _without_fees(row, code, amount, main_currency)
         except MalformedReport as error:
-            payment = row["Psp Reference"]
-            log.warning("adyen_report_row_skipped", payment=payment, type=code, reason=str(error))
-            return 0, main_currency
+            raise UnclearAmount(str(error)) from None
     if not amount and column == CAPTURED:
         raise MalformedReport(f"{column} has no amount")
     return amount, payment_currency  # zero for a card verification

@@ -154,11 +154,15 @@ class Reports:
                 response.content,
                 merchant_account=self._secrets["merchant_account"],
                 zone=self._zone,
+                has_webhook=self._has_webhook,
             )
         except MalformedReport as error:
             raise ProviderUnreadable(f"Adyen's {name} is unreadable: {error}.") from error
         self._recover(rows, digest=sha256(response.content).hexdigest())
         return rows
+
+    def _has_webhook(self, payment: str, code: str) -> bool:
+        return any(event.code == code for event in records.about_payments(self._history, [payment]))
 
     def _download(self, name: str, announcement: Record | None) -> requests.Response:
         if "report_api_key" not in self._secrets:

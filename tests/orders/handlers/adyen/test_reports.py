@@ -42,8 +42,17 @@ REPORT = (
 )
 
 
-def parse(text, zone=AMSTERDAM):
-    rows = parse_report(text.encode(), merchant_account="Acme", zone=zone)
+def with_fees(record_type, cells):
+    return (
+        f"{REPORT.splitlines()[0]},Main Currency,Main Amount,Settlement Currency,Payable (SC),"
+        "Commission (SC),Markup (SC),Scheme Fees (SC),Interchange (SC)\n"
+        f"Acme,QFQTPCQ8HXSKGK82,1,2026-07-01 12:00:00,CEST,{record_type},EUR,,,"
+        f"JDD6LKT8MBLZNN84,{cells}\n"
+    )
+
+
+def parse(text, zone=AMSTERDAM, **options):
+    rows = parse_report(text.encode(), merchant_account="Acme", zone=zone, **options)
     return [(row.code, row.reference, row.amount, row.at) for row in rows]
 
 
@@ -99,22 +108,22 @@ class TestFile:
             ("SecondChargeback", "EUR,-10.00,EUR,,,7.50,0.71,-0.21", [200]),
             ("Chargeback", "USD,11.00,EUR,-10.00,8.00,,,", [200]),
             ("Chargeback", "EUR,8.00,EUR,-8.00,8.00,,,", []),
-            ("Chargeback", "USD,11.00,EUR,,8.00,,,", []),
-            ("Chargeback", "EUR,2.00,EUR,,8.00,,,", []),
-            ("Chargeback", "EUR,10.00,EUR,,7.995,,,", []),
             ("ChargebackReversed", "EUR,1.79,EUR,1.79,,,,0.21", [200]),
             ("RefundedReversed", "EUR,2.10,EUR,2.10,-0.10,,,", [200]),
         ],
     )
     def test_an_amount_excludes_fees(self, record_type, cells, amounts):
-        text = (
-            f"{REPORT.splitlines()[0]},Main Currency,Main Amount,Settlement Currency,Payable (SC),"
-            "Commission (SC),Markup (SC),Scheme Fees (SC),Interchange (SC)\n"
-            f"Acme,QFQTPCQ8HXSKGK82,1,2026-07-01 12:00:00,CEST,{record_type},EUR,,,"
-            f"JDD6LKT8MBLZNN84,{cells}\n"
-        )
+        assert [amount for _, _, amount, _ in parse(with_fees(record_type, cells))] == amounts
 
-        assert [amount for _, _, amount, _ in parse(text)] == amounts
+    @pytest.mark.parametrize(
+        "cells", ["USD,11.00,EUR,,8.00,,,", "EUR,2.00,EUR,,8.00,,,", "EUR,10.00,EUR,,7.995,,,"]
+    )
+    def test_an_unclear_amount_needs_its_webhook(self, cells):
+        text, webhook = with_fees("Chargeback", cells), ("QFQTPCQ8HXSKGK82", "CHARGEBACK")
+
+        with pytest.raises(MalformedReport, match="line 2"):
+            parse(text)
+        assert parse(text, has_webhook=lambda *change: change == webhook) == []
 
     def test_a_bom_line_endings_and_extra_columns_change_nothing(self):
         text = "".join(f"{line},Extra\r\n" for line in REPORT.splitlines())
