@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
+from urllib.parse import urlsplit
 
 
 class FormUnavailable(Exception):
@@ -102,3 +103,8 @@ class RedirectForm(PaymentForm):
     @abstractmethod
     def start(self, visit: Visit, *, return_url: str, cancel_url: str) -> Redirect:
         """Create a payment to approve. Approval alone must neither charge nor hold money."""
+
+
+def origin_of(url: str) -> str:
+    parts = urlsplit(url)
+    return f"{parts.scheme}://{parts.netloc}"

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from django.http import HttpRequest
+from django.utils.functional import cached_property
 
 from audit.snapshot import one_moment
 from idempotency.responses import Claim
@@ -31,7 +32,7 @@ from orders.purchases.buyer_status import BuyerStatus, buyer_status
 PLATFORM = "Buyer's page"
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True)
 class OpenPurchase:
     """A checkout that its buyer can pay now. The first of `forms` is the default."""
 
@@ -40,7 +41,7 @@ class OpenPurchase:
     principal: Principal
     forms: dict[str, PaymentForm]
 
-    @property
+    @cached_property
     def is_changeable(self) -> bool:
         checkout = self.checkout
         is_locked = checkout.is_merchants_own and self.principal.is_agent

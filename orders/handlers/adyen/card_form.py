@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from typing import Any
-from urllib.parse import urlsplit
 
 from orders.handlers.adyen import account, addresses, tokens
 from orders.handlers.adyen.client import Client
@@ -16,6 +15,7 @@ from orders.handlers.payment_forms import (
     FormUnavailable,
     TokenRejected,
     Visit,
+    origin_of,
 )
 
 WEB_VERSION = "6.48.0"  # keep equal to `@adyen/adyen-web` in requirements/scripts
@@ -37,8 +37,8 @@ class AdyenCardForm(CardForm):
             raise FormUnavailable("Adyen does not support fractions of this currency.") from error
         environment = account.web_environment(self.client.secrets)
         base = self.api_base or f"https://checkoutshopper-{environment}.cdn.adyen.com"
-        folder, parts = f"{base}/checkoutshopper/sdk/{WEB_VERSION}", urlsplit(base)
-        source = f"{parts.scheme}://{parts.netloc}" if self.api_base else "https://*.adyen.com"
+        folder = f"{base}/checkoutshopper/sdk/{WEB_VERSION}"
+        source = origin_of(base) if self.api_base else "https://*.adyen.com"
         policy: dict[str, tuple[str, ...]] = dict.fromkeys(DIRECTIVES, (source,))
         policy["style-src"] += ("'unsafe-inline'",)
         policy["img-src"] += ("data:",)

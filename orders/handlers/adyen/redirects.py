@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 from typing import Any
-from urllib.parse import urlsplit
 
 from django.conf import settings
 
 from orders.handlers.base import BUYER, ChargeRequest, Outcome, Result
+from orders.handlers.payment_forms import origin_of
 
 MAX_ORIGIN_LENGTH = 80
 CHALLENGE_REQUESTED = "03"
@@ -30,11 +30,11 @@ def request_fields(request: ChargeRequest, *, has_browser_info: bool) -> dict[st
         "redirectFromIssuerMethod": "GET",
         "authenticationData": {"threeDSRequestData": {"nativeThreeDS": "disabled"}},
     }
-    browser, url = request.browser, urlsplit(request.return_url)
+    browser = request.browser
     # The Web channel requires browser data, which agents usually lack.
     if browser or has_browser_info:
         fields["channel"] = "Web"
-        origin = browser.origin if browser else f"{url.scheme}://{url.netloc}"
+        origin = browser.origin if browser else origin_of(request.return_url)
         if len(origin) <= MAX_ORIGIN_LENGTH:
             fields["origin"] = origin
     if browser and browser.wants_challenge:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
-from urllib.parse import urlsplit
 
 from django.templatetags.static import static
 from django.utils import timezone
@@ -24,6 +23,7 @@ from orders.handlers.payment_forms import (
     FormUnavailable,
     TokenRejected,
     Visit,
+    origin_of,
 )
 
 SCRIPT_HOST, VERSION = "https://js.braintreegateway.com", "3.144.0"
@@ -110,6 +110,5 @@ class BraintreeForm(CardForm):
 
     def _policy(self, *, has_3ds: bool) -> Mapping[str, tuple[str, ...]]:
         if self.simulator:
-            url = urlsplit(self.simulator)
-            return dict.fromkeys(("script-src", "connect-src"), (f"{url.scheme}://{url.netloc}",))
+            return dict.fromkeys(("script-src", "connect-src"), (origin_of(self.simulator),))
         return POLICY_WITH_3DS if has_3ds else POLICY

@@ -7,11 +7,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING
-from urllib.parse import urlsplit
 
 from django.utils import timezone
 
-from orders.handlers.payment_forms import CardFields, CardForm, TokenRejected, Visit
+from orders.handlers.payment_forms import CardFields, CardForm, TokenRejected, Visit, origin_of
 from orders.handlers.stripe import lazy
 from orders.handlers.stripe.documents import member
 
@@ -44,8 +43,7 @@ class StripeForm(CardForm):
     def fields(self, visit: Visit) -> CardFields:
         origin, policy = SCRIPT_ORIGIN, POLICY
         if self.simulator_url:
-            url = urlsplit(self.simulator_url)
-            origin = f"{url.scheme}://{url.netloc}"
+            origin = origin_of(self.simulator_url)
             policy = {"script-src": (origin,), "connect-src": (origin,)}
         return CardFields(
             module="sarvex/handlers/stripe/form.js",
