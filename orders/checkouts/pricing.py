@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, replace
+from dataclasses import replace
 from typing import Any
 
 import orjson
@@ -69,7 +69,7 @@ def pricing_of(
         "agent": agent,
         "shipping_option": cart.shipping_option,
         "discount_codes": cart.discount_codes,
-        "quote": asdict(dated.quote),
+        "quote": dated.quote.dump(),
         "quoted_at": dated.quoted_at,
         "is_withdrawn": False,
         "messages": messages,

@@ -53,6 +53,15 @@ class Product(models.Model):
     # Items that test orders took since the merchant last changed `stock`. Going live returns them.
     test_sold = models.BigIntegerField(default=0, db_default=0, editable=False)
     is_active = models.BooleanField(default=True)
+    requires_shipping = models.BooleanField(default=True, db_default=True)
+    taxable = models.BooleanField(default=True, db_default=True)
+    # Variants of one product share a group, and differ in their options: {"Size": "M"}.
+    group = models.CharField(max_length=100, blank=True, default="", db_default="")
+    options = models.JSONField(blank=True, default=dict, db_default={})
+    category = models.CharField(max_length=500, blank=True, default="", db_default="")
+    url = models.CharField(max_length=2000, blank=True, default="", db_default="")
+    brand = models.CharField(max_length=200, blank=True, default="", db_default="")
+    gtin = models.CharField(max_length=14, blank=True, default="", db_default="")
     search = SearchVectorField(null=True, editable=False)
 
     class Meta:
@@ -87,6 +96,10 @@ class ShippingOption(models.Model):
     description = models.TextField(blank=True, default="")
     amount = models.BigIntegerField()
     countries = models.JSONField(default=list)
+    # State codes of its one country. In those states it replaces the options without states.
+    states = models.JSONField(default=list, db_default=[])
+    # The buyer collects the items. It is never the default.
+    pickup = models.BooleanField(default=False, db_default=False)
     # The subtotal, after discounts, from which this option costs nothing.
     free_from = models.BigIntegerField(null=True)
 
@@ -141,6 +154,8 @@ class DiscountCode(models.Model):
     amount_off = models.BigIntegerField(null=True)
     minimum_subtotal = models.BigIntegerField(null=True)
     expires_at = models.DateTimeField(null=True)
+    max_uses = models.PositiveIntegerField(null=True)
+    combinable = models.BooleanField(default=True, db_default=True)
 
     class Meta:
         constraints = [

@@ -2,8 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
+from itertools import zip_longest
 from typing import Any
+
+# Fields that release 0.3.0 cannot load. They are stored inside `reference`, which it passes on.
+_ADDED_FIELDS = {
+    "lines": ("requires_shipping", "stock_sku"),
+    "shipping_options": ("is_pickup",),
+    "discounts": ("id", "uses_left", "buyer_uses_left"),
+}
+_ADDED = "_added"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,7 +40,8 @@ class QuotedLine:
     """One priced item. `subtotal` is for the whole quantity, before discount and tax.
 
     It can differ from `quantity * unit_amount` by rounding where the store's prices include tax.
-    `stock` is the store's count, which may be below `quantity`; None means unlimited.
+    `stock` is the store's count, which may be below `quantity`; None means unlimited. SKUs that
+    share one count have the same `stock_sku`; empty means that the SKU has its own.
     """
 
     sku: str
@@ -42,6 +52,8 @@ class QuotedLine:
     discount: int = 0
     tax: int = 0
     stock: int | None = None
+    stock_sku: str = ""
+    requires_shipping: bool = True
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,12 +64,22 @@ class ShippingRate:
     name: str
     amount: int
     description: str = ""
+    is_pickup: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AppliedDiscount:
+    """A code that the store accepts. Sarvex holds its uses under `id`, if it has one.
+
+    `uses_left` is the store's count for all buyers, and `buyer_uses_left` for the cart's email.
+    None means unlimited.
+    """
+
     code: str
     amount: int
+    id: str = ""
+    uses_left: int | None = None
+    buyer_uses_left: int | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -125,11 +147,31 @@ class Quote:
     def total(self) -> int:
         return self.subtotal + self.shipping_amount + self.tax_amount - self.discount_amount
 
+    @property
+    def is_pickup(self) -> bool:
+        """Whether the buyer collects the items."""
+        options = self.shipping_options
+        return any(rate.is_pickup for rate in options if rate.id == self.shipping_option)
+
+    def dump(self) -> dict[str, Any]:
+        """Return the quote as a checkout stores it."""
+        stored = asdict(self)
+        stored["reference"][_ADDED] = {
+            name: [{key: values.pop(key) for key in keys} for values in stored[name]]
+            for name, keys in _ADDED_FIELDS.items()
+        }
+        return stored
+
     @classmethod
     def load(cls, stored: dict[str, Any]) -> Quote:
-        """Rebuild a quote from its `dataclasses.asdict`."""
+        """Rebuild a quote from its `dump` or its `dataclasses.asdict`."""
+        reference = dict(stored.get("reference", {}))
+        added = reference.pop(_ADDED, {})
         nested: dict[str, Any] = {
-            name: tuple(kind(**values) for values in stored[name])
+            name: tuple(
+                kind(**values, **more)
+                for values, more in zip_longest(stored[name], added.get(name, ()), fillvalue={})
+            )
             for name, kind in (
                 ("lines", QuotedLine),
                 ("shipping_options", ShippingRate),
@@ -137,12 +179,12 @@ class Quote:
                 ("messages", Message),
             )
         }
-        return cls(**(stored | nested))
+        return cls(**(stored | nested | {"reference": reference}))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ListedProduct:
-    """A product that can be bought. `stock` is None if it is unlimited."""
+    """A product that can be bought. `stock` and `stock_sku` are as in `QuotedLine`."""
 
     sku: str
     name: str
@@ -151,6 +193,15 @@ class ListedProduct:
     stock: int | None
     description: str = ""
     image_url: str = ""
+    stock_sku: str = ""
+    requires_shipping: bool = True
+    taxable: bool = True
+    group: str = ""
+    options: dict[str, str] = field(default_factory=dict)
+    category: str = ""
+    url: str = ""
+    brand: str = ""
+    gtin: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from decimal import Decimal
 from functools import partial
 from typing import Any
@@ -12,6 +12,7 @@ from orders import currencies
 
 MAX_STOCK = 1_000_000_000
 MAX_DESCRIPTION_LENGTH = 5000
+MAX_OPTIONS = 10
 AMOUNTS = frozenset({"unit_amount", "amount", "free_from", "amount_off", "minimum_subtotal"})
 # Common mistakes that would match no address.
 NOT_COUNTRIES = {"UK": "Use GB for the United Kingdom.", "EU": "List each EU country separately."}
@@ -77,6 +78,30 @@ def _url(text: str) -> str:
     return url
 
 
+def _line(text: str, *, max_length: int) -> str:
+    return _text(" ".join(text.split()), max_length=max_length)
+
+
+def _options(options: Mapping[str, str]) -> dict[str, str]:
+    if len(options) > MAX_OPTIONS:
+        raise ValueError(f"Must have at most {MAX_OPTIONS} options.")
+    cleaned = {
+        _line(name, max_length=100): _line(value, max_length=200) for name, value in options.items()
+    }
+    if not all([*cleaned, *cleaned.values()]):
+        raise ValueError("Each option needs a name and a value, such as Size and M.")
+    return cleaned
+
+
+def _gtin(text: str) -> str:
+    digits = re.sub(r"[\s-]", "", text)
+    if not re.fullmatch("|[0-9]{8}|[0-9]{12,14}", digits):
+        raise ValueError("Must be a GTIN, EAN, UPC or ISBN of 8, 12, 13 or 14 digits.")
+    if sum(int(digit) * (3 if place % 2 else 1) for place, digit in enumerate(digits[::-1])) % 10:
+        raise ValueError("Its check digit is wrong. Compare it with the barcode.")
+    return digits
+
+
 def _stock(count: int) -> int:
     if not 0 <= count <= MAX_STOCK:
         raise ValueError(f"Must be from 0 to {MAX_STOCK:,}.")
@@ -113,6 +138,12 @@ _CLEANERS: dict[str, Callable[[Any], Any]] = {
     "name": _name,
     "description": partial(_text, max_length=MAX_DESCRIPTION_LENGTH),
     "image_url": _url,
+    "url": _url,
+    "group": partial(_line, max_length=100),
+    "options": _options,
+    "category": partial(_line, max_length=500),
+    "brand": partial(_line, max_length=200),
+    "gtin": _gtin,
     "stock": _stock,
     "countries": _countries,
     "country": _country,

@@ -61,6 +61,14 @@ class Catalogue:
                 stock=product.stock,
                 description=product.description,
                 image_url=product.image_url,
+                requires_shipping=product.requires_shipping,
+                taxable=product.taxable,
+                group=product.group,
+                options=product.options,
+                category=product.category,
+                url=product.url,
+                brand=product.brand,
+                gtin=product.gtin,
             )
             for product in products
         )

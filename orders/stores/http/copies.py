@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
 from datetime import UTC
 from typing import Any
 
@@ -47,7 +46,7 @@ def _quote(quote: Quote) -> dict[str, Any]:
     return {
         "reference": quote.reference.get("quote"),
         "shipping_option": quote.shipping_option or None,
-        "discounts": [asdict(discount) for discount in quote.discounts],
+        "discounts": [{"code": entry.code, "amount": entry.amount} for entry in quote.discounts],
     }
 
 
