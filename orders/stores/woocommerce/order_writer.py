@@ -1,0 +1,133 @@
+"""Read and write the store's copy of an order. Only the updates can be repeated."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any
+
+from orders.currencies import decimal_text
+from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, WriteUnconfirmed
+from orders.stores.records import OrderSnapshot, Refund, StoredOrder
+from orders.stores.woocommerce import copies, new_orders
+from orders.stores.woocommerce.client import UNKNOWN_ORDER, Client
+from orders.stores.woocommerce.corrections import corrections_for, shortfall
+from orders.stores.woocommerce.responses import expected_shape
+
+# Any other unpaid status, such as on-hold, is a decision of the store's staff or of a plugin.
+PAYABLE = ("pending", "failed")
+FINAL = ("completed", "cancelled", "refunded", "trash")
+
+Record = dict[str, Any]
+
+
+class OrderWriter:
+    def __init__(self, client: Client) -> None:
+        self._client = client
+
+    def read_order(self, order_id: str, stored_id: str) -> StoredOrder | None:
+        record = self._read(order_id, stored_id, copies.SUMMARY)
+        return copies.copy_of(record) if record else None
+
+    def create_order(self, order: OrderSnapshot) -> StoredOrder:
+        record = _confirmed(order, new_orders.create(self._client, order))
+        if not order.is_paid:
+            # The order exists whatever happens now, and its payment will correct it again.
+            with suppress(StoreError), expected_shape():
+                record = self._correct(order, self._apply_coupons(order, record))
+        return _copy(record)
+
+    def record_payment(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        record = self._read_again(order, stored)
+        if record["status"] not in PAYABLE:
+            return _copy(record)
+        with expected_shape(WriteUnconfirmed):
+            record = self._correct(order, self._apply_coupons(order, record))
+            return _copy(self._update(order, record, _payment(order, record)))
+
+    def record_cancellation(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        record = self._read_again(order, stored)
+        if record["status"] in FINAL:
+            return _copy(record)
+        with expected_shape(WriteUnconfirmed):
+            record = self._correct(order, record)
+            return _copy(self._update(order, record, {"status": "cancelled"}))
+
+    def record_refund(self, order: OrderSnapshot, stored: StoredOrder, refund: Refund) -> None:
+        body = {
+            "amount": decimal_text(refund.amount, order.currency),
+            "reason": copies.refund_reason(refund),
+            # By default, WooCommerce pays the money back again through its own gateway.
+            "api_refund": False,
+            "api_restock": False,
+        }
+        result = self._client.write("POST", f"orders/{stored.id}/refunds", {}, body)
+        if not (isinstance(result, dict) and result.get("id")):
+            raise WriteUnconfirmed("The store's response does not show the refund.")
+
+    def _read(self, order_id: str, stored_id: str, fields: Mapping[str, str]) -> Record | None:
+        """A restored or replaced store may have given the id to another order."""
+        reply = self._client.get(f"orders/{stored_id}", fields, allow=UNKNOWN_ORDER)
+        with expected_shape():
+            copy = None if reply.error else copies.copy_of(reply.body)
+        return reply.body if copy and copy.order_id == order_id else None
+
+    def _read_again(self, order: OrderSnapshot, stored: StoredOrder) -> Record:
+        record = self._read(order.order_id, stored.id, copies.DETAIL)
+        if record is None:
+            raise StoreUnavailable(f"Order {stored.number} is no longer in the store.")
+        return record
+
+    def _update(self, order: OrderSnapshot, record: Record, body: Record) -> Record:
+        result = self._client.write("PUT", f"orders/{record['id']}", copies.DETAIL, body)
+        return _confirmed(order, result)
+
+    def _apply_coupons(self, order: OrderSnapshot, record: Record) -> Record:
+        """Let the store count the coupons' use. The lines have the discount either way."""
+        if not (order.quote and order.quote.discounts) or record["coupon_lines"]:
+            return record
+        codes = [{"code": discount.code} for discount in order.quote.discounts]
+        try:
+            return self._update(order, record, {"coupon_lines": codes})
+        except WriteRejected:
+            # It may have applied an earlier coupon before it rejected one.
+            return self._read_again(order, _copy(record))
+
+    def _correct(self, order: OrderSnapshot, record: Record) -> Record:
+        for correction in corrections_for(order):
+            if record["status"] not in PAYABLE or not shortfall(order, record):
+                break
+            if body := correction(order, record):
+                with suppress(WriteRejected):
+                    record = self._update(order, record, body)
+        return record
+
+
+def _payment(order: OrderSnapshot, record: Record) -> Record:
+    """Return the update that marks an order as paid.
+
+    `set_paid` ignores a free order. It completes an order in which no known product needs packing,
+    and Sarvex would take that for a shipment.
+    """
+    body: Record = {"transaction_id": order.payment_reference}
+    has_unknown_products = not all(line["product_id"] for line in record["line_items"])
+    is_free = _copy(record).total == 0
+    if not is_free and (record["needs_processing"] or not has_unknown_products):
+        return body | {"set_paid": True}
+    status = "processing" if record["needs_processing"] or has_unknown_products else "completed"
+    return body | {"status": status, "meta_data": [{"key": copies.PAID_KEY, "value": "yes"}]}
+
+
+def _confirmed(order: OrderSnapshot, record: Any) -> Record:
+    """Return a write's result if it is a copy of the order. Raises `WriteUnconfirmed`."""
+    if _copy(record).order_id != order.order_id:
+        raise WriteUnconfirmed("The store's response is for another order.")
+    return dict(record)
+
+
+def _copy(record: Record) -> StoredOrder:
+    with expected_shape(WriteUnconfirmed):
+        copy = copies.copy_of(record)
+    if copy is None:
+        raise WriteUnconfirmed("The store's response does not show the order.")
+    return copy
