@@ -193,10 +193,21 @@ ALIASES: dict[str, str] = {
     "orders.people.totals": "orders.ui.totals",
     "orders.people.urls": "orders.ui.urls",
     "orders.people.viewer": "orders.ui.viewer",
+    "orders.stores.catalogue.storefront:FEW_MATCHES": "orders.stores.catalogue.search:FEW_MATCHES",
+    "orders.stores.catalogue.storefront:MAX_QUERY_LENGTH": (
+        "orders.stores.catalogue.search:MAX_QUERY_LENGTH"
+    ),
     "orders.stores.results:MAX_BACKOFF": "orders.stores.retry_schedule:MAX_BACKOFF",
     "orders.stores.woocommerce.connector:FINAL": "orders.stores.woocommerce.order_writer:FINAL",
     "orders.stores.woocommerce.connector:PAYABLE": "orders.stores.woocommerce.order_writer:PAYABLE",
     "orders.stores.woocommerce.connector:Record": "orders.stores.woocommerce.order_writer:Record",
+    "orders.stores.woocommerce.products:LIST_FIELDS": (
+        "orders.stores.woocommerce.product_list:LIST_FIELDS"
+    ),
+    "orders.stores.woocommerce.products:MAX_VARIABLE_PRODUCTS": (
+        "orders.stores.woocommerce.product_list:MAX_VARIABLE_PRODUCTS"
+    ),
+    "orders.stores.woocommerce.products:find": "orders.stores.woocommerce.product_list:find",
     "orders.subscribers.guardian": "orders.subscribers.recovery",
     "orders.subscribers.postman": "orders.subscribers.mailer",
     "orders.webhooks.address_guard": "orders.outbound.address_guard",

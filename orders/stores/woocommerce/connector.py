@@ -10,7 +10,7 @@ from orders.currencies import is_currency, row_of
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import Changes, OrderSnapshot, Refund, StoredOrder
-from orders.stores.woocommerce import carts, listing, products
+from orders.stores.woocommerce import carts, listing, product_list, products
 from orders.stores.woocommerce.client import UNKNOWN_ORDER, Client
 from orders.stores.woocommerce.order_writer import OrderWriter
 from orders.stores.woocommerce.quoting import build_quote
@@ -46,7 +46,7 @@ class WooCommerce:
         self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
     ) -> ProductPage:
         with expected_shape():
-            return products.find(self._client, query=query, sku=sku, cursor=cursor, limit=limit)
+            return product_list.find(self._client, query=query, sku=sku, cursor=cursor, limit=limit)
 
     def quote(self, cart: Cart) -> Quote:
         with expected_shape():

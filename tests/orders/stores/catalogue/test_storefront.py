@@ -7,7 +7,7 @@ from django.test.utils import CaptureQueriesContext
 from orders.errors import Invalid
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.stores.base import UnknownProducts
-from orders.stores.catalogue import storefront
+from orders.stores.catalogue import search
 from orders.stores.catalogue.storefront import Catalogue
 from orders.stores.quotes import Cart, CartItem
 
@@ -33,7 +33,7 @@ def cart(*names, **choices):
 class TestFindProducts:
     @pytest.mark.parametrize("few_matches", [1, 500])
     def test_matches_the_start_of_every_word(self, catalogue, monkeypatch, few_matches):
-        monkeypatch.setattr(storefront, "FEW_MATCHES", few_matches)
+        monkeypatch.setattr(search, "FEW_MATCHES", few_matches)
         expected = {
             "": ["MUG/1", "TEE-M"],
             "BLA": ["MUG/1", "TEE-M"],

@@ -5,7 +5,7 @@ import pytest
 from orders.errors import Invalid
 from orders.stores.base import UnknownProducts
 from orders.stores.quotes import ListedProduct
-from orders.stores.woocommerce import products
+from orders.stores.woocommerce import product_list
 from tests.orders.stores.woocommerce.samples import cart
 
 ODD_SKUS = ["A B", "A+B", "A,B", "A", "50%", "X[1]", "Ünï/çø~'é\"", "a&b=c#d?", "0", "茶"]
@@ -103,7 +103,7 @@ class TestBySku:
 class TestListing:
     @pytest.mark.parametrize("limit", [1, 2, 20])
     def test_pages_through_products_and_variations(self, woo, store, monkeypatch, limit):
-        monkeypatch.setattr(products, "PAGE_SIZE", 2)
+        monkeypatch.setattr(product_list, "PAGE_SIZE", 2)
         woo.add_product("", "5.00", parent=add_shirt(woo), attributes={"Size": "XL"})
         woo.add_product("HIDDEN", "1.00", catalog_visibility="hidden")
         woo.add_product("DRAFT", "1.00", status="draft")
@@ -113,7 +113,7 @@ class TestListing:
         assert skus(store, limit=limit) == ["MUG", "TEE-S", "TEE-M", "TEE-L", "PEN"]
 
     def test_ends_a_page_early_among_many_variable_products(self, woo, store, monkeypatch):
-        monkeypatch.setattr(products, "MAX_VARIABLE_PRODUCTS", 1)
+        monkeypatch.setattr(product_list, "MAX_VARIABLE_PRODUCTS", 1)
         add_shirt(woo)
         add_shirt(woo, "TOP")
 
