@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
+import unicodedata
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 from string import capwords
 
-from i18naddress import (
-    InvalidAddressError,
-    get_validation_rules,
-    load_validation_data,
-    normalize_address,
-)
+from i18naddress import InvalidAddressError, load_validation_data, normalize_address
 
 # ISO 3166-1. The API accepts any two letters, such as UK, which a provider may reject.
 _COUNTRY_CODES = """
@@ -35,6 +32,23 @@ LIBRARY_FIELDS = {
     "postal_code": "postal_code",
     "country": "country_code",
 }
+# Common spellings that the data set lacks.
+_OTHER_SPELLINGS = {
+    "CA": {"Newfoundland": "NL", "NF": "NL", "NWT": "NT", "PEI": "PE", "PQ": "QC"},
+    "US": {
+        "Armed Forces Americas": "AA",
+        "Armed Forces Europe": "AE",
+        "Armed Forces Pacific": "AP",
+        "US Virgin Islands": "VI",
+        "Washington DC": "DC",
+    },
+}
+# Words that people add to a state's name, or leave out of it.
+_KIND_OF_STATE = re.compile(
+    r"\b(co|county|district|governorate|oblast|prefecture|province|sheng|shi|state|territory)\b"
+    r"( of\b)?",
+    re.IGNORECASE,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -43,6 +57,12 @@ class Country:
     needs_postal_code: bool
     # The code for each state's case-folded name and code. Empty unless a state is required.
     state_codes: dict[str, str]
+    # The remaining fields are in the data set's notation: A is the street, C the city, S the
+    # state and Z the postal code.
+    required: str = "AC"
+    layout: str = ""
+    latin_layout: str = ""
+    postal_code_pattern: str = ""
 
 
 @cache
@@ -55,6 +75,10 @@ def countries() -> dict[str, Country]:
             name=capwords(rules[code]["name"]),
             needs_postal_code="Z" in rules[code].get("require", ""),
             state_codes=_state_codes(code) if code in NEEDS_STATE else {},
+            required=rules[code].get("require", "AC"),
+            layout=rules[code].get("fmt", ""),
+            latin_layout=rules[code].get("lfmt", rules[code].get("fmt", "")),
+            postal_code_pattern=rules[code].get("zip", ""),
         )
         for code in sorted(codes, key=lambda code: rules[code]["name"])
     }
@@ -69,6 +93,63 @@ def is_valid_address(address: Mapping[str, str]) -> bool:
     return True
 
 
+def states(country: str) -> dict[str, str]:
+    """Return the states' Latin names by code. Empty if the data set lists none, as for Germany."""
+    return dict(_states(country)[0]) if country in countries() else {}
+
+
+def state_code(country: str, text: str) -> str | None:
+    """Return the ISO 3166-2 suffix for "NY", "US-NY", "N.Y." or "new york"; None if unknown.
+
+    Names may be local or Latin, with or without accents. A territory or military region that has
+    no ISO code has its postal one.
+    """
+    if country not in countries():
+        return None
+    codes = _states(country)[1]
+    text = text.strip().upper().removeprefix(f"{country}-")
+    return codes.get(fold(text)) or codes.get(_short_name(text))
+
+
+def fold(text: str) -> str:
+    """Return only the letters and digits, in lower case and without accents."""
+    letters = unicodedata.normalize("NFKD", text.replace("&", "and")).casefold()
+    return "".join(filter(str.isalnum, letters)).replace("\N{LATIN SMALL LETTER DOTLESS I}", "i")
+
+
+@cache
+def _states(country: str) -> tuple[dict[str, str], dict[str, str]]:
+    """Return the name for each code, and the code for each folded spelling."""
+    rules = load_validation_data(country)
+    names: dict[str, str] = {}
+    spellings = dict(_OTHER_SPELLINGS.get(country, {}))
+    languages = [key for key in rules if key.startswith(f"{country}--") and "/" not in key]
+    for language in (country, *languages):
+        for code, *known_as in _listed_states(rules[language]):
+            names.setdefault(code, known_as[0])
+            spellings |= dict.fromkeys(known_as, code)
+    by_short_name: dict[str, set[str]] = {}
+    for spelling, code in spellings.items():
+        by_short_name.setdefault(_short_name(spelling), set()).add(code)
+    codes = {name: min(found) for name, found in by_short_name.items() if name and len(found) == 1}
+    codes |= {fold(spelling): code for spelling, code in spellings.items()}
+    return names, codes | {fold(code): code for code in names}
+
+
+def _listed_states(rules: Mapping[str, str]) -> Iterator[list[str]]:
+    """Yield each state's code, followed by its names with the Latin one first."""
+    columns = {name: value.split("~") for name, value in rules.items() if name.startswith("sub_")}
+    for index, key in enumerate(columns.get("sub_keys", ())):
+        row = {name: values[index] for name, values in columns.items() if index < len(values)}
+        code = row.get("sub_isoids") or key
+        if re.fullmatch("[A-Z0-9]{1,3}", code):
+            yield [code, *filter(None, (row.get("sub_lnames"), row.get("sub_names"), key))]
+
+
+def _short_name(name: str) -> str:
+    return fold(_KIND_OF_STATE.sub("", name))
+
+
 def _state_codes(country: str) -> dict[str, str]:
-    choices = get_validation_rules({"country_code": country}).country_area_choices
-    return {spelling.casefold(): code for code, name in choices for spelling in (code, name)}
+    names = _states(country)[0]
+    return {spelling.casefold(): code for code, name in names.items() for spelling in (code, name)}

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from orders.base.countries import COUNTRIES, NEEDS_STATE, countries
+from orders.base.countries import COUNTRIES, NEEDS_STATE, state_code
 
 NOT_APPLICABLE = "N/A"  # as Adyen's own form sends it
 MAX_LENGTHS = {
@@ -49,7 +49,7 @@ def validated(document: object) -> dict[str, str]:
     elif country == "BR":
         address["postalCode"] = address["postalCode"].replace("-", "")
     if country in NEEDS_STATE:
-        state = countries()[country].state_codes.get(state.casefold(), "")
+        state = state_code(country, state) or ""
     if country in ("US", "CA") and not state:
         return {}
     if re.fullmatch(r"[A-Z0-9]{1,3}", state):

@@ -1,0 +1,121 @@
+"""What an address needs for delivery and tax, and how its country lays it out.
+
+An address is a mapping with the API's field names, any of which may be absent or blank.
+"""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Mapping
+
+from orders.base.countries import NEEDS_STATE, Country, countries, fold, state_code
+
+POSTAL_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country")
+_COUNTRY_ALIASES = {"UK": "GB"}
+_DEFAULT_LAYOUT = "%N%n%A%n%C %Z"
+_LAYOUT_FIELDS = {"N": "name", "A": "line1", "C": "city", "S": "state", "Z": "postal_code"}
+
+
+def normalized(address: Mapping[str, str]) -> dict[str, str]:
+    """Return the address without blank fields, and with ISO codes for a known country and state."""
+    fields = _filled(address)
+    if country := fields.get("country"):
+        country = fields["country"] = _COUNTRY_ALIASES.get(country, country)
+        if code := state_code(country, fields.get("state", "")):
+            fields["state"] = code
+    return fields
+
+
+def missing_fields(address: Mapping[str, str]) -> list[str]:
+    """Return the fields that a parcel cannot be delivered without.
+
+    Carriers find the province from the postal code, so most countries need none.
+    """
+    fields = normalized(address)
+    country = countries().get(fields.get("country", ""))
+    required = country.required if country else "A"
+    needs = {
+        "line1": True,
+        # Where the region takes the city's place, as in Hong Kong, people enter it in either field.
+        "city": "C" in required or ("S" in required and "state" not in fields),
+        "state": fields.get("country") in NEEDS_STATE,
+        "postal_code": "Z" in required,
+        "country": True,
+    }
+    return [name for name, is_needed in needs.items() if is_needed and name not in fields]
+
+
+def wrong_fields(address: Mapping[str, str]) -> list[str]:
+    """Return the fields that delivery or tax depends on, and whose values do not exist."""
+    fields = normalized(address)
+    code, state, postal_code = (fields.get(name) for name in ("country", "state", "postal_code"))
+    if code is None:
+        return []
+    if (country := countries().get(code)) is None:
+        return ["country"]
+    wrong = []
+    if state and code in NEEDS_STATE and not state_code(code, state):
+        wrong.append("state")
+    if postal_code and country.needs_postal_code and not _is_postal_code(postal_code, code):
+        wrong.append("postal_code")
+    return wrong
+
+
+def address_lines(address: Mapping[str, str] | None) -> list[str]:
+    """Return the postal fields in the country's layout, ending with the country's name."""
+    fields = _filled(address or {})
+    code = fields.get("country", "")
+    country = countries().get(_COUNTRY_ALIASES.get(code, code))
+    layout = _layout(country, fields)
+    street = "\n".join(fields[name] for name in ("line1", "line2") if name in fields)
+    values = {letter: fields.get(name, "") for letter, name in _LAYOUT_FIELDS.items()}
+    values["A"] = street
+    lines = [_fill(line, values) for line in layout.split("%n")]
+    # A field that the layout has no place for is kept, unless it repeats the layout's own text.
+    printed = {fold(word) for word in re.sub("%.", " ", layout).split()}
+    for letter, value in values.items():
+        if f"%{letter}" not in layout and fold(value) not in printed:
+            lines.append(value)
+    lines.append(country.name if country else code)
+    return [line for line in "\n".join(lines).split("\n") if line]
+
+
+def _filled(address: Mapping[str, str]) -> dict[str, str]:
+    return {name: value.strip() for name, value in address.items() if value and value.strip()}
+
+
+def _is_postal_code(text: str, country: str) -> bool:
+    """Whether it has the country's format, apart from case, separators and a prefix like "D-"."""
+    compact = fold(text).upper()
+    spellings = {compact, country + compact, re.sub(r"^[A-Z]{1,3}(?=\d+$)", "", compact)}
+    pattern = re.compile(countries()[country].postal_code_pattern or ".+")
+    return any(
+        pattern.fullmatch(spelling[:index] + separator + spelling[index:])
+        for spelling in spellings
+        for separator in ("", " ", "-")
+        for index in range(len(spelling))
+    )
+
+
+def _layout(country: Country | None, fields: Mapping[str, str]) -> str:
+    if country is None or not country.layout:
+        return _DEFAULT_LAYOUT
+    letters = filter(str.isalpha, fields.get("line1", "") + fields.get("city", ""))
+    is_latin = all("LATIN" in unicodedata.name(letter, "") for letter in letters)
+    layout = country.latin_layout if is_latin else country.layout
+    if "%C" in layout or "%S" not in layout:
+        return layout
+    # The city is part of the street here, as in Japan.
+    return layout.replace("%A", "%A, %C" if is_latin else "%C%A")
+
+
+def _fill(line: str, values: Mapping[str, str]) -> str:
+    """Fill one line of a layout, leaving out the separators of empty fields."""
+    text = ""
+    for index, (before, letter) in enumerate(re.findall("([^%]*)%(.)", line)):
+        if value := values.get(letter):
+            # A prefix such as "CH-" is obsolete, and buyers who use it have typed it already.
+            is_label = index == 0 and not before.endswith("-") and not value.startswith(before)
+            text += before + value if text or is_label else value
+    return text
