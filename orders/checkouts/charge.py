@@ -139,7 +139,6 @@ class Charge:
             planned_order_id = _free_order_id(turn)
         is_open = checkout.status == CheckoutSession.Status.OPEN
         paid_by = paid_by_another(checkout) if is_open else None
-        needs_offer = checkout.pricing is not None and not needs_recovery
         return ChargeSnapshot(
             actor=claim.actor,
             checkout=read_checkout(checkout),
@@ -149,8 +148,11 @@ class Charge:
             hand_off_url=new_link(claim, base_url=self.base_url) if self.payment.return_url else "",
             needs_recovery=needs_recovery,
             mandate=turn.mandate,
-            offer=read_offer(checkout, self.quoter, now=self.now) if needs_offer else None,
+            offer=None if needs_recovery else self._read_offer(checkout),
         )
+
+    def _read_offer(self, checkout: CheckoutSession) -> Offer | None:
+        return read_offer(checkout, self.quoter, buyer=self.buyer, now=self.now)
 
     def decide(self, seen: ChargeSnapshot) -> Plan:
         """Check the rules, move the checkout to `completing` and plan the charge.

@@ -83,7 +83,7 @@ def complete_free_checkout(
             spend = Spend(skus=checkout.skus)
             refuse_out_of_scope(mandate, spend, currency=checkout.currency, handler="")
         refuse_after_restore(checkout.merchant)
-        offer = read_offer(checkout, quoter, now=now)
+        offer = read_offer(checkout, quoter, buyer=buyer, now=now)
         holds = take_offer(checkout, offer) if offer else []
         checkout.begin()
         checkout.pays_merchant_order = checkout.exclusive_order_id

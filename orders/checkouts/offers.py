@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections import Counter
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
 from django.db import transaction
@@ -10,6 +12,7 @@ from django.db import transaction
 from idempotency.responses import Claim
 from idempotency.rows import Rows, write
 from orders.checkouts import pricing
+from orders.checkouts.limited_codes import quote_cart, use_counts, used_up_codes
 from orders.checkouts.quoter import DatedQuote, Quoter, StoreNotReached
 from orders.clock import database_now
 from orders.core import locks
@@ -20,7 +23,7 @@ from orders.errors import Refusal
 from orders.models import CheckoutSession
 from orders.payments.effects import stock
 from orders.stores.base import UnknownProducts
-from orders.stores.quotes import Message, Quote
+from orders.stores.quotes import Cart, Message, Quote
 
 # The buyer is waiting, and there is a fallback.
 QUOTE_TIMEOUT = 5.0  # seconds
@@ -34,18 +37,30 @@ class PriceChanged(AmountChanged):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Offer:
-    """The store's current quote, and the locked stock that no other purchase holds."""
+    """The store's current quote, and the locked stock that no other purchase holds.
+
+    `email` is that of the buyer who pays, if it is not the checkout's.
+    """
 
     dated: DatedQuote
     available: dict[str, int]
+    email: str | None = None
 
 
 def new_quoter() -> Quoter:
     return Quoter(timeout=QUOTE_TIMEOUT)
 
 
-def read_offer(checkout: CheckoutSession, quoter: Quoter, *, now: datetime) -> Offer | None:
+def read_offer(
+    checkout: CheckoutSession,
+    quoter: Quoter,
+    *,
+    buyer: Mapping[str, str] | None = None,
+    now: datetime,
+) -> Offer | None:
     """Quote a locked checkout and lock its stock; None unless it is store-priced and open.
+
+    `buyer` is the one that the completion names.
 
     Raises:
         AskFirst, StoreNotReached, CheckoutNotReady
@@ -54,8 +69,11 @@ def read_offer(checkout: CheckoutSession, quoter: Quoter, *, now: datetime) -> O
     if checkout.pricing is None or checkout.status_at(now) != CheckoutSession.Status.OPEN:
         return None
     refuse_after_restore(checkout.merchant)
+    cart, email = pricing.cart_of(checkout), _other_email(checkout, buyer)
+    if email is not None:
+        cart = _for_email(checkout, cart, email)
     try:
-        dated = quoter.quote(checkout.merchant, pricing.cart_of(checkout))
+        dated = quote_cart(quoter, checkout.merchant, cart, lock=True)
     except UnknownProducts as error:
         message = f"The store no longer sells {error}."
         raise CheckoutNotReady(
@@ -68,13 +86,17 @@ def read_offer(checkout: CheckoutSession, quoter: Quoter, *, now: datetime) -> O
         if checkout.pricing["is_withdrawn"] or not (is_same_store and is_recent):
             raise
         dated = DatedQuote(quote=Quote.load(checkout.pricing["quote"]), quoted_at=quoted_at)
+        if email is not None and dated.quote.discounts:  # a code can be for certain buyers only
+            raise
+        if used_up_codes(checkout.merchant, dated, email=cart.email, lock=True):
+            raise
     counts = pricing.stock_counts(dated.quote)
     available = stock.lock_available(checkout, counts=counts, counted_at=dated.quoted_at)
-    return Offer(dated=dated, available=available)
+    return Offer(dated=dated, available=available, email=email)
 
 
 def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
-    """Keep the current quote in the checkout, and return the holds on its stock.
+    """Keep the current quote in the checkout, and return the holds on its stock and codes.
 
     A different price is never taken over here: a retry would then charge a total that the caller
     may not have seen.
@@ -89,21 +111,28 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
     if errors := [message for message in quote.messages if message.type == "error"]:
         raise CheckoutNotReady(_summary(errors), errors=_by_field(errors))
     if _price(quote) != _price(Quote.load(checkout.pricing["quote"])):
+        change = "{}" if offer.email is None else "this buyer"
         raise PriceChanged(
             f"The store's prices have changed, and the total is now"
             f" {format_amount(quote.total, quote.currency)}. Nothing was charged. To accept them,"
-            f" send POST /checkout/{checkout.id} with {{}}, then complete the checkout again.",
+            f" send POST /checkout/{checkout.id} with {change}, then complete the checkout again.",
             amount_total=quote.total,
             expected_amount_total=checkout.amount_total,
         )
+    cart = pricing.cart_of(checkout)
     checkout.pricing = checkout.pricing | pricing.pricing_of(
-        pricing.cart_of(checkout),
+        cart,
         offer.dated,
         store_id=checkout.merchant.store_id,
         agent=checkout.pricing["agent"],
         available=offer.available,
     )
-    return stock.holds(checkout, offer.available)
+    email = cart.email if offer.email is None else offer.email
+    wanted = Counter(use_counts(quote, email=email).keys())
+    for line in quote.lines:
+        if line.held_as in offer.available:
+            wanted[line.held_as] += line.quantity
+    return stock.new_holds(checkout, wanted)
 
 
 def withdraw_quote(claim: Claim, error: Refusal, quoter: Quoter) -> None:
@@ -114,6 +143,22 @@ def withdraw_quote(claim: Claim, error: Refusal, quoter: Quoter) -> None:
             if checkout and checkout.pricing:
                 checkout.pricing = checkout.pricing | {"is_withdrawn": True}
                 write([checkout])
+
+
+def _other_email(checkout: CheckoutSession, buyer: Mapping[str, str] | None) -> str | None:
+    """Return the email that the order will have, or None if that is the checkout's."""
+    own = checkout.buyer.get("email", "")
+    # A remote store's copy of the order falls back to the checkout's email.
+    email = buyer.get("email", own if checkout.merchant.store_id else "") if buyer else own
+    return None if email == own else email
+
+
+def _for_email(checkout: CheckoutSession, cart: Cart, email: str) -> Cart:
+    """Leave out the codes that were not applied, so that the email cannot change the total."""
+    assert checkout.pricing is not None
+    applied = {discount["code"].casefold() for discount in checkout.pricing["quote"]["discounts"]}
+    codes = tuple(code for code in cart.discount_codes if code.casefold() in applied)
+    return replace(cart, email=email, discount_codes=codes)
 
 
 def _price(quote: Quote) -> tuple[object, ...]:

@@ -73,14 +73,17 @@ def pricing_of(
         "quoted_at": dated.quoted_at,
         "is_withdrawn": False,
         "messages": messages,
+        # For the layers that cannot load a quote.
+        "discount_ids": [discount.id for discount in dated.quote.discounts if discount.id],
+        "pickup_options": [rate.id for rate in dated.quote.shipping_options if rate.is_pickup],
     }
     as_stored: dict[str, Any] = orjson.loads(orjson.dumps(pricing))
     return as_stored
 
 
 def stock_counts(quote: Quote) -> dict[str, int]:
-    """Return the store's count of each SKU whose stock it tracks."""
-    return {line.sku: line.stock for line in quote.lines if line.stock is not None}
+    """Return the store's count of each SKU whose stock it tracks, by the name of its holds."""
+    return {line.held_as: line.stock for line in quote.lines if line.stock is not None}
 
 
 def shortages(quote: Quote, available: Mapping[str, int]) -> list[Message]:
@@ -88,9 +91,11 @@ def shortages(quote: Quote, available: Mapping[str, int]) -> list[Message]:
     wanted: Counter[str] = Counter()
     messages = []
     for index, line in enumerate(quote.lines):
-        wanted[line.sku] += line.quantity
-        left = available.get(line.sku)
-        if left is not None and left < wanted[line.sku]:
+        left = available.get(line.held_as)
+        if left is not None:
+            left -= wanted[line.held_as]  # earlier lines that share the count
+        wanted[line.held_as] += line.quantity
+        if left is not None and left < line.quantity:
             text = (
                 f"Only {left} of {line.sku} left." if left > 0 else f"{line.sku} is out of stock."
             )

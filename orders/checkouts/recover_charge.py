@@ -16,7 +16,6 @@ from idempotency.fingerprints import fingerprint
 from idempotency.guarded import NeedsLocks
 from idempotency.responses import Answer, Claim
 from orders.checkouts.charge import Charge, ChargeSnapshot
-from orders.checkouts.offers import read_offer
 from orders.core.charge_details import Payment
 from orders.core.rules.checkout_rules import refuse_other_amount
 from orders.core.rules.mandate_rules import may_use
@@ -71,7 +70,7 @@ class RecoveringCharge(Charge):
         order_id = lost_order_id(earlier) or seen.planned_order_id
         seen = replace(seen, earlier=earlier, planned_order_id=order_id, needs_recovery=False)
         has_paid = earlier is not None and bool(earlier.contradicted_by)
-        offer = None if has_paid else read_offer(checkout, self.quoter, now=self.now)
+        offer = None if has_paid else self._read_offer(checkout)
         seen = replace(seen, offer=offer)
         return RecoverySnapshot(**vars(seen), takes_up=is_paid_by(earlier, checkout))
 

@@ -13,6 +13,7 @@ from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.checkouts import pricing
 from orders.checkouts.create_checkout import DEFAULT_LIFETIME, open_checkout, refuse_unchargeable
+from orders.checkouts.limited_codes import quote_cart
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.seen_totals import mark_seen, seen_totals
 from orders.core import access, audit_lines
@@ -200,7 +201,7 @@ def _price(
     """Set the checkout's cart and amounts from the store's quote for the changed cart."""
     merchant, cart = checkout.merchant, pricing.changed_cart(cart, changes)
     try:
-        dated = quoter.quote(merchant, cart)
+        dated = quote_cart(quoter, merchant, cart, lock=False)
     except UnknownProducts as error:
         raise _unknown_products(error, changes.get("line_items") or checkout.line_items) from error
     quote = dated.quote

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime
+from hashlib import sha256
 
 from django.db import models
 from django.db.models import Q, Sum
@@ -12,11 +13,16 @@ from orders.models.checkouts import CheckoutSession
 from orders.models.merchants import Merchant
 from orders.models.stores import Store
 
+BUYER_PREFIX = "\tbuyer:"
+
 
 class StockHold(models.Model):
     """Items of a checkout that is being paid for, or whose store has not deducted them yet.
 
     `store` is null for the built-in catalogue. `taken_at` is when the store's own count went down.
+
+    A use of a discount code is held in the same way, under a name in place of the `sku`. The
+    catalogue has no other count of uses, so its holds on codes stay until the order is voided.
     """
 
     id = models.BigAutoField(primary_key=True)
@@ -49,6 +55,16 @@ class StockHold(models.Model):
 
     def __str__(self) -> str:
         return f"{self.quantity} of {self.sku}"
+
+    @staticmethod
+    def code_name(code_id: str) -> str:
+        """Return the name under which a code's uses are held. No SKU starts with a tab."""
+        return f"\tcode:{code_id[:70]}"
+
+    @staticmethod
+    def buyer_code_name(code_id: str, email: str) -> str:
+        """Return the name under which one buyer's uses of a code are held."""
+        return BUYER_PREFIX + sha256(f"{code_id} {email.casefold()}".encode()).hexdigest()
 
     @classmethod
     def held(

@@ -55,6 +55,10 @@ class QuotedLine:
     stock_sku: str = ""
     requires_shipping: bool = True
 
+    @property
+    def held_as(self) -> str:
+        return self.stock_sku or self.sku
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ShippingRate:
@@ -72,7 +76,7 @@ class AppliedDiscount:
     """A code that the store accepts. Sarvex holds its uses under `id`, if it has one.
 
     `uses_left` is the store's count for all buyers, and `buyer_uses_left` for the cart's email.
-    None means unlimited.
+    Neither is reduced by Sarvex's holds. None means unlimited.
     """
 
     code: str
@@ -100,6 +104,13 @@ def address_required() -> Message:
 def address_undeliverable(message: str = "The store does not ship to this address.") -> Message:
     code = "address_undeliverable"
     return Message(type="error", code=code, field="shipping_address", message=message)
+
+
+def pickup_only() -> Message:
+    return address_undeliverable(
+        "The store does not ship to this address. To collect the items instead, choose a pickup"
+        " from shipping_options."
+    )
 
 
 def shipping_option_unavailable(option: str) -> Message:
@@ -167,10 +178,11 @@ class Quote:
         """Rebuild a quote from its `dump` or its `dataclasses.asdict`."""
         reference = dict(stored.get("reference", {}))
         added = reference.pop(_ADDED, {})
+        none: dict[str, Any] = {}
         nested: dict[str, Any] = {
             name: tuple(
                 kind(**values, **more)
-                for values, more in zip_longest(stored[name], added.get(name, ()), fillvalue={})
+                for values, more in zip_longest(stored[name], added.get(name, ()), fillvalue=none)
             )
             for name, kind in (
                 ("lines", QuotedLine),
@@ -202,6 +214,10 @@ class ListedProduct:
     url: str = ""
     brand: str = ""
     gtin: str = ""
+
+    @property
+    def held_as(self) -> str:
+        return self.stock_sku or self.sku
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -47,12 +47,12 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
         log.warning("store_listing_failed", merchant=merchant.id, error=str(error))
         cause = "" if principal.is_agent else f" {error}"
         raise StoreNotReached(f"The merchant's store did not list its products.{cause}") from error
-    counts = {product.sku: product.stock for product in found.products if product.stock is not None}
+    counts = {item.held_as: item.stock for item in found.products if item.stock is not None}
     left = StockHold.available(merchant, counts, counted_at=counted_at)
     available = {sku: max(count, 0) for sku, count in left.items()}
     return {
         "data": [
-            ListedProductDocument.of(product, stock=available.get(product.sku))
+            ListedProductDocument.of(product, stock=available.get(product.held_as))
             for product in found.products
         ],
         "next_cursor": found.next_cursor,

@@ -9,9 +9,11 @@ from typing import Annotated, Any, Literal
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
 
-from orders.api.validation.inputs import OF_LISTS, Amount, Integer, Members, Text, Truth
+from orders.api.validation.inputs import OF_LISTS, Amount, Integer, Members, Metadata, Text, Truth
 from orders.api.validation.mandate_inputs import Time
 from orders.base.json_documents import GIVEN, Document, source
+from orders.models import DiscountCode
+from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, MAX_STOCK
 
 
@@ -23,6 +25,11 @@ class Percentage(Text):
         if type(data) not in (int, str):
             raise serializers.ValidationError('Must be a decimal string, such as "8.875".')
         return str(data)
+
+
+@extend_schema_field({"type": "object", "additionalProperties": {"type": "string"}})
+class Options(Metadata):
+    """A variant's value for each option, such as Size and M."""
 
 
 def _optional_text(max_length: int) -> Text:
@@ -38,6 +45,14 @@ class ProductChangeInput(Members):
     description = _optional_text(MAX_DESCRIPTION_LENGTH)
     image_url = _optional_text(2000)
     active = Truth(required=False, source="is_active")
+    requires_shipping = Truth(required=False)
+    taxable = Truth(required=False)
+    group = _optional_text(100)
+    options = Options(required=False)
+    category = _optional_text(500)
+    url = _optional_text(2000)
+    brand = _optional_text(200)
+    gtin = _optional_text(20)
 
 
 class ProductInput(ProductChangeInput):
@@ -58,6 +73,10 @@ class ShippingOptionChangeInput(Members):
         child=Text(most=2), required=False, max_length=300, error_messages=OF_LISTS
     )
     free_from = Amount(required=False, allow_null=True)
+    states = serializers.ListField(
+        child=Text(most=100), required=False, max_length=300, error_messages=OF_LISTS
+    )
+    pickup = Truth(required=False)
 
 
 class ShippingOptionInput(ShippingOptionChangeInput):
@@ -92,6 +111,8 @@ class DiscountCodeChangeInput(Members):
     amount_off = Amount(required=False, allow_null=True, least=1)
     minimum_subtotal = Amount(required=False, allow_null=True)
     expires_at = Time(required=False, allow_null=True, most=40)
+    max_uses = Integer(required=False, allow_null=True, least=1, most=MAX_STOCK)
+    combinable = Truth(required=False)
 
 
 class DiscountCodeInput(DiscountCodeChangeInput):
@@ -102,6 +123,16 @@ class DiscountCodeInput(DiscountCodeChangeInput):
 
 def _decimal(value: Decimal | None) -> str | None:
     return None if value is None else f"{value.normalize():f}"
+
+
+def _times_used(code: DiscountCode) -> int:
+    return 0 if code._state.adding else times_used([code])[code.id]
+
+
+RequiresShipping = Annotated[bool, "False for a download or a service."]
+Group = Annotated[str, "The same for all variants of one product. Empty if it has none."]
+OptionValues = Annotated[dict[str, str], "This variant's value for each option, such as its size."]
+PageUrl = Annotated[str, "The product's page in the merchant's shop."]
 
 
 class ListedProductDocument(Document):
@@ -115,6 +146,14 @@ class ListedProductDocument(Document):
     currency: str
     unit_amount: Annotated[int, "The listed price, in minor units."]
     stock: Annotated[int | None, "How many can be bought now. Null if unlimited."] = GIVEN
+    requires_shipping: RequiresShipping
+    taxable: bool
+    group: Group
+    options: OptionValues
+    category: str
+    url: PageUrl
+    brand: str
+    gtin: str
 
 
 class ProductDocument(Document):
@@ -129,6 +168,14 @@ class ProductDocument(Document):
     unit_amount: int
     stock: Annotated[int | None, "Unsold items, including those being paid for. Null if unlimited."]
     active: Annotated[bool, "Whether agents can find and buy it."] = source("is_active")
+    requires_shipping: RequiresShipping
+    taxable: bool
+    group: Group
+    options: OptionValues
+    category: str
+    url: PageUrl
+    brand: str
+    gtin: str
 
 
 class ShippingOptionDocument(Document):
@@ -142,6 +189,8 @@ class ShippingOptionDocument(Document):
     amount: int
     countries: Annotated[list[str], "Empty if it ships to every country."]
     free_from: Annotated[int | None, "The subtotal, after discounts, from which it is free."]
+    states: Annotated[list[str], "In these states it replaces the country's delivery options."]
+    pickup: Annotated[bool, "Whether the buyer collects the items. It is never the default."]
 
 
 class TaxRateDocument(Document):
@@ -167,6 +216,9 @@ class DiscountCodeDocument(Document):
     amount_off: int | None
     minimum_subtotal: int | None
     expires_at: datetime | None
+    max_uses: Annotated[int | None, "How many orders can use it. Null if unlimited."]
+    times_used: Annotated[int, "Includes payments in progress."] = source(_times_used)
+    combinable: Annotated[bool, "Whether a checkout can have other codes too."]
 
 
 class DeletedCatalogueEntryDocument(Document):

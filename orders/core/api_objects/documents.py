@@ -291,6 +291,7 @@ class ShippingRateDocument(Document):
     name: str
     amount: Amount
     description: str
+    pickup: Annotated[bool, "Present and true if the buyer collects the items."] = OPTIONAL
 
 
 class AppliedDiscountDocument(Document):
@@ -375,11 +376,14 @@ def checkout_document(
     if for_merchant and checkout.provider_customers:
         document["provider_customers"] = checkout.provider_customers
     if checkout.pricing is not None:
-        quote = checkout.pricing["quote"]
+        quote, pickups = checkout.pricing["quote"], checkout.pricing.get("pickup_options", ())
         document |= {
             "version": checkout.version,
             "shipping_option": quote["shipping_option"] or None,
-            "shipping_options": quote["shipping_options"],
+            "shipping_options": [
+                rate | {"pickup": True} if rate["id"] in pickups else rate
+                for rate in quote["shipping_options"]
+            ],
             "discount_codes": checkout.pricing["discount_codes"],
             "discounts": quote["discounts"],
             "messages": checkout.pricing["messages"],

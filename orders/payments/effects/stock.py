@@ -1,7 +1,7 @@
 """Hold a store-priced checkout's stock at accept, then deduct or release it.
 
 Every function runs under the checkout's lock. Stock is locked after the order and before a
-mandate's daily sums, always in SKU order.
+mandate's daily sums: first the discount codes, then the items in SKU order.
 """
 
 from __future__ import annotations
@@ -37,16 +37,25 @@ def lock_available(
     if merchant.store_id is None:
         counts = _lock_products(checkout)
     else:
-        with connection.cursor() as cursor:
-            for sku in sorted(counts):
-                name = f"stock:{merchant.store_id}:{sku}"
-                cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])
+        for sku in sorted(counts):
+            _lock(f"stock:{merchant.store_id}:{sku}")
     # A separate statement, so that it sees the holds committed by the previous lock holder.
     return StockHold.available(merchant, counts, counted_at=counted_at)
 
 
+def lock_codes(merchant_id: str) -> None:
+    """Lock all limited codes at once: dropping one from a cart can let another apply."""
+    _lock(f"codes:{merchant_id}")
+
+
 def holds(checkout: CheckoutSession, tracked: Mapping[str, int]) -> Rows:
     """Return a new hold for each of the checkout's SKUs that is in `tracked`."""
+    wanted = quantities(checkout)
+    return new_holds(checkout, {sku: wanted[sku] for sku in wanted if sku in tracked})
+
+
+def new_holds(checkout: CheckoutSession, wanted: Mapping[str, int]) -> Rows:
+    """Return unsaved holds on these quantities of stock or uses of codes."""
     return [
         StockHold(
             checkout=checkout,
@@ -55,15 +64,15 @@ def holds(checkout: CheckoutSession, tracked: Mapping[str, int]) -> Rows:
             sku=sku,
             quantity=quantity,
         )
-        for sku, quantity in quantities(checkout).items()
-        if sku in tracked
+        for sku, quantity in wanted.items()
     ]
 
 
 def deduct(checkout: CheckoutSession, *, is_captured: bool, is_test: bool = False) -> bool:
     """Take a paid checkout's items from the catalogue, and return whether there were enough.
 
-    A late charge has no hold, and is deducted all the same. A remote store deducts its own stock.
+    Its discount codes count as used. A late charge has no hold, and is deducted all the same. A
+    remote store deducts its own stock.
     """
     if checkout.pricing_store_id is not None:
         return True
@@ -74,6 +83,9 @@ def deduct(checkout: CheckoutSession, *, is_captured: bool, is_test: bool = Fals
     if not is_captured:  # record the quantities for a void to restock
         StockHold.objects.bulk_create(holds(checkout, counts))  # type: ignore[arg-type]
         checkout.stock_holds.update(taken_at=Now())
+    code_ids = (checkout.pricing or {}).get("discount_ids", ())
+    uses = {StockHold.code_name(code_id): 1 for code_id in code_ids}
+    StockHold.objects.bulk_create(new_holds(checkout, uses))  # type: ignore[arg-type]
     return all(count >= wanted[sku] for sku, count in counts.items())
 
 
@@ -83,6 +95,11 @@ def release(checkout: CheckoutSession, *, is_test: bool = False) -> None:
     for sku, quantity in sorted(deducted.values_list("sku", "quantity")):
         _add(checkout, sku, quantity, is_test=is_test)
     checkout.stock_holds.all().delete()
+
+
+def _lock(name: str) -> None:
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])
 
 
 def _lock_products(checkout: CheckoutSession) -> dict[str, int]:

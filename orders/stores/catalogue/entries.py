@@ -17,7 +17,7 @@ from orders.base.json_documents import time_text
 from orders.core import audit_lines
 from orders.errors import Invalid, NotFound
 from orders.models import DiscountCode, Merchant, Product, ShippingOption, TaxRate
-from orders.stores.catalogue.fields import clean
+from orders.stores.catalogue.fields import clean, known_state
 
 Entry = Product | ShippingOption | TaxRate | DiscountCode
 E = TypeVar("E", bound=Entry)
@@ -47,7 +47,8 @@ def create_entry(
     Raises:
         Invalid: its `errors` member maps field names to messages.
     """
-    entry: Any = kind(merchant=merchant, **_cleaned(values, merchant))
+    cleaned = _cleaned(values, merchant)
+    entry: Any = kind(merchant=merchant, **cleaned | _known_states(kind(), cleaned))
     with _constraints_as_errors(), transaction.atomic():
         entry.save(force_insert=True)
         _audit("create", entry, {"after": _facts(entry, values)}, actor, now, claim)
@@ -70,6 +71,7 @@ def update_entry(
         raise _invalid({"sku": "A SKU cannot be changed. Create a new product instead."})
     with _constraints_as_errors(), transaction.atomic():
         current = _locked(entry)
+        values |= _known_states(current, values)
         changed = [name for name, value in values.items() if getattr(current, name) != value]
         if changed:
             before = _facts(current, changed)
@@ -120,6 +122,25 @@ def _cleaned(values: Mapping[str, Any], merchant: Merchant) -> dict[str, Any]:
     if errors:
         raise _invalid(errors)
     return cleaned
+
+
+def _known_states(entry: Entry, changes: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the entry's state fields as codes of its country, if either of them changes."""
+    if not changes.keys() & {"country", "state", "countries", "states"}:
+        return {}
+    values, field = vars(entry) | changes, "state" if isinstance(entry, TaxRate) else "states"
+    if not values[field]:
+        return {}
+    if isinstance(entry, ShippingOption) and len(values["countries"]) != 1:
+        raise _invalid({field: "An option for states must have exactly one country."})
+    try:
+        if isinstance(entry, TaxRate):
+            return {field: known_state(values["country"], values[field])}
+        return {
+            field: sorted({known_state(values["countries"][0], text) for text in values[field]})
+        }
+    except ValueError as error:
+        raise _invalid({field: str(error)}) from error
 
 
 def _invalid(errors: Mapping[str, str]) -> Invalid:

@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any
 
 from orders import currencies
+from orders.base.countries import NEEDS_STATE, countries, state_code
 
 MAX_STOCK = 1_000_000_000
 MAX_DESCRIPTION_LENGTH = 5000
@@ -33,6 +34,17 @@ def clean(field: str, value: Any, currency: str) -> Any:
 def normal_code(code: str) -> str:
     """Return a discount code as it is stored."""
     return code.strip().upper()
+
+
+def known_state(country: str, text: str) -> str:
+    """Return the code of a state that is given by its code or name. Raises `ValueError`."""
+    if code := state_code(country, text):
+        return code
+    if country in NEEDS_STATE:
+        raise ValueError(f"{text.strip()[:100]!r} is not a state or province of {country}.")
+    if code := _state(text):  # the data set lacks some countries' states
+        return code
+    raise ValueError("Must not be empty.")
 
 
 def _amount(amount: int, currency: str) -> int:
@@ -108,9 +120,15 @@ def _stock(count: int) -> int:
     return count
 
 
+def _max_uses(count: int) -> int:
+    if not 1 <= count <= MAX_STOCK:
+        raise ValueError(f"Must be from 1 to {MAX_STOCK:,}.")
+    return count
+
+
 def _country(text: str) -> str:
     code = text.strip().upper()
-    if code in NOT_COUNTRIES or not re.fullmatch("[A-Z]{2}", code):
+    if code not in countries():
         raise ValueError(NOT_COUNTRIES.get(code, "Use ISO 3166-1 alpha-2 codes, such as US."))
     return code
 
@@ -148,6 +166,7 @@ _CLEANERS: dict[str, Callable[[Any], Any]] = {
     "countries": _countries,
     "country": _country,
     "state": _state,
+    "max_uses": _max_uses,
     "percentage": _percentage,
     "percent_off": _percentage,
     "code": lambda code: _identifier(normal_code(code), max_length=50),

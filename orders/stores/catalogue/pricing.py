@@ -6,7 +6,6 @@ for each line and for shipping.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
@@ -15,8 +14,17 @@ from decimal import Decimal
 from orders import currencies
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.stores import quotes
+from orders.stores.catalogue import regions
 from orders.stores.catalogue.fields import normal_code
-from orders.stores.quotes import AppliedDiscount, Cart, Message, Quote, QuotedLine, ShippingRate
+from orders.stores.quotes import (
+    AppliedDiscount,
+    Cart,
+    CartItem,
+    Message,
+    Quote,
+    QuotedLine,
+    ShippingRate,
+)
 
 MILLION = 1_000_000
 
@@ -48,41 +56,42 @@ class _Tax:
         return listed - self.on(listed) if self.included else listed
 
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _Region:
+    """The rate and options for a cart's address. `problem` says why they may not be final."""
+
+    rate: TaxRate | None = None
+    options: Sequence[ShippingOption] = ()
+    problem: Message | None = None
+
+
 def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
     """Return the quote. Its subtotals, discounts and shipping exclude tax, even if prices don't."""
     step = currencies.row_of(prices.currency).step
-    rate, messages = _tax_rate(cart, prices)
+    products = [prices.products[item.sku] for item in cart.items]
+    is_shipped = any(product.requires_shipping for product in products)
+    region = _region(cart, prices, products)
+    rate = region.rate
     tax = _Tax(step, _millionths(rate.percentage), rate.included_in_prices) if rate else _Tax(step)
     shipping_tax = tax if rate and rate.applies_to_shipping else _Tax(step)
+    taxes = [tax if product.taxable else _Tax(step) for product in products]
 
-    products = [prices.products[item.sku] for item in cart.items]
     listed = [prices.products[item.sku].unit_amount * item.quantity for item in cart.items]
     codes, warnings = _usable_codes(cart, prices, subtotal=sum(listed), now=now)
     payable, discounts = listed, []
     for code in codes:
         before, payable = payable, _discounted(payable, code, step)
-        amount = sum(map(tax.net, before)) - sum(map(tax.net, payable))
-        discounts.append(AppliedDiscount(code=code.code, amount=amount))
-    lines = tuple(
-        QuotedLine(
-            sku=item.sku,
-            name=product.name,
-            quantity=item.quantity,
-            unit_amount=tax.net(product.unit_amount),
-            subtotal=tax.net(full),
-            discount=tax.net(full) - tax.net(reduced),
-            tax=tax.on(reduced),
-            stock=product.stock,
+        amount = sum(map(_Tax.net, taxes, before)) - sum(map(_Tax.net, taxes, payable))
+        discounts.append(
+            AppliedDiscount(code=code.code, amount=amount, id=code.id, uses_left=code.max_uses)
         )
-        for item, product, full, reduced in zip(cart.items, products, listed, payable, strict=True)
-    )
+    lines = tuple(map(_line, cart.items, products, taxes, payable))
 
-    offered = _shipping_rates(cart, prices, subtotal=sum(payable))
-    chosen = next((offer for offer in offered if cart.shipping_option in ("", offer.id)), None)
-    if cart.address and prices.shipping_options and not offered:
-        messages.append(quotes.address_undeliverable())
-    elif cart.shipping_option and not chosen and (cart.address or not prices.shipping_options):
-        messages.append(quotes.shipping_option_unavailable(cart.shipping_option))
+    offered = _shipping_rates(region.options, subtotal=sum(payable))
+    chosen = _chosen_rate(offered, cart.shipping_option)
+    problem = region.problem
+    if is_shipped and not (problem or chosen):
+        problem = _shipping_problem(cart, prices, offered)
     shipping = chosen.amount if chosen else 0
     return Quote(
         currency=prices.currency,
@@ -95,34 +104,73 @@ def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
             replace(offer, amount=shipping_tax.net(offer.amount)) for offer in offered
         ),
         discounts=tuple(discounts),
-        messages=(*messages, *warnings),
+        messages=(problem, *warnings) if problem else tuple(warnings),
     )
 
 
-def _tax_rate(cart: Cart, prices: PriceList) -> tuple[TaxRate | None, list[Message]]:
-    """Return the most specific rate for the address, or an error if the address is incomplete."""
+def _line(item: CartItem, product: Product, tax: _Tax, payable: int) -> QuotedLine:
+    subtotal = tax.net(product.unit_amount * item.quantity)
+    return QuotedLine(
+        sku=item.sku,
+        name=product.name,
+        quantity=item.quantity,
+        unit_amount=tax.net(product.unit_amount),
+        subtotal=subtotal,
+        discount=subtotal - tax.net(payable),
+        tax=tax.on(payable),
+        stock=product.stock,
+        requires_shipping=product.requires_shipping,
+    )
+
+
+def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Region:
+    """Ask for the address, and for its state, only where the price depends on them."""
+    is_shipped = any(product.requires_shipping for product in products)
+    options = prices.shipping_options if is_shipped else ()
+    rates = prices.tax_rates if options or any(product.taxable for product in products) else ()
+    pickups = [option for option in options if option.pickup]
+    is_collected = any(option.id == cart.shipping_option for option in pickups)
     if not cart.address:
-        is_needed = prices.tax_rates or prices.shipping_options
-        return None, [quotes.address_required()] if is_needed else []
+        is_needed = rates or (options and not is_collected)
+        return _Region(options=pickups, problem=quotes.address_required() if is_needed else None)
     country = cart.address["country"]
-    rates = {rate.state: rate for rate in prices.tax_rates if rate.country == country}
-    state = cart.address.get("state", "").upper().replace(".", "").strip()
-    state = state.removeprefix(f"{country}-")
-    # Falling back to the country's rate for "New York" would charge the wrong tax.
-    if any(rates) and not re.fullmatch("[A-Z0-9]{1,3}", state):
+    named = regions.named_states(country, rates, options)
+    state = regions.state_of(cart.address, named) if named else ""
+    if state is None:  # the country's rate or postage could be the wrong one
         message = (
-            "Set the address's state to its ISO 3166-2 code, such as NY for New York, so that the"
-            " store can calculate tax."
+            "Set the address's state to its ISO 3166-2 code, such as NY for New York, so that"
+            " the store can calculate shipping and tax."
         )
-        return None, [replace(quotes.address_required(), message=message)]
-    return rates.get(state) or rates.get(""), []
+        return _Region(problem=replace(quotes.address_required(), message=message))
+    return _Region(
+        rate=regions.tax_rate(country, state, rates),
+        options=regions.shipping_options(country, state, options),
+    )
+
+
+def _chosen_rate(offered: Sequence[ShippingRate], choice: str) -> ShippingRate | None:
+    if choice:
+        return next((rate for rate in offered if rate.id == choice), None)
+    return next((rate for rate in offered if not rate.is_pickup), None)
+
+
+def _shipping_problem(
+    cart: Cart, prices: PriceList, offered: Sequence[ShippingRate]
+) -> Message | None:
+    """Explain why a parcel has no shipping option. A catalogue without options needs none."""
+    if prices.shipping_options and not offered:
+        return quotes.address_undeliverable()
+    if cart.shipping_option:
+        return quotes.shipping_option_unavailable(cart.shipping_option)
+    return quotes.pickup_only() if offered else None
 
 
 def _usable_codes(
     cart: Cart, prices: PriceList, *, subtotal: int, now: datetime
 ) -> tuple[list[DiscountCode], list[Message]]:
     """Return each usable code once, percentages first, and a warning for each of the others."""
-    usable, warnings = [], []
+    usable: list[DiscountCode] = []
+    warnings = []
     for normal, typed in {normal_code(typed): typed for typed in cart.discount_codes}.items():
         code = prices.discount_codes.get(normal)
         if code is None:
@@ -132,6 +180,8 @@ def _usable_codes(
         elif code.minimum_subtotal and subtotal < code.minimum_subtotal:
             minimum = currencies.format_amount(code.minimum_subtotal, prices.currency)
             reason = f"It requires a subtotal of at least {minimum}."
+        elif usable and not (code.combinable and usable[0].combinable):
+            reason = f"It cannot be combined with {usable[0].code}."
         else:
             usable.append(code)
             continue
@@ -156,21 +206,19 @@ def _discounted(amounts: list[int], code: DiscountCode, step: int) -> list[int]:
     return [amount - share * step for amount, share in zip(amounts, shares, strict=True)]
 
 
-def _shipping_rates(cart: Cart, prices: PriceList, *, subtotal: int) -> list[ShippingRate]:
-    """Return the options for the address at their listed prices, cheapest first."""
-    if not cart.address:
-        return []
+def _shipping_rates(options: Sequence[ShippingOption], *, subtotal: int) -> list[ShippingRate]:
+    """Return the options at their listed prices: deliveries first, and the cheapest first."""
     rates = [
         ShippingRate(
             id=option.id,
             name=option.name,
             description=option.description,
             amount=option.amount if option.free_from is None or subtotal < option.free_from else 0,
+            is_pickup=option.pickup,
         )
-        for option in prices.shipping_options
-        if not option.countries or cart.address["country"] in option.countries
+        for option in options
     ]
-    return sorted(rates, key=lambda rate: (rate.amount, rate.id))
+    return sorted(rates, key=lambda rate: (rate.is_pickup, rate.amount, rate.id))
 
 
 def _millionths(percentage: Decimal) -> int:

@@ -29,7 +29,8 @@ class Catalogue:
         """Price a cart with three queries, and a fourth if it has discount codes."""
         merchant, skus = self._merchant, [item.sku for item in cart.items]
         rows = Product.objects.filter(merchant=merchant, sku__in=skus, is_active=True)
-        products = {row.sku: row for row in rows.only("sku", "name", "unit_amount", "stock")}
+        rows = rows.only("sku", "name", "unit_amount", "stock", "requires_shipping", "taxable")
+        products = {row.sku: row for row in rows}
         if unknown := [sku for sku in skus if sku not in products]:
             raise UnknownProducts(unknown)
         rates = TaxRate.objects.filter(merchant=merchant)

@@ -17,12 +17,19 @@ from tests.threads import at_once
 M = "merchants/<merchant:merchant_id>"
 # Collection → a body that creates an entry, and one that changes it.
 BODIES = {
-    "products": ({"sku": "TEE / M 100%?", "name": "Tee", "unit_amount": 1500}, {"active": False}),
-    "shipping-options": ({"name": "Post", "amount": 500, "countries": ["US"]}, {"free_from": 9000}),
+    "products": (
+        {"sku": "TEE / M 100%?", "name": "Tee", "unit_amount": 1500, "options": {"Size": "M"}}
+        | {"group": "tee", "url": "https://shop.example/tee", "brand": "Acme", "gtin": "96385074"},
+        {"requires_shipping": False, "taxable": False, "category": "Tops", "active": False},
+    ),
+    "shipping-options": (
+        {"name": "Post", "amount": 500, "countries": ["US"], "states": ["NY"]},
+        {"free_from": 9000, "pickup": True},
+    ),
     "tax-rates": ({"country": "US", "state": "NY", "percentage": "8.875"}, {"percentage": "10"}),
     "discount-codes": (
         {"code": "TEN", "percent_off": "10", "expires_at": "2099-01-01T00:00:00.000Z"},
-        {"percent_off": None, "amount_off": 300},
+        {"percent_off": None, "amount_off": 300, "max_uses": 5, "combinable": False},
     ),
 }
 CATALOGUE_ROUTES = {
@@ -192,3 +199,37 @@ class TestListProducts:
 
         assert acme.get("{m}/products").json()["code"] == "service_unavailable"
         assert rival.get("{m}/products").status == 200
+
+
+@pytest.mark.parametrize(
+    ("collection", "change", "field"),
+    [
+        ("shipping-options", {"states": ["CY"]}, "states"),
+        ("shipping-options", {"countries": ["US", "CA"]}, "states"),
+        ("shipping-options", {"countries": ["CA"]}, "states"),
+        ("tax-rates", {"state": "CY"}, "state"),
+        ("tax-rates", {"country": "ZZ"}, "country"),
+        ("products", {"gtin": "96385075"}, "gtin"),
+        ("products", {"options": {"Size": " "}}, "options"),
+        ("products", {"url": "javascript:alert(1)"}, "url"),
+    ],
+)
+def test_a_change_that_could_match_nothing_is_refused(acme, collection, change, field):
+    location = send(acme, "POST", collection, BODIES[collection][0]).headers["Location"]
+
+    response = send(acme, "POST", location, change)
+
+    assert (response.status, list(response.json()["errors"])) == (400, [field])
+
+
+def test_a_checkout_marks_pickup_and_takes_it_only_when_asked(acme):
+    add_product(acme)
+    body = {"name": "Shop", "amount": 0, "pickup": True}
+    option = send(acme, "POST", "shipping-options", body).json()["id"]
+
+    unchosen = create_cart(acme).json()
+    chosen = create_cart(acme, shipping_option=option).json()
+
+    assert [rate["pickup"] for rate in unchosen["shipping_options"]] == [True]
+    assert acme.complete(unchosen["id"], new_key()).json()["code"] == "checkout_not_ready"
+    assert acme.complete(chosen["id"], new_key()).status == 200

@@ -15,7 +15,7 @@ NOW = datetime(2027, 1, 1, tzinfo=UTC)
 
 
 def quote(lines, *, to="", currency="usd", shipping=(), rates=(), codes=(), **choices):
-    """Price (unit amount, quantity) pairs for an address such as `DE` or `US/NY`."""
+    """Price (unit amount, quantity, *product fields) for an address such as `DE` or `US/NY`."""
     country, _, state = to.partition("/")
     choices.setdefault("discount_codes", tuple(code.code for code in codes))
     cart = Cart(
@@ -25,7 +25,9 @@ def quote(lines, *, to="", currency="usd", shipping=(), rates=(), codes=(), **ch
     )
     prices = PriceList(
         currency=currency,
-        products={str(n): Product(unit_amount=line[0]) for n, line in enumerate(lines)},
+        products={
+            str(n): Product(unit_amount=line[0], **dict(*line[2:])) for n, line in enumerate(lines)
+        },
         shipping_options=shipping,
         tax_rates=rates,
         discount_codes={code.code: code for code in codes},
@@ -53,6 +55,9 @@ STANDARD = ShippingOption(id="standard", amount=500, free_from=5000)
 EXPRESS = ShippingOption(id="express", amount=1200, countries=["DE"])
 VAT = rate("19", included_in_prices=True, applies_to_shipping=True)
 US = [rate("5", "US"), rate("8.875", "US", state="NY"), rate("0", "US", state="OR")]
+DOWNLOAD, UNTAXED = {"requires_shipping": False}, {"taxable": False}
+PICKUP = ShippingOption(id="pickup", amount=0, countries=["US"], pickup=True)
+ISLANDS = ShippingOption(id="islands", amount=2500, countries=["US"], states=["AK", "HI"])
 
 
 @pytest.mark.parametrize(
@@ -62,6 +67,29 @@ US = [rate("5", "US"), rate("8.875", "US", state="NY"), rate("0", "US", state="O
         ([(1500, 2)], {}, (3000, 0, 0, 0, 3000)),
         ([(10_000, 1)], {"to": "US/NY", "rates": US}, (10_000, 0, 0, 888, 10_888)),
         ([(10_000, 1)], {"to": "US/us-ny", "rates": US}, (10_000, 0, 0, 888, 10_888)),
+        ([(10_000, 1)], {"to": "US/New York", "rates": US}, (10_000, 0, 0, 888, 10_888)),
+        ([(1000, 1, DOWNLOAD)], {"shipping": [STANDARD]}, (1000, 0, 0, 0, 1000)),
+        (
+            [(1000, 1, DOWNLOAD)],
+            {"to": "US/TX", "rates": US, "shipping": [EXPRESS], "shipping_option": "express"},
+            (1000, 0, 0, 50, 1050),
+        ),
+        (
+            [(1000, 1, DOWNLOAD), (1000, 1)],
+            {"to": "DE", "shipping": [STANDARD]},
+            (2000, 0, 500, 0, 2500),
+        ),
+        ([(1000, 1, DOWNLOAD | UNTAXED)], {"rates": US}, (1000, 0, 0, 0, 1000)),
+        (
+            [(1000, 1, UNTAXED), (1190, 1)],
+            {"to": "DE", "rates": [VAT], "codes": [percent("10")]},
+            (2000, 200, 0, 171, 1971),
+        ),
+        (
+            [(1000, 1)],
+            {"shipping": [STANDARD, PICKUP], "shipping_option": "pickup"},
+            (1000, 0, 0, 0, 1000),
+        ),
         ([(10_000, 1)], {"to": "US/TX", "rates": US}, (10_000, 0, 0, 500, 10_500)),
         ([(10_000, 1)], {"to": "US/OR", "rates": US}, (10_000, 0, 0, 0, 10_000)),
         ([(10_000, 1)], {"to": "CA", "rates": US}, (10_000, 0, 0, 0, 10_000)),
@@ -128,7 +156,15 @@ def test_amounts(lines, options, amounts):
         ({"shipping": [STANDARD], "shipping_option": "standard"}, "address_required"),
         ({"rates": US}, "address_required"),
         ({"to": "US", "rates": US}, "address_required"),
-        ({"to": "US/New York", "rates": US}, "address_required"),
+        ({"to": "US/CY", "rates": US}, "address_required"),
+        ({"to": "US", "shipping": [STANDARD, ISLANDS]}, "address_required"),
+        ({"shipping": [STANDARD, PICKUP]}, "address_required"),
+        ({"to": "US/NY", "shipping": [ISLANDS]}, "address_undeliverable"),
+        ({"to": "US/NY", "shipping": [EXPRESS, PICKUP]}, "address_undeliverable"),
+        (
+            {"to": "US/HI", "shipping": [STANDARD, ISLANDS], "shipping_option": "standard"},
+            "shipping_option_unavailable",
+        ),
         ({"to": "FR", "shipping": [EXPRESS]}, "address_undeliverable"),
         (
             {"to": "FR", "shipping": [STANDARD, EXPRESS], "shipping_option": "express"},
@@ -152,6 +188,34 @@ def test_shipping_defaults_to_the_cheapest_option(choice, chosen):
 
     assert result.shipping_option == chosen
     assert [option.id for option in result.shipping_options] == ["standard", "express"]
+
+
+@pytest.mark.parametrize(
+    ("to", "offered"),
+    [
+        ("US/NY", ["standard", "pickup"]),
+        ("US/Hawaii", ["islands", "pickup"]),
+        ("DE", ["standard"]),
+    ],
+)
+def test_a_states_options_replace_the_countrys_and_pickup_is_no_default(to, offered):
+    result = quote([(1000, 1)], to=to, shipping=[PICKUP, ISLANDS, STANDARD])
+
+    assert [option.id for option in result.shipping_options] == offered
+    assert (result.shipping_option, problems(result)) == (offered[0], [])
+
+
+@pytest.mark.parametrize(
+    ("typed", "applied"),
+    [(("SOLO", "A"), ["SOLO"]), (("A", "SOLO", "B"), ["A", "B"]), (("NOPE", "SOLO"), ["SOLO"])],
+)
+def test_a_code_that_is_not_combinable_applies_alone_or_not_at_all(typed, applied):
+    codes = [off(100, "SOLO", combinable=False), off(100, "A"), off(100, "B")]
+
+    result = quote([(1000, 1)], codes=codes, discount_codes=typed)
+
+    assert [discount.code for discount in result.discounts] == applied
+    assert problems(result) == ["discount_code_invalid"]
 
 
 def test_a_code_applies_once_however_it_is_typed():

@@ -1,0 +1,49 @@
+"""Choose the tax rate and the shipping options for an address. Pure functions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Mapping, Sequence
+
+from orders.base.countries import state_code, states
+from orders.models import ShippingOption, TaxRate
+
+
+def state_of(address: Mapping[str, str], known: Collection[str]) -> str | None:
+    """Return the code of the address's state, or None if it cannot be told.
+
+    `known` are the codes that the merchant uses, which the country's list of states may lack.
+    """
+    country, typed = address["country"], address.get("state", "")
+    code = typed.upper().replace(".", "").strip().removeprefix(f"{country}-")
+    if code in known or (not states(country) and re.fullmatch("[A-Z0-9]{1,3}", code)):
+        return code
+    return state_code(country, typed)
+
+
+def named_states(
+    country: str, rates: Sequence[TaxRate], options: Sequence[ShippingOption]
+) -> set[str]:
+    """Return the country's states that have a rate or an option of their own."""
+    taxed = {rate.state for rate in rates if rate.country == country and rate.state}
+    return taxed.union(*(option.states for option in options if country in option.countries))
+
+
+def tax_rate(country: str, state: str, rates: Sequence[TaxRate]) -> TaxRate | None:
+    by_state = {rate.state: rate for rate in rates if rate.country == country}
+    return by_state.get(state) or by_state.get("")
+
+
+def shipping_options(
+    country: str, state: str, options: Sequence[ShippingOption]
+) -> list[ShippingOption]:
+    """Return the options for a place. A state's delivery options replace its country's."""
+    served = [
+        option
+        for option in options
+        if (not option.countries or country in option.countries)
+        and (not option.states or state in option.states)
+    ]
+    if any(option.states and not option.pickup for option in served):
+        return [option for option in served if option.states or option.pickup]
+    return served
