@@ -128,7 +128,8 @@ def _known_states(entry: Entry, changes: Mapping[str, Any]) -> dict[str, Any]:
     """Return the entry's state fields as codes of its country, if either of them changes."""
     if not changes.keys() & {"country", "state", "countries", "states"}:
         return {}
-    values, field = vars(entry) | changes, "state" if isinstance(entry, TaxRate) else "states"
+    values = {**vars(entry), **changes}
+    field = "state" if isinstance(entry, TaxRate) else "states"
     if not values[field]:
         return {}
     if isinstance(entry, ShippingOption) and len(values["countries"]) != 1:

@@ -4,6 +4,7 @@ from functools import partial
 
 import pytest
 
+from tests.modes import go_live
 from tests.orders.checkouts.test_store_checkouts import DECLINED, pay_late
 from tests.shop import new_key
 from tests.stores import add_product, change_cart, create_cart, open_cart
@@ -94,6 +95,16 @@ def test_a_late_charge_counts(acme, stripe):
     pay_late(acme, stripe, cart(acme), new_key(), lambda: None)
 
     assert times_used(acme, code) == 1
+
+
+def test_going_live_returns_the_uses_of_test_orders(acme):
+    code = add_code(acme)
+    acme.complete(cart(acme), new_key())
+
+    go_live(acme)
+
+    assert times_used(acme, code) == 0
+    assert create_cart(acme, discount_codes=["ONCE"]).json()["amount_total"] == 1500
 
 
 def test_a_limit_that_is_added_later_counts_earlier_uses_of_the_renamed_code(acme):
