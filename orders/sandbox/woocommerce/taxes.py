@@ -4,18 +4,20 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from decimal import Decimal
+from fnmatch import fnmatchcase
 
 from .shop import PRECISION, Record, Shop, rounded, total_of
 
 Taxes = dict[str, Decimal]  # by the rate's id
 CLASSES = ("", "reduced-rate", "zero-rate")
-PLACES = ("country", "state", "postcode")
+PLACES = ("country", "state", "postcode", "city")
+PICKUP_METHODS = frozenset({"local_pickup", "pickup_location"})
 
 
 def taxed_address(shop: Shop, customer: Record, methods: Iterable[str] = ()) -> Record:
     """Choose among the `billing` and `shipping` of an order or a cart, and the shop's address."""
     based_on = shop.options["tax_based_on"]
-    if based_on == "base" or "local_pickup" in methods:
+    if based_on == "base" or not PICKUP_METHODS.isdisjoint(methods):
         return shop.base_address
     candidates = (customer[based_on], customer["billing"], shop.base_address)
     return next(address for address in candidates if address["country"])
@@ -29,13 +31,20 @@ def find_rates(shop: Shop, address: Record, tax_class: str) -> list[Record]:
         rate
         for rate in shop.all("tax_rates")
         if rate["class"] == tax_class
-        and all(rate[place] in ("", address[place].upper()) for place in PLACES)
+        and all(_covers(rate.get(place, ""), address.get(place, "")) for place in PLACES)
     ]
-    matching.sort(key=lambda rate: (rate["priority"], *(not rate[place] for place in PLACES)))
+    matching.sort(key=lambda rate: (rate["priority"], *(not rate.get(place) for place in PLACES)))
     by_priority: dict[int, Record] = {}
     for rate in matching:
         by_priority.setdefault(rate["priority"], rate)
     return list(by_priority.values())
+
+
+def _covers(patterns: str, place: str) -> bool:
+    """A rate may list several places with semicolons, and a postcode may end in `*`."""
+    return not patterns or any(
+        fnmatchcase(place.upper(), pattern.strip().upper()) for pattern in patterns.split(";")
+    )
 
 
 def shipping_rates(shop: Shop, address: Record, item_classes: Iterable[str]) -> list[Record]:
