@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import re
 from functools import partial
+from zlib import crc32
 
 from . import products
 from .shop import Record, Shop
-from .wire import ApiError, Params, Reply, list_posts
+from .wire import ApiError, Params, Reply, list_posts, paginate
 
 STATUSES = ("any", "future", "trash", "draft", "pending", "private", "publish")
 TYPES = ("simple", "grouped", "external", "variable")
@@ -19,7 +20,11 @@ PARENT_ONLY = (
     "catalog_visibility",
     "sold_individually",
     "post_password",
+    "categories",
+    "brands",
 )
+# Each taxonomy, and the parameter that filters products by it.
+TAXONOMIES = {"categories": "category", "brands": "brand"}
 
 
 def list_products(shop: Shop, params: Params) -> Reply:
@@ -49,6 +54,26 @@ def show_product(shop: Shop, params: Params, product_id: int) -> Reply:
     return Reply(_render(shop, product))
 
 
+def list_taxonomy(shop: Shop, params: Params, taxonomy: str) -> Reply:
+    """List the categories or brands that products have, by name."""
+    paths = {path for product in shop.all("products") for path in _lineage(product, taxonomy)}
+    terms = [
+        _term(path) | {"parent": _term(path.rpartition(" > ")[0])["id"]} for path in sorted(paths)
+    ]
+    return paginate(params, sorted(terms, key=lambda term: term["name"]), dict)
+
+
+def _lineage(product: Record, taxonomy: str) -> set[str]:
+    """Return a product's terms, which are paths such as "Clothing > Hats", and their ancestors."""
+    paths = [path.split(" > ") for path in product.get(taxonomy, ())]
+    return {" > ".join(path[: end + 1]) for path in paths for end in range(len(path))}
+
+
+def _term(path: str) -> Record:
+    name = path.rpartition(" > ")[2]
+    return {"id": crc32(path.encode()), "name": name, "slug": re.sub(r"\W+", "-", name.lower())}
+
+
 def _matching(shop: Shop, params: Params) -> list[Record]:
     found = shop.all("products")
     if sku := params.text("sku"):
@@ -64,6 +89,13 @@ def _matching(shop: Shop, params: Params) -> list[Record]:
         found = [product for product in found if products.stock_status(shop, product) == wanted]
     if parents := params.strings("parent"):
         found = [product for product in found if str(product["parent_id"]) in parents]
+    for taxonomy, parameter in TAXONOMIES.items():
+        if ids := set(params.strings(parameter)):
+            found = [
+                product
+                for product in found
+                if ids & {str(_term(path)["id"]) for path in _lineage(product, taxonomy)}
+            ]
     searches = {
         "search": params.strings("search_fields") or ["name", *DESCRIPTIONS],
         "search_sku": ["sku"],
@@ -116,7 +148,8 @@ def _render(shop: Shop, product: Record) -> Record:
         "sold_individually": parent["sold_individually"],
         "shipping_required": not product["virtual"],
         "parent_id": product["parent_id"],
-        "categories": [],
+        **{name: [_term(path) for path in product.get(name, ())] for name in TAXONOMIES},
+        "global_unique_id": product.get("global_unique_id", ""),
         "images": [{"id": 1, "src": product["image"], "alt": ""}] if product["image"] else [],
         "attributes": [
             {"id": 0, "name": name, "slug": name.lower(), "option": option}
