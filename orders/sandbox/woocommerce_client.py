@@ -43,6 +43,10 @@ class ShopControl:
         stock: int | None = self._act("edit_product", sku=sku)["stock"]
         return stock
 
+    def add_attribute(self, label: str, terms: dict[str, str]) -> None:
+        """Make an attribute shop-wide. `terms` has the slug of each value."""
+        self._act("add_attribute", label=label, terms=terms)
+
     def add_tax_rate(self, rate: str, **fields: Any) -> None:
         """Add a rate in percent, and turn taxes on."""
         self._act("add_tax_rate", rate=rate, **fields)
@@ -50,6 +54,10 @@ class ShopControl:
     def add_shipping(self, title: str, cost: str, **fields: Any) -> str:
         """Return the id of the new rate, such as `flat_rate:1`."""
         return str(self._act("add_shipping", title=title, cost=cost, **fields)["rate_id"])
+
+    def add_pickup_location(self, title: str, **fields: Any) -> str:
+        """Return the id of the new rate, such as `pickup_location:0`."""
+        return str(self._act("add_pickup_location", title=title, **fields)["rate_id"])
 
     def add_coupon(self, code: str, value: str, **fields: Any) -> None:
         self._act("add_coupon", code=code, value=value, **fields)

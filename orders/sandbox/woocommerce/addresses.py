@@ -29,8 +29,16 @@ STATES = {
     "AU": "ACT NSW NT QLD SA TAS VIC WA",
     "DE": "DE-BW DE-BY DE-BE DE-BB DE-HB DE-HH DE-HE DE-MV DE-NI DE-NW DE-RP DE-SL DE-SN DE-ST "
     "DE-SH DE-TH",
+    "JP": " ".join(f"JP{number:02}" for number in range(1, 48)),
 }
-STATE_NAMES = {"CALIFORNIA": "CA", "NEW YORK": "NY", "ONTARIO": "ON", "BERLIN": "DE-BE"}
+STATE_NAMES = {
+    "CA": "California",
+    "NY": "New York",
+    "ON": "Ontario",
+    "DE-BE": "Berlin",
+    "DE-BY": "Bavaria",
+    "JP13": "Tokyo",
+}
 POSTCODES = {
     "US": r"\d{5}(-\d{4})?",
     "CA": r"[A-Z]\d[A-Z] ?\d[A-Z]\d",
@@ -58,7 +66,8 @@ def checked(name: str, address: Record) -> Record:
     country, postcode = address["country"].upper(), address["postcode"].upper().strip()
     state, states = address["state"], STATES.get(country, "").split()
     if states:
-        state = STATE_NAMES.get(state.upper(), state.upper())
+        by_name = {STATE_NAMES.get(code, code).upper(): code for code in states}
+        state = by_name.get(state.upper(), state.upper())
     if country and (not re.fullmatch("[A-Z]{2}", country) or country in ("UK", "XX", "ZZ")):
         raise invalid_param(name, "Invalid country code provided.", "invalid_country")
     if state and states and state not in states:

@@ -8,13 +8,15 @@ from decimal import Decimal
 from . import addresses, coupons, products, taxes
 from .shop import ZERO, Record, Shop, total_of
 
-PICKUP = "local_pickup"
+PICKUPS = ("local_pickup", "pickup_location")
+# A product's id, and the values of its attributes that are set to "Any".
+ItemKey = tuple[int, tuple[tuple[str, str], ...]]
 
 
 @dataclass(slots=True)
 class Cart:
     customer: Record  # `billing` and `shipping`
-    quantities: dict[int, int] = field(default_factory=dict)  # by product id
+    quantities: dict[ItemKey, int] = field(default_factory=dict)
     codes: list[str] = field(default_factory=list)
     chosen_rate: str = ""
     offered_rates: list[str] = field(default_factory=list)
@@ -22,9 +24,8 @@ class Cart:
 
 def new_cart(shop: Shop) -> Cart:
     """A new visitor is assumed to be in the shop's own country and state."""
-    return Cart(
-        {kind: addresses.blank(kind) | shop.base_address for kind in ("billing", "shipping")}
-    )
+    region = {name: shop.base_address[name] for name in ("country", "state")}
+    return Cart({kind: addresses.blank(kind) | region for kind in ("billing", "shipping")})
 
 
 @dataclass(slots=True)
@@ -49,8 +50,11 @@ class Pricing:
         self.shop, self.cart = shop, cart
         self.errors: list[Record] = []
         self._price_items()
-        self.needs_shipping = bool(shop.all("shipping_methods")) and any(
-            not line.product["virtual"] for line in self.lines
+        self.parcel = [line for line in self.lines if not line.product["virtual"]]
+        self.needs_shipping = bool(
+            self.parcel
+            and (shop.all("shipping_methods") or shop.all("pickup_locations"))
+            and shop.options["ship_to_countries"] != "disabled"
         )
         destination = cart.customer["shipping"]
         self.has_calculated_shipping = self.needs_shipping and (
@@ -67,21 +71,27 @@ class Pricing:
     def _price_items(self) -> None:
         shop, cart = self.shop, self.cart
         self.address = taxes.taxed_address(shop, cart.customer, cart.chosen_rate.split(":")[:1])
+        if location := _pickup_locations(shop).get(cart.chosen_rate):
+            self.address = location["address"]
         self.lines = []
-        for product_id, quantity in cart.quantities.items():
+        for (product_id, choices), quantity in cart.quantities.items():
             product = shop.account["products"][str(product_id)]
             price = self.local_price(product, products.price(product) * quantity)
-            self.lines.append(coupons.Discountable(product, quantity, price))
+            self.lines.append(coupons.Discountable(product, quantity, price, choices=choices))
         self.coupons = []
         for code in list(cart.codes):
             try:
-                self.coupons.append(coupons.validate(shop, code, self.lines))
+                self.coupons.append(self.validate_coupon(code))
             except coupons.InvalidCoupon as error:
                 cart.codes.remove(code)
                 problem = {"code": "woocommerce_rest_cart_coupon_error", "message": str(error)}
                 self.errors.append(problem)
         for coupon in sorted(self.coupons, key=_coupon_order):
             coupons.apply(shop, coupon, self.lines)
+
+    def validate_coupon(self, code: str) -> Record:
+        email = self.cart.customer["billing"]["email"]
+        return coupons.validate(self.shop, code, self.lines, email, in_cart=True)
 
     def _rates(self, product: Record) -> list[Record]:
         if product["tax_status"] != "taxable":
@@ -130,25 +140,32 @@ class Pricing:
         return {
             f"{method['method']}:{method['id']}": method
             for method in methods
-            if method["regions"] == zone and (has_coupon or spent >= Decimal(method["min_amount"]))
-        }
+            if method["regions"] == zone
+            and (method["method"] in PICKUPS or self.shop.ships_to(address["country"]))
+            and (has_coupon or spent >= Decimal(method["min_amount"]))
+            and (has_coupon or not method.get("requires_coupon"))
+        } | _pickup_locations(self.shop)
 
     def _choose_rate(self, methods: dict[str, Record]) -> None:
         """The choice returns to the default when it is unknown or the rates on offer change."""
         cart = self.cart
-        may_stay = cart.offered_rates == list(methods) or cart.chosen_rate.startswith(PICKUP)
+        may_stay = cart.offered_rates == list(methods) or cart.chosen_rate.startswith(PICKUPS)
         if cart.chosen_rate not in methods or not may_stay:
-            preferred = [name for name in methods if not name.startswith(PICKUP)]
+            preferred = [name for name in methods if not name.startswith(PICKUPS)]
             if any(coupon["free_shipping"] for coupon in self.coupons):
                 preferred.sort(key=lambda name: not name.startswith("free_shipping"))
             # Pickup is the default only in a shop that ships nowhere.
-            ships = any(method["method"] != PICKUP for method in self.shop.all("shipping_methods"))
+            everywhere = self.shop.all("shipping_methods")
+            ships = any(method["method"] not in PICKUPS for method in everywhere)
             cart.chosen_rate = next(iter(preferred if ships else methods), "")
         cart.offered_rates = list(methods)
 
     def _cost(self, method: Record) -> Amount:
         """A shipping cost is entered without tax, even if prices include it."""
-        cost = self.shop.round(Decimal(method["cost"]))
+        units = sum(line.quantity for line in self.parcel)
+        cost = self.shop.round(
+            Decimal(method["cost"]) + Decimal(method.get("cost_per_item", 0)) * units
+        )
         classes = [
             line.product["tax_class"]
             for line in self.lines
@@ -156,6 +173,12 @@ class Pricing:
         ]
         rates = taxes.shipping_rates(self.shop, self.address, classes)
         return Amount(cost, taxes.added_to(cost, rates if method["taxable"] and cost else []))
+
+
+def _pickup_locations(shop: Shop) -> dict[str, Record]:
+    """They belong to no zone, so every address is offered them."""
+    locations = enumerate(shop.all("pickup_locations"))
+    return {f"pickup_location:{index}": location for index, location in locations}
 
 
 def _coupon_order(coupon: Record) -> tuple[int, Decimal, int]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from decimal import ROUND_HALF_DOWN, Decimal
 
-from . import products
+from . import attributes, products
 from .cart import Cart, Pricing, Rate
 from .coupons import Discountable
 from .order_rendering import SYMBOLS
@@ -14,8 +14,9 @@ from .shop import PRECISION, ZERO, Record, Shop, rounded, total_of
 MAX_QUANTITY = 9999
 
 
-def item_key(product_id: int) -> str:
-    return hashlib.md5(str(product_id).encode(), usedforsecurity=False).hexdigest()
+def item_key(line: Discountable) -> str:
+    text = f"{line.product['id']}{line.choices or ''}"
+    return hashlib.md5(text.encode(), usedforsecurity=False).hexdigest()
 
 
 def max_quantity(shop: Shop, product: Record) -> int:
@@ -109,14 +110,16 @@ def _html(text: str) -> str:
 def _item(pricing: Pricing, line: Discountable) -> Record:
     shop, product = pricing.shop, line.product
     subtotal, total = pricing.subtotal(line), pricing.total(line)
-    parent = products.parent_of(shop, product)
+    parent, owner = products.parent_of(shop, product), products.stock_owner(shop, product)
+    is_short = owner["stock"] is not None and owner["stock"] < line.quantity
+    values = product["attributes"] | dict(line.choices) if product["parent_id"] else {}
     # Unit prices are for display. They include tax if the shop's prices do.
     price = pricing.local_price(product, products.price(product))
     regular = pricing.local_price(product, Decimal(product["price"] or 0))
     prices = {"price": price, "regular_price": regular, "sale_price": price}
     raw_prices = {name: _minor(amount, PRECISION) for name, amount in prices.items()}
     return {
-        "key": item_key(product["id"]),
+        "key": item_key(line),
         "id": product["id"],
         "type": product["type"],
         "quantity": line.quantity,
@@ -129,10 +132,12 @@ def _item(pricing: Pricing, line: Discountable) -> Record:
         "name": _html(parent["name"]),
         "sku": _html(product["sku"]),
         "low_stock_remaining": None,
-        "backorders_allowed": products.stock_owner(shop, product)["backorders"] != "no",
+        "backorders_allowed": owner["backorders"] != "no",
+        "show_backorder_badge": is_short and owner["backorders"] == "notify",
         "sold_individually": parent["sold_individually"],
         "variation": [
-            {"attribute": name, "value": value} for name, value in product["attributes"].items()
+            {"raw_attribute": f"attribute_{key}", "attribute": name, "value": values[name]}
+            for key, name in sorted((attributes.meta_key(shop, name), name) for name in values)
         ],
         "item_data": [],
         "prices": {
@@ -168,30 +173,42 @@ def _package(pricing: Pricing) -> Record:
     places = ("address_1", "address_2", "city", "state", "postcode", "country")
     return {
         "package_id": 0,
-        "name": "Shipment 1",
+        "name": "Shipment",
         "destination": {name: address[name] for name in places},
         "items": [
             {
-                "key": item_key(line.product["id"]),
+                "key": item_key(line),
                 "name": line.product["name"],
                 "quantity": line.quantity,
             }
-            for line in pricing.lines
-            if not line.product["virtual"]
+            for line in pricing.parcel
         ],
         "shipping_rates": [_rate(pricing, rate) for rate in pricing.rates],
     }
 
 
+def _rate_meta(pricing: Pricing, method: Record) -> Record:
+    items = ", ".join(f"{line.product['name']} &times; {line.quantity}" for line in pricing.parcel)
+    if method["method"] != "pickup_location":
+        return {"Items": items}
+    return {
+        "pickup_location": method["name"],
+        "pickup_address": "{address_1}, {city}, {state} {postcode}".format(**method["address"]),
+        "pickup_details": method["details"],
+        "Items": items,
+    }
+
+
 def _rate(pricing: Pricing, rate: Rate) -> Record:
+    meta = _rate_meta(pricing, rate.method)
     return {
         "rate_id": rate.id,
         "name": _html(rate.method["title"]),
         "description": "",
         "delivery_time": "",
-        "instance_id": rate.method["id"],
+        "instance_id": 0 if rate.method["method"] == "pickup_location" else rate.method["id"],
         "method_id": rate.method["method"],
-        "meta_data": [],
+        "meta_data": [{"key": key, "value": value} for key, value in meta.items()],
         "selected": rate.id == pricing.cart.chosen_rate,
         **_money(pricing.shop, price=rate.cost.net, taxes=total_of(rate.cost.taxes.values())),
     }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from decimal import ROUND_HALF_DOWN, Decimal
+from fnmatch import fnmatch
 from html import escape
 
 from .shop import ZERO, Record, Shop, rounded, total_of
@@ -19,6 +20,7 @@ class Discountable:
     quantity: int
     price: Decimal
     discounts: dict[str, Decimal] = field(default_factory=dict)  # by coupon code
+    choices: tuple[tuple[str, str], ...] = ()  # the values of attributes that are set to "Any"
 
     @property
     def discount(self) -> Decimal:
@@ -34,17 +36,19 @@ def find(shop: Shop, code: str) -> Record | None:
     return next((coupon for coupon in shop.all("coupons") if coupon["code"] == code), None)
 
 
-def validate(shop: Shop, code: str, lines: list[Discountable], email: str = "") -> Record:
+def validate(
+    shop: Shop, code: str, lines: list[Discountable], email: str = "", *, in_cart: bool = False
+) -> Record:
     """Return the coupon with this code. Raises InvalidCoupon.
 
-    Only an order passes `email`: a guest's cart does not check the limit per user.
+    A guest's cart does not check the limit per user.
     """
     coupon, name = find(shop, code), escape(f'"{code.strip().lower()}"')
     if coupon is None:
         raise InvalidCoupon(f"Coupon {name} cannot be applied because it does not exist.")
     uses = coupon["used_by"]
     if 0 < coupon["usage_limit"] <= len(uses) or (
-        email and 0 < coupon["usage_limit_per_user"] <= uses.count(email.lower())
+        email and not in_cart and 0 < coupon["usage_limit_per_user"] <= uses.count(email.lower())
     ):
         raise InvalidCoupon(f"Usage limit for coupon {name} has been reached.")
     if coupon["expired"]:
@@ -52,7 +56,11 @@ def validate(shop: Shop, code: str, lines: list[Discountable], email: str = "") 
     if total_of(line.price for line in lines) < Decimal(coupon["minimum_amount"]):
         minimum = f'<span class="woocommerce-Price-amount amount">{coupon["minimum_amount"]}</span>'
         raise InvalidCoupon(f"The minimum spend for coupon {name} is {minimum}.")
-    if coupon["product_ids"] and not any(_covers(coupon, line) for line in lines):
+    allowed = coupon.get("email_restrictions")
+    if allowed and not any(fnmatch(email.lower(), pattern.lower()) for pattern in allowed):
+        raise InvalidCoupon(f"Please enter a valid email to use coupon code {name}.")
+    is_limited = coupon["product_ids"] or coupon.get("exclude_sale_items")
+    if is_limited and not any(_covers(coupon, line) for line in lines):
         raise InvalidCoupon(f"Sorry, coupon {name} is not applicable to selected products.")
     return coupon
 
@@ -68,6 +76,8 @@ def count_use(shop: Shop, code: str, order: Record, change: int) -> None:
 
 
 def _covers(coupon: Record, line: Discountable) -> bool:
+    if coupon.get("exclude_sale_items") and line.product.get("sale_price"):
+        return False
     ids = {line.product["id"], line.product["parent_id"]}
     return not coupon["product_ids"] or not ids.isdisjoint(coupon["product_ids"])
 

@@ -28,6 +28,7 @@ DEFAULTS: Record = {
     "image": "",
     "parent_id": 0,
     "attributes": {},
+    "options": {},  # of a variable product: the values of each attribute
 }
 
 

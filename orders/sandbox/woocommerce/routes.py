@@ -30,6 +30,8 @@ ROUTES: list[tuple[str, str, Callable[..., Reply]]] = [
     ("GET", r"settings/(\w+)", settings_api.list_settings),
     ("GET", r"settings/(\w+)/(\w+)", settings_api.show_setting),
     ("GET", "data/currencies/current", settings_api.show_currency),
+    ("GET", "data/countries/([A-Za-z]{2})", settings_api.show_country),
+    ("GET", r"products/attributes/(\d+)/terms", settings_api.list_terms),
     ("GET", "orders/statuses", settings_api.list_statuses),
     ("GET", "coupons", settings_api.list_coupons),
     ("GET", "taxes", settings_api.list_tax_rates),
@@ -72,6 +74,8 @@ def serve(shop: Shop, sessions: Sessions, request: Request, route: str, query: R
 
 
 def _match(method: str, route: str) -> tuple[Callable[..., Reply], list[int | str]]:
+    if (method, route) == ("GET", "/wc-admin/options"):
+        return settings_api.show_options, []
     for methods, pattern, view in ROUTES:
         if method in methods.split() and (match := re.fullmatch(f"/wc/v3/{pattern}", route)):
             return view, [int(part) if part.isdecimal() else part for part in match.groups()]

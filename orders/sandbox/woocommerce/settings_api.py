@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from decimal import Decimal
 
+from .addresses import STATE_NAMES, STATES
 from .lifecycle import STATUSES
 from .order_rendering import SYMBOLS
 from .shop import Record, Shop
@@ -13,6 +14,13 @@ from .wire import ApiError, Params, Reply, list_posts, paginate
 GROUPS = {
     "general": {
         "woocommerce_default_country": "base_location",
+        "woocommerce_store_city": "base_city",
+        "woocommerce_store_postcode": "base_postcode",
+        "woocommerce_allowed_countries": "allowed_countries",
+        "woocommerce_all_except_countries": "all_except_countries",
+        "woocommerce_specific_allowed_countries": "specific_allowed_countries",
+        "woocommerce_ship_to_countries": "ship_to_countries",
+        "woocommerce_specific_ship_to_countries": "specific_ship_to_countries",
         "woocommerce_calc_taxes": "calc_taxes",
         "woocommerce_currency": "currency",
         "woocommerce_price_num_decimals": "decimals",
@@ -26,14 +34,14 @@ GROUPS = {
 
 
 def list_settings(shop: Shop, params: Params, group: str) -> Reply:
-    """Every value is a string. The group `tax` exists only while taxes are on."""
+    """A value is a string or a list. The group `tax` exists only while taxes are on."""
     if group not in GROUPS or (group == "tax" and not shop.options["calc_taxes"]):
         raise ApiError(404, "rest_setting_setting_group_invalid", "Invalid setting group.")
     settings = []
     for name, option in GROUPS[group].items():
         value = shop.options[option]
         text = ("yes" if value else "no") if isinstance(value, bool) else str(value)
-        settings.append({"id": name, "value": text})
+        settings.append({"id": name, "value": value if isinstance(value, list) else text})
     return Reply(settings)
 
 
@@ -42,6 +50,32 @@ def show_setting(shop: Shop, params: Params, group: str, name: str) -> Reply:
         if setting["id"] == name:
             return Reply(setting | {"group_id": group})
     raise ApiError(404, "rest_setting_setting_invalid", "Invalid setting.")
+
+
+def show_options(shop: Shop, params: Params) -> Reply:
+    """`wc-admin/options`. The settings routes do not have the site's visibility."""
+    known = {"woocommerce_coming_soon": "yes" if shop.options["coming_soon"] else "no"}
+    return Reply({name: known.get(name, False) for name in params.strings("options")})
+
+
+def show_country(shop: Shop, params: Params, code: str) -> Reply:
+    code = code.upper()
+    states = [
+        {"code": state, "name": STATE_NAMES.get(state, state)}
+        for state in STATES.get(code, "").split()
+    ]
+    return Reply({"code": code, "name": code, "states": states})
+
+
+def list_terms(shop: Shop, params: Params, attribute_id: int) -> Reply:
+    attribute = shop.get("attributes", attribute_id)
+    if attribute is None:
+        raise ApiError(404, "woocommerce_rest_taxonomy_invalid", "Taxonomy does not exist.")
+    terms = [
+        {"id": number, "name": name, "slug": slug}
+        for number, (name, slug) in enumerate(attribute["terms"].items(), 1)
+    ]
+    return paginate(params, terms, dict)
 
 
 def show_currency(shop: Shop, params: Params) -> Reply:

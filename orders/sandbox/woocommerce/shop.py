@@ -20,6 +20,14 @@ OPTIONS: Record = {
     "timezone": "America/New_York",
     "clock_offset": 0,  # seconds ahead of the sandbox's clock
     "base_location": "US:CA",
+    "base_city": "",
+    "base_postcode": "",
+    "allowed_countries": "all",
+    "specific_allowed_countries": [],
+    "all_except_countries": [],
+    "ship_to_countries": "",  # empty: the countries that the shop sells to
+    "specific_ship_to_countries": [],
+    "coming_soon": False,
     "calc_taxes": False,
     "prices_include_tax": False,
     "round_at_subtotal": False,
@@ -66,7 +74,18 @@ class Shop:
     @property
     def base_address(self) -> Record:
         country, _, state = self.options["base_location"].partition(":")
-        return {"country": country, "state": state, "postcode": "", "city": ""}
+        postcode, city = self.options["base_postcode"], self.options["base_city"]
+        return {"country": country, "state": state, "postcode": postcode, "city": city}
+
+    def ships_to(self, country: str) -> bool:
+        options = self.options
+        if options["ship_to_countries"] == "specific":
+            return country in options["specific_ship_to_countries"]
+        if options["ship_to_countries"] == "all" or options["allowed_countries"] == "all":
+            return True
+        if options["allowed_countries"] == "specific":
+            return country in options["specific_allowed_countries"]
+        return country not in options["all_except_countries"]
 
     @property
     def prices_include_tax(self) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from email.utils import formatdate
 from typing import Any, ClassVar
+from urllib.parse import urlencode
 from weakref import WeakKeyDictionary
 from zoneinfo import available_timezones
 
@@ -27,6 +28,8 @@ from .wire import ApiError, Reply, parse_query
 CHOICES = {
     "decimals": (0, 1, 2, 3, 4),
     "tax_based_on": ("shipping", "billing", "base"),
+    "allowed_countries": ("all", "all_except", "specific"),
+    "ship_to_countries": ("", "all", "specific", "disabled"),
     "key_permissions": ("read", "write", "read_write"),
 }
 
@@ -62,6 +65,10 @@ class WooCommerceSimulator(StaffActions, Simulator):
             response = self._serve(shop, request, str(query["rest_route"]), query)
         elif path.startswith("/wp-json") and shop.options["pretty_permalinks"]:
             response = self._serve(shop, request, path.removeprefix("/wp-json"), query)
+        elif path.startswith("/wp-json") and not request.path.endswith("/"):
+            # WordPress takes the route for a page, whose address ends with a slash.
+            location = f"{shop.url}{path}/?{urlencode(request.query)}"
+            response = Response(301, b"", {"Location": location}, HTML)
         elif path == "/wp-admin":
             response = dashboard.serve(shop, request)
         else:

@@ -18,12 +18,21 @@ TAX_RATE = {
     "country": "",
     "state": "",
     "postcode": "",
+    "city": "",
     "tax_class": "",
     "priority": 1,
     "compound": False,
     "shipping": True,
 }
-SHIPPING = {"method": "flat_rate", "regions": [], "min_amount": "0", "taxable": True}
+SHIPPING = {
+    "method": "flat_rate",
+    "regions": [],
+    "cost_per_item": "0",
+    "min_amount": "0",
+    "requires_coupon": False,
+    "taxable": True,
+}
+PICKUP_ADDRESS = dict.fromkeys(("address_1", "city", "state", "postcode", "country"), "")
 COUPON = {
     "discount_type": "percent",
     "minimum_amount": "0",
@@ -32,8 +41,19 @@ COUPON = {
     "expired": False,
     "free_shipping": False,
     "individual_use": False,
+    "exclude_sale_items": False,
+    "email_restrictions": [],
 }
-AMOUNTS = ("price", "sale_price", "rate", "cost", "min_amount", "amount", "minimum_amount")
+AMOUNTS = (
+    "price",
+    "sale_price",
+    "rate",
+    "cost",
+    "cost_per_item",
+    "min_amount",
+    "amount",
+    "minimum_amount",
+)
 CHOICES: dict[str, Collection[str]] = {
     "tax_class": taxes.CLASSES,
     "tax_status": ("taxable", "shipping", "none"),
@@ -76,12 +96,21 @@ class StaffActions:
             raise ValueError(f"{error.code}: {error}") from None
 
     @action
-    def add_product(self, account: Account, sku: str, parent: int = 0, **fields: Any) -> Record:
-        """With `parent`, add a variation and make that product a variable one."""
+    def add_product(
+        self, account: Account, sku: str, parent: int = 0, post_id: int = 0, **fields: Any
+    ) -> Record:
+        """With `parent`, add a variation and make that product a variable one.
+
+        `post_id` is the product's id, by default the next one. Ids only grow.
+        """
         shop = Shop(account, self.origin)
         product = _merged(products.DEFAULTS, {"sku": sku, "name": sku, **fields})
         if products.find_by_sku(shop, sku):
             raise ValueError(f"a product with the SKU {sku} exists")
+        if post_id:
+            if post_id < shop.next_id("post"):
+                raise ValueError(f"the id {post_id} is not higher than every id so far")
+            account["sequences"]["post"] = post_id - 1
         if parent:
             owner = account["products"][str(parent)]
             owner.update(type="variable", price="", sale_price="")
@@ -100,6 +129,12 @@ class StaffActions:
         return product
 
     @action
+    def add_attribute(self, account: Account, label: str, terms: dict[str, str]) -> Record:
+        """Make an attribute shop-wide. `terms` has the slug of each value."""
+        record = {"name": label, "terms": terms}
+        return Shop(account, self.origin).add("attributes", record, "attribute")
+
+    @action
     def add_tax_rate(self, account: Account, rate: str, **fields: Any) -> Record:
         """Add a rate in percent, and turn taxes on."""
         record = _merged({"rate": "", **TAX_RATE}, {"rate": rate, **fields})
@@ -115,6 +150,14 @@ class StaffActions:
         )
         method = Shop(account, self.origin).add("shipping_methods", record, "shipping_method")
         return {"rate_id": f"{method['method']}:{method['id']}"}
+
+    @action
+    def add_pickup_location(self, account: Account, title: str, **fields: Any) -> Record:
+        defaults = {"address": {}, "details": "", "cost": "0", "taxable": True}
+        record = _merged(defaults, fields) | {"method": "pickup_location", "name": title}
+        record.update(title=f"Pickup ({title})", address=_merged(PICKUP_ADDRESS, record["address"]))
+        location = Shop(account, self.origin).add("pickup_locations", record, "pickup_location")
+        return {"rate_id": f"pickup_location:{location['id'] - 1}"}
 
     @action
     def add_coupon(

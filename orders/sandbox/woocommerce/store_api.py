@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from html import escape
 from urllib.parse import parse_qsl, urlsplit
 
-from . import addresses, coupons, products
+from . import addresses, attributes, coupons, products
 from .cart import Cart, Pricing, new_cart
 from .cart_rendering import max_quantity, render_cart
 from .shop import Record, Shop
@@ -89,11 +89,35 @@ def add_item(shop: Shop, cart: Cart, params: Params) -> None:
         message = "This product cannot be added to the cart."
         raise ApiError(400, "woocommerce_rest_cart_invalid_product", message)
     _check_addable(shop, cart, product, quantity)
-    limit, present = max_quantity(shop, product), cart.quantities.get(product["id"], 0)
+    key = product["id"], tuple(_choices(shop, product, params).items())
+    limit, present = max_quantity(shop, product), cart.quantities.get(key, 0)
     if present and present + quantity > limit:
         message = f"The maximum quantity that can be added to the cart is {limit}"
         raise ApiError(400, "invalid_quantity", message)
-    cart.quantities[product["id"]] = min(present + quantity, limit)
+    cart.quantities[key] = min(present + quantity, limit)
+
+
+def _choices(shop: Shop, product: Record, params: Params) -> dict[str, str]:
+    """Return the posted value of each attribute that is set to "Any". Raises ApiError."""
+    if not product["parent_id"]:
+        return {}
+    posted = {item.get("attribute"): item.get("value") for item in params.records("variation")}
+    chosen = {}
+    for name, values in attributes.choices(shop, products.parent_of(shop, product)).items():
+        if product["attributes"].get(name):
+            continue
+        key = attributes.meta_key(shop, name)
+        spellings = (f"attribute_{key}", name, name.lower(), key)
+        value = next((posted[spelling] for spelling in spellings if spelling in posted), None)
+        allowed = {attributes.posted_value(shop, name, option): option for option in values}
+        if value is None:
+            message = f"Missing variation data for variable product. {name} is a required field"
+            raise ApiError(400, "woocommerce_rest_missing_variation_data", message)
+        if value not in allowed:
+            message = f"Invalid value posted for {name}. Allowed values: {', '.join(allowed)}"
+            raise ApiError(400, "woocommerce_rest_invalid_variation_data", message)
+        chosen[name] = allowed[value]
+    return chosen
 
 
 def _check_addable(shop: Shop, cart: Cart, product: Record, quantity: int) -> None:
@@ -101,7 +125,7 @@ def _check_addable(shop: Shop, cart: Cart, product: Record, quantity: int) -> No
     limit = products.stock_limit(shop, product)
     in_cart = sum(
         count
-        for product_id, count in cart.quantities.items()
+        for (product_id, _), count in cart.quantities.items()
         if products.stock_owner(shop, shop.account["products"][str(product_id)]) is owner
     )
     if product["type"] == "variable":
@@ -136,7 +160,7 @@ def apply_coupon(shop: Shop, cart: Cart, params: Params) -> None:
     code, pricing = params.text("code").strip().lower(), Pricing(shop, cart)
     exclusive = [coupon["code"] for coupon in pricing.coupons if coupon["individual_use"]]
     try:
-        coupon = coupons.validate(shop, code, pricing.lines)
+        coupon = pricing.validate_coupon(code)
     except coupons.InvalidCoupon as error:
         raise _coupon_error(code, str(error)) from None
     if code in cart.codes:

@@ -18,6 +18,11 @@ REST, STORE_API = "wc/v3/", "wc/store/v1/"
 BASIC = "basic"
 API_LINK = re.compile(r'<(https?://[^>?]+/)>;\s*rel="https://api\.w\.org/"')
 
+PLAIN_PERMALINKS = (
+    "WordPress does not serve its API at /wp-json/, which WooCommerce's keys need. In Settings >"
+    " Permalinks, choose any structure other than Plain."
+)
+
 BAD_CREDENTIALS = "woocommerce_rest_authentication_error"
 UNKNOWN_ORDER = "woocommerce_rest_shop_order_invalid_id"
 # Errors from before the request reaches a controller.
@@ -130,6 +135,9 @@ class Client:
             auth = untried[0]
 
     def describe(self, reply: Reply) -> str:
+        # WordPress takes the route for a page, and adds a slash to its address.
+        if reply.headers.get("Location", "").startswith(self._root):
+            return PLAIN_PERMALINKS
         message = reply.describe()
         if reply.code in UNAUTHORISED:
             message += (

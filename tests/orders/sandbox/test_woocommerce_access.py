@@ -91,7 +91,7 @@ class TestAuthentication:
     def test_has_no_wp_json_without_pretty_permalinks(self, woo):
         woo.configure(pretty_permalinks=False)
 
-        pretty = signed_get(woo)
+        pretty = requests.get(f"{woo.url}/wp-json/wc/store/v1/cart", timeout=60)
         plain = requests.get(f"{woo.url}/", {"rest_route": "/wc/store/v1/cart"}, timeout=60)
 
         assert (pretty.status_code, pretty.headers["Content-Type"]) == (404, "text/html")
