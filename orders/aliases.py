@@ -292,6 +292,7 @@ ALIASES: dict[str, str] = {
     "orders.actions.webhook_endpoints": "orders.webhooks.webhook_endpoints",
     "orders.actor_names": "orders.base.actor_names",
     "orders.answers": "orders.core.responses",
+    "orders.api.ucp.addresses:COUNTRIES": "orders.base.countries:COUNTRY_ALIASES",
     "orders.api.urls:CheckoutId": "orders.api.path_ids:CheckoutId",
     "orders.api.urls:MerchantId": "orders.api.path_ids:MerchantId",
     "orders.api.urls:OperationId": "orders.api.path_ids:OperationId",

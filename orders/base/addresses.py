@@ -9,21 +9,36 @@ import re
 import unicodedata
 from collections.abc import Mapping
 
-from orders.base.countries import NEEDS_STATE, Country, countries, fold, state_code
+from orders.base.countries import NEEDS_STATE, Country, countries, country_code, fold, state_code
 
 POSTAL_FIELDS = ("name", "line1", "line2", "city", "state", "postal_code", "country")
-_COUNTRY_ALIASES = {"UK": "GB"}
 _DEFAULT_LAYOUT = "%N%n%A%n%C %Z"
 _LAYOUT_FIELDS = {"N": "name", "A": "line1", "C": "city", "S": "state", "Z": "postal_code"}
 
 
 def normalized(address: Mapping[str, str]) -> dict[str, str]:
-    """Return the address without blank fields, and with ISO codes for a known country and state."""
+    """Return the address without blank fields, and with ISO codes for a known country and state.
+
+    A valid postal code is written as its country writes it.
+    """
     fields = _filled(address)
     if country := fields.get("country"):
-        country = fields["country"] = _COUNTRY_ALIASES.get(country, country)
+        country = fields["country"] = country_code(country) or country
         if code := state_code(country, fields.get("state", "")):
             fields["state"] = code
+        if postal_code := _postal_code(fields.get("postal_code", ""), country):
+            fields["postal_code"] = postal_code
+    return fields
+
+
+def store_address(address: Mapping[str, str]) -> dict[str, str]:
+    """Return the normalised address, with a state's code only where every store uses that code.
+
+    Elsewhere the buyer's spelling stays, since "Tokyo" belongs on a label and "13" does not.
+    """
+    fields = normalized(address)
+    if "state" in fields and fields.get("country") not in NEEDS_STATE:
+        fields["state"] = address["state"].strip()
     return fields
 
 
@@ -57,7 +72,7 @@ def wrong_fields(address: Mapping[str, str]) -> list[str]:
     wrong = []
     if state and code in NEEDS_STATE and not state_code(code, state):
         wrong.append("state")
-    if postal_code and country.needs_postal_code and not _is_postal_code(postal_code, code):
+    if postal_code and country.needs_postal_code and not _postal_code(postal_code, code):
         wrong.append("postal_code")
     return wrong
 
@@ -66,7 +81,7 @@ def address_lines(address: Mapping[str, str] | None) -> list[str]:
     """Return the postal fields in the country's layout, ending with the country's name."""
     fields = _filled(address or {})
     code = fields.get("country", "")
-    country = countries().get(_COUNTRY_ALIASES.get(code, code))
+    country = countries().get(country_code(code) or "")
     layout = _layout(country, fields)
     street = "\n".join(fields[name] for name in ("line1", "line2") if name in fields)
     values = {letter: fields.get(name, "") for letter, name in _LAYOUT_FIELDS.items()}
@@ -85,17 +100,22 @@ def _filled(address: Mapping[str, str]) -> dict[str, str]:
     return {name: value.strip() for name, value in address.items() if value and value.strip()}
 
 
-def _is_postal_code(text: str, country: str) -> bool:
-    """Whether it has the country's format, apart from case, separators and a prefix like "D-"."""
-    compact = fold(text).upper()
-    spellings = {compact, country + compact, re.sub(r"^[A-Z]{1,3}(?=\d+$)", "", compact)}
-    pattern = re.compile(countries()[country].postal_code_pattern or ".+")
-    return any(
-        pattern.fullmatch(spelling[:index] + separator + spelling[index:])
+def _postal_code(text: str, country: str) -> str | None:
+    """Correct case, separators and a prefix like "D-"; None if the country has no such format."""
+    rules, compact = countries().get(country), fold(text).upper()
+    if rules is None or not compact:
+        return None
+    if not rules.postal_code_pattern:
+        return text
+    pattern = re.compile(rules.postal_code_pattern)
+    spellings = (compact, re.sub(r"^[A-Z]{1,3}(?=\d+$)", "", compact), country + compact)
+    candidates = (
+        spelling[:index] + separator + spelling[index:]
         for spelling in spellings
-        for separator in ("", " ", "-")
-        for index in range(len(spelling))
+        for separator in ("-", " ", "")
+        for index in range(1, len(spelling))
     )
+    return next(filter(pattern.fullmatch, candidates), None)
 
 
 def _layout(country: Country | None, fields: Mapping[str, str]) -> str:

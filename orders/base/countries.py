@@ -7,7 +7,6 @@ import unicodedata
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
-from string import capwords
 
 from i18naddress import InvalidAddressError, load_validation_data, normalize_address
 
@@ -31,6 +30,40 @@ LIBRARY_FIELDS = {
     "state": "country_area",
     "postal_code": "postal_code",
     "country": "country_code",
+}
+# Common alpha-3 codes and names, which UCP allows and people type.
+_OTHER_NAMES = """
+AE ARE,United Arab Emirates; AR ARG,Argentina; AT AUT,Austria; AU AUS,Australia; BE BEL,Belgium;
+BR BRA,Brazil; CA CAN,Canada; CH CHE,Switzerland; CN CHN,China; CZ CZE,Czechia,Czech Republic;
+DE DEU,Germany; DK DNK,Denmark; ES ESP,Spain; FI FIN,Finland; FR FRA,France;
+GB GBR,UK,United Kingdom,Great Britain; GR GRC,Greece; HK HKG,Hong Kong; IE IRL,Ireland;
+IL ISR,Israel; IN IND,India; IT ITA,Italy; JP JPN,Japan; KR KOR,South Korea; LU LUX,Luxembourg;
+MX MEX,Mexico; NL NLD,Netherlands; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
+PT PRT,Portugal; SE SWE,Sweden; SG SGP,Singapore; US USA,United States,United States of America;
+ZA ZAF,South Africa
+"""
+COUNTRY_ALIASES = {
+    alias.upper(): entry[:2]
+    for entry in map(str.strip, _OTHER_NAMES.split(";"))
+    for alias in entry[3:].split(",")
+}
+# The data set's names are in capitals, and these are abbreviated or ambiguous.
+_NAMES = {
+    "BG": "Bulgaria",
+    "CI": "Côte d'Ivoire",
+    "CZ": "Czechia",
+    "DO": "Dominican Republic",
+    "GG": "Guernsey",
+    "HU": "Hungary",
+    "JE": "Jersey",
+    "LA": "Laos",
+    "MD": "Moldova",
+    "NR": "Nauru",
+    "PA": "Panama",
+    "RS": "Serbia",
+    "SG": "Singapore",
+    "TZ": "Tanzania",
+    "VN": "Vietnam",
 }
 # Common spellings that the data set lacks.
 _OTHER_SPELLINGS = {
@@ -70,9 +103,10 @@ def countries() -> dict[str, Country]:
     """Return the countries by ISO 3166-1 code, in the order of their names."""
     rules = load_validation_data("all")
     codes = [code for code in rules if code.isalpha() and code != "ZZ"]
+    names = {code: _NAMES.get(code) or _title(rules[code]["name"]) for code in codes}
     return {
         code: Country(
-            name=capwords(rules[code]["name"]),
+            name=names[code],
             needs_postal_code="Z" in rules[code].get("require", ""),
             state_codes=_state_codes(code) if code in NEEDS_STATE else {},
             required=rules[code].get("require", "AC"),
@@ -80,8 +114,16 @@ def countries() -> dict[str, Country]:
             latin_layout=rules[code].get("lfmt", rules[code].get("fmt", "")),
             postal_code_pattern=rules[code].get("zip", ""),
         )
-        for code in sorted(codes, key=lambda code: rules[code]["name"])
+        for code in sorted(codes, key=lambda code: fold(names[code]))
     }
+
+
+def country_code(text: str) -> str | None:
+    """Return the code for "us", "USA" or "United States". Two unknown letters are kept."""
+    name = text.strip().upper().replace(".", "")
+    if code := COUNTRY_ALIASES.get(name):
+        return code
+    return name if re.fullmatch("[A-Z]{2}", name) else _codes_by_name().get(fold(name))
 
 
 def is_valid_address(address: Mapping[str, str]) -> bool:
@@ -115,6 +157,15 @@ def fold(text: str) -> str:
     """Return only the letters and digits, in lower case and without accents."""
     letters = unicodedata.normalize("NFKD", text.replace("&", "and")).casefold()
     return "".join(filter(str.isalnum, letters)).replace("\N{LATIN SMALL LETTER DOTLESS I}", "i")
+
+
+def _title(name: str) -> str:
+    return re.sub(r" (And|Da|Of|The)\b", lambda word: word[0].lower(), name.title())
+
+
+@cache
+def _codes_by_name() -> dict[str, str]:
+    return {fold(country.name): code for code, country in countries().items()}
 
 
 @cache

@@ -7,12 +7,13 @@ from datetime import datetime
 
 import structlog
 
+from orders.checkouts.delivery import check_delivery, store_cart
 from orders.clock import database_now
 from orders.core.rules.checkout_rules import CheckoutInProgress
 from orders.errors import Refusal
 from orders.models import Merchant, Store
 from orders.payments.plans import AskFirst
-from orders.stores.base import StoreUnavailable, UnknownProducts
+from orders.stores.base import Storefront, StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart, Quote
 from orders.stores.registry import connector_for, storefront_for
 from orders.stores.transport import time_limit
@@ -50,14 +51,14 @@ class Quoter:
         return any(not isinstance(result, StoreNotReached) for *_, result in self._results)
 
     def quote(self, merchant: Merchant, cart: Cart) -> DatedQuote:
-        """Return the price at the merchant's current store.
+        """Return the price at the merchant's current store, with any obstacle to delivery.
 
         Raises:
             AskFirst: the transaction must end, and start again once the store has been asked.
             UnknownProducts, StoreNotReached, CheckoutInProgress
         """
         if merchant.store_id is None:
-            return DatedQuote(quoted_at=database_now(), quote=storefront_for(merchant).quote(cart))
+            return DatedQuote(quoted_at=database_now(), quote=_ask(storefront_for(merchant), cart))
         for store_id, quoted_cart, result in self._results:
             if (store_id, quoted_cart) == (merchant.store_id, cart):
                 if isinstance(result, Exception):
@@ -75,7 +76,7 @@ class Quoter:
         result: DatedQuote | Exception
         try:
             with time_limit(self._timeout):
-                result = DatedQuote(quoted_at=now, quote=connector_for(store).quote(cart))
+                result = DatedQuote(quoted_at=now, quote=_ask(connector_for(store), cart))
         except UnknownProducts as error:
             result = error
         except StoreUnavailable as error:
@@ -85,6 +86,10 @@ class Quoter:
                 " charged. Retry the request."
             )
         self._results.append((store.id, cart, result))
+
+
+def _ask(storefront: Storefront, cart: Cart) -> Quote:
+    return check_delivery(cart, storefront.quote(store_cart(cart)))
 
 
 class _QuoteNeeded(AskFirst):

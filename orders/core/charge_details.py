@@ -48,6 +48,10 @@ def order_details(checkout: CheckoutSession, buyer: dict[str, Any], reference: s
 
 
 def shipping_details(checkout: CheckoutSession, buyer: dict[str, Any]) -> dict[str, str] | None:
-    """Return the shipping address, with the buyer's name and phone unless it has its own."""
+    """Return the shipping address, with the buyer's name and phone unless it has its own.
+
+    An address without a street only sets the tax, and providers would reject it.
+    """
+    address = checkout.shipping_address
     recipient = {field: buyer[field] for field in ("name", "phone") if field in buyer}
-    return recipient | checkout.shipping_address if checkout.shipping_address else None
+    return recipient | address if address and address.get("line1") else None

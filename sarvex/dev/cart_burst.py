@@ -15,7 +15,13 @@ from sarvex.dev.burst import BUSY, PAYMENT, REQUESTS, Answer, Api, Row, at_once,
 
 LIMIT = 10_000  # the mandate's, in cents
 ITEMS = [{"sku": "TEE-M", "quantity": 2}]
-ADDRESS = {"line1": "12 Mill Lane", "city": "Portland", "postal_code": "97204", "country": "US"}
+ADDRESS = {
+    "line1": "12 Mill Lane",
+    "city": "Portland",
+    "state": "OR",
+    "postal_code": "97204",
+    "country": "US",
+}
 MAX_RETRIES = 30  # one a second
 PAID, ALREADY_COMPLETED, NO_RESPONSE = "the order", "checkout_already_completed", "no response"
 # The error codes and statuses with which the four protocols ask for a retry.

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from orders.base.addresses import address_lines, missing_fields, normalized, wrong_fields
+from orders.base.addresses import (
+    address_lines,
+    missing_fields,
+    normalized,
+    store_address,
+    wrong_fields,
+)
 from orders.base.countries import countries, state_code, states
 
 
@@ -47,6 +53,24 @@ def test_every_listed_state_is_found_by_its_code():
 def test_normalizes_codes_and_drops_blanks():
     assert normalized(address("1 High St| |||UK")) == {"line1": "1 High St", "country": "GB"}
     assert normalized(address("||new york||US")) == {"state": "NY", "country": "US"}
+
+
+@pytest.mark.parametrize(
+    ("typed", "received"),
+    [
+        ("new york|100011234|U.S.A.", "NY|10001-1234|US"),
+        ("NY| 10001 1234|us", "NY|10001-1234|US"),
+        ("Québec|h3c0l9|Canada", "QC|H3C 0L9|CA"),
+        ("Kent|ct11aa|UK", "Kent|CT1 1AA|GB"),
+        ("Bayern|D-80331|Germany", "Bayern|80331|DE"),
+        ("Tokyo|〒1000001|JP", "Tokyo|100-0001|JP"),
+        ("Utrecht|3511ab|NL", "Utrecht|3511 AB|NL"),
+        ("CY|6103|US", "CY|6103|US"),
+        ("Doha|n/a|qatar", "Doha|n/a|QA"),
+    ],
+)
+def test_a_store_receives_the_usual_spelling(typed, received):
+    assert "|".join(store_address(address(f"||{typed}")).values()) == received
 
 
 @pytest.mark.parametrize(
@@ -104,7 +128,7 @@ def test_names_the_fields_to_correct(text, missing, wrong):
         ("Seeweg 1|Zug||6300|CH", "Seeweg 1|6300 Zug|Switzerland"),
         ("1 Calle Luna|San Juan|PR|00901|PR", "1 Calle Luna|San Juan PR 00901|Puerto Rico"),
         ("1 Calle Luna|San Juan|PR||PR", "1 Calle Luna|San Juan|Puerto Rico"),
-        ("1 Orchard Rd|Singapore||238801|SG", "1 Orchard Rd|SINGAPORE 238801|Rep. Of Singapore"),
+        ("1 Orchard Rd|Singapore||238801|SG", "1 Orchard Rd|SINGAPORE 238801|Singapore"),
         ("千代田1-1||東京都|100-0001|JP", "〒100-0001|東京都|千代田1-1|Japan"),
         (
             "1-1 Marunouchi|Chiyoda|Tokyo|100-0005|JP",

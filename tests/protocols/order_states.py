@@ -2,7 +2,14 @@
 
 from orders.models import Order
 
-ADDRESS = {"name": "Ada Byron", "line1": "12 Mill Lane", "country": "US"}
+ADDRESS = {
+    "name": "Ada Byron",
+    "line1": "12 Mill Lane",
+    "city": "Portland",
+    "state": "OR",
+    "postal_code": "97204",
+    "country": "US",
+}
 
 
 def order_states(shop, stripe):

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from orders.base.countries import country_code
+
 Fields = dict[str, Any]
 
 
@@ -33,7 +35,7 @@ def native_address(details: Fields) -> Fields | None:
         return None
     return {
         "line1": address["line_one"].strip(),
-        "country": address["country"].strip().upper(),
+        "country": country_code(address["country"]) or address["country"],
         **_filled(
             name=address["name"] or details.get("name"),
             line2=_join(", ", address.get("company"), address.get("line_two")),

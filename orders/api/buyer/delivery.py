@@ -14,7 +14,6 @@ from orders.api.validation.cart_inputs import CheckoutUpdateInput
 from orders.api.validation.inputs import validated
 from orders.base.countries import countries
 from orders.checkouts.store_checkout import update_checkout
-from orders.core.charge_details import shipping_details
 from orders.models import CheckoutSession
 
 
@@ -41,7 +40,7 @@ class AddressForm(forms.Form):
 
     @classmethod
     def of(cls, checkout: CheckoutSession) -> AddressForm:
-        return cls(initial=checkout.buyer | (shipping_details(checkout, checkout.buyer) or {}))
+        return cls(initial=checkout.buyer | (checkout.shipping_address or {}))
 
     def clean(self) -> None:
         values = self.cleaned_data

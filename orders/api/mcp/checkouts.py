@@ -127,7 +127,7 @@ def _next_step(checkout: dict[str, Any]) -> str:
     if not (errors or checkout["amount_total"]):
         return advice.FREE
     next_step = advice.NOT_READY if errors else advice.READY
-    page_can_fix = all(error["field"].startswith("shipping_") for error in errors)
+    page_can_fix = all(error["field"].startswith(("shipping_", "buyer.email")) for error in errors)
     if (
         page_can_fix
         and checkout["buyer_url"]

@@ -67,8 +67,8 @@ ADDRESS = _object(
         "state": _text("The region's code, such as CA."),
         "country": _text("An upper-case ISO 3166-1 alpha-2 code, such as US."),
     },
-    "line1",
     "country",
+    description="A part of the address is enough for an estimate of shipping and tax.",
 )
 ITEM = _object(
     {"sku": _text("From find_products."), "quantity": {"type": "integer", "minimum": 1}},

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
+
+from orders.base.countries import country_code
 
 MAX_LENGTHS = {
     "id": 100,
@@ -26,22 +27,6 @@ NATIVE_NAMES = {
     "address_country": "country",
     "phone_number": "phone",
 }
-# UCP recommends alpha-2 codes, but allows alpha-3 codes and names. These are the common ones.
-_COUNTRY_ALIASES = """
-AE ARE,United Arab Emirates; AR ARG,Argentina; AT AUT,Austria; AU AUS,Australia; BE BEL,Belgium;
-BR BRA,Brazil; CA CAN,Canada; CH CHE,Switzerland; CN CHN,China; CZ CZE,Czechia,Czech Republic;
-DE DEU,Germany; DK DNK,Denmark; ES ESP,Spain; FI FIN,Finland; FR FRA,France;
-GB GBR,UK,United Kingdom,Great Britain; GR GRC,Greece; HK HKG,Hong Kong; IE IRL,Ireland;
-IL ISR,Israel; IN IND,India; IT ITA,Italy; JP JPN,Japan; KR KOR,South Korea; LU LUX,Luxembourg;
-MX MEX,Mexico; NL NLD,Netherlands; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
-PT PRT,Portugal; SE SWE,Sweden; SG SGP,Singapore; US USA,United States,United States of America;
-ZA ZAF,South Africa
-"""
-COUNTRIES = {
-    alias.upper(): entry[:2]
-    for entry in map(str.strip, _COUNTRY_ALIASES.split(";"))
-    for alias in entry[3:].split(",")
-}
 
 
 def native_address(destination: Mapping[str, str]) -> dict[str, str]:
@@ -49,9 +34,7 @@ def native_address(destination: Mapping[str, str]) -> dict[str, str]:
     address = {
         native: destination[ucp] for ucp, native in NATIVE_NAMES.items() if ucp in destination
     }
-    country = address.pop("country", "").upper().replace(".", "")
-    country = COUNTRIES.get(country, country)
-    if re.fullmatch("[A-Z]{2}", country):
+    if country := country_code(address.pop("country", "")):
         address["country"] = country
     if name := full_name(destination):
         address["name"] = name

@@ -19,6 +19,7 @@ from orders.api.validation.inputs import (
     Seconds,
     Text,
 )
+from orders.base.countries import country_code
 from orders.checkouts.create_checkout import MAX_LIFETIME
 
 MAX_ITEMS = 100
@@ -42,12 +43,34 @@ def _cart_items(*, required: bool) -> CartItem:
     )
 
 
+class CartAddress(Address):
+    """A shipping address, or a part of one for an estimate. A blank field counts as absent."""
+
+    name = Text(required=False, most=200, allow_blank=True)
+    line1 = Text(required=False, most=200, allow_blank=True)
+    city = Text(required=False, most=100, allow_blank=True)
+    state = Text(required=False, most=100, allow_blank=True)
+    postal_code = Text(required=False, most=20, allow_blank=True)
+    country = Text(most=100)  # type: ignore[assignment]
+    phone = Text(required=False, most=40, allow_blank=True)
+
+    def validate_country(self, country: str) -> str:
+        if code := country_code(country):
+            return code
+        raise serializers.ValidationError("Must be an ISO 3166-1 alpha-2 code, such as US.")
+
+    def validate(self, attrs: dict[str, str]) -> dict[str, str]:
+        """Keep `line1`, which clients and stores expect in every address."""
+        filled = {name: value for name, value in attrs.items() if value.strip() or name == "line2"}
+        return filled | {"line1": filled.get("line1", "")}
+
+
 class CheckoutUpdateInput(Members):
     """Parameters for changing a checkout session. A field replaces its old value."""
 
     line_items = _cart_items(required=False)
     buyer = Buyer(required=False)
-    shipping_address = Address(required=False, allow_null=True)
+    shipping_address = CartAddress(required=False, allow_null=True)
     shipping_option = Text(required=False, allow_null=True, most=200)
     discount_codes = serializers.ListField(
         child=Text(most=100), required=False, max_length=10, error_messages=OF_LISTS

@@ -74,7 +74,7 @@ class HttpStore:
     def quote(self, cart: Cart) -> Quote:
         parameters = {
             "line_items": [asdict(item) for item in cart.items],
-            "shipping_address": cart.address,
+            "shipping_address": copies.address_document(cart.address),
             "shipping_option": cart.shipping_option or None,
             "discount_codes": cart.discount_codes,
             "email": cart.email or None,

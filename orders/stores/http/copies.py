@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import UTC
 from typing import Any
 
+from orders.base.addresses import store_address
 from orders.core.line_items import line_subtotal
 from orders.stores.http.fields import Fields
 from orders.stores.http.pricing import MAX_CURSOR
@@ -24,10 +25,15 @@ def order_document(order: OrderSnapshot) -> dict[str, Any]:
         "total": order.total,
         "quote": _quote(order.quote) if order.quote else None,
         "buyer": order.buyer,
-        "shipping_address": order.shipping_address,
+        "shipping_address": address_document(order.shipping_address),
         "metadata": order.metadata,
         "created_at": f"{order.created_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}",
     }
+
+
+def address_document(address: dict[str, str] | None) -> dict[str, str] | None:
+    """The contract promises `line1` in every address, so an estimate has an empty one."""
+    return {"line1": "", **store_address(address)} if address else None
 
 
 def _line(item: dict[str, Any], quoted: QuotedLine | None) -> dict[str, Any]:

@@ -19,7 +19,15 @@ from tests.threads import at_once
 
 pytestmark = pytest.mark.usefixtures("alone")
 
-HOME = {"shipping_address": {"line1": "12 Mill Lane", "country": "US"}}
+HOME = {
+    "shipping_address": {
+        "line1": "12 Mill Lane",
+        "city": "Portland",
+        "state": "OR",
+        "postal_code": "97204",
+        "country": "US",
+    }
+}
 
 
 @pytest.fixture

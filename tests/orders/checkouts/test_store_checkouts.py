@@ -22,7 +22,13 @@ from tests.shop import BASKET, Shop, new_key, open_shop
 from tests.stores import add_product, change_cart, create_cart, items, open_cart, stock_of
 from tests.threads import Threads, at_once
 
-PORTLAND = {"line1": "12 Mill Lane", "state": "OR", "country": "US"}
+PORTLAND = {
+    "line1": "12 Mill Lane",
+    "city": "Portland",
+    "state": "OR",
+    "postal_code": "97204",
+    "country": "US",
+}
 DECLINED = "pm_card_chargeDeclined"
 
 

@@ -97,7 +97,7 @@ class TestBadRequest:
                 for n in (0, 1.5, True, "1", 1e300)
             ),
             (
-                {"fulfillment_details": {"address": ADDRESS | {"country": "USA"}}},
+                {"fulfillment_details": {"address": ADDRESS | {"country": "Atlantis"}}},
                 "invalid",
                 f"{address}.country",
             ),

@@ -94,7 +94,7 @@ class TestSession:
 
     def test_has_one_option_where_the_store_has_no_shipping(self, acp):
         session_id = acp.open()
-        address = ADDRESS | {"country": "SG", "state": ""}
+        address = ADDRESS | {"country": "SG", "state": "", "postal_code": "238801"}
         details = {"email": "ada@example.com", "address": address}
 
         digital = acp.update(session_id, **select("digital", "digital"))

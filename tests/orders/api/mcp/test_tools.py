@@ -67,7 +67,7 @@ class TestSchemas:
             (schemas.UPDATE_CHECKOUT, cart_inputs.CheckoutUpdateInput),
             (schemas.COMPLETE_CHECKOUT, inputs.CompleteInput),
             (schemas.PAYMENT, inputs.PaymentInput),
-            (schemas.ADDRESS, inputs.Address),
+            (schemas.ADDRESS, cart_inputs.CartAddress),
             (schemas.BUYER, inputs.Buyer),
             (schemas.ITEM, cart_inputs.CartItem),
         ],
@@ -120,7 +120,13 @@ class TestPurchase:
         ready = model.call(
             "update_checkout",
             checkout_id=checkout["id"],
-            shipping_address={"line1": "12 Mill Lane", "country": "US"},
+            shipping_address={
+                "line1": "12 Mill Lane",
+                "city": "Portland",
+                "state": "OR",
+                "postal_code": "97204",
+                "country": "US",
+            },
             shipping_option=options["Express"],
             discount_codes=["FIVE"],
         )

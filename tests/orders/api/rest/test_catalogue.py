@@ -142,7 +142,13 @@ class TestWrites:
         add_product(acme, price=1000)
         for collection in ("shipping-options", "tax-rates", "discount-codes"):
             send(acme, "POST", collection, BODIES[collection][0])
-        address = {"line1": "1 Main St", "state": "NY", "country": "US"}
+        address = {
+            "line1": "1 Main St",
+            "city": "Albany",
+            "postal_code": "12207",
+            "state": "NY",
+            "country": "US",
+        }
 
         checkout = create_cart(acme, shipping_address=address, discount_codes=["ten"]).json()
 

@@ -265,7 +265,14 @@ def test_a_database_outage_is_a_503(ucp, monkeypatch):
 
 
 def test_checkouts_of_the_native_api_can_be_completed(ucp):
-    address = {"name": "Ada Byron", "line1": "12 Mill Lane", "country": "US"}
+    address = {
+        "name": "Ada Byron",
+        "line1": "12 Mill Lane",
+        "city": "Portland",
+        "state": "OR",
+        "postal_code": "97204",
+        "country": "US",
+    }
     for checkout_id in (
         ucp.shop.checkout(shipping_address=address),
         open_cart(ucp.shop, shipping_address=address),

@@ -8,7 +8,13 @@ from orders.stores.quotes import Cart, CartItem
 from orders.stores.records import OrderSnapshot
 
 DAY = timedelta(days=1)
-ADDRESS = {"line1": "1 Main St", "city": "Austin", "state": "TX", "country": "US"}
+ADDRESS = {
+    "line1": "1 Main St",
+    "city": "Austin",
+    "state": "TX",
+    "postal_code": "78701",
+    "country": "US",
+}
 
 
 def a_cart(**changes):

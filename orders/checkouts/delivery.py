@@ -1,0 +1,93 @@
+"""Decide whether a cart can reach its buyer, whichever store priced it. Pure functions."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from orders.base.addresses import missing_fields, store_address, wrong_fields
+from orders.stores import quotes
+from orders.stores.quotes import Cart, Message, Quote
+
+EMAIL_REQUIRED = Message(
+    type="error",
+    code="email_required",
+    field="buyer.email",
+    message="Add the buyer's email address, so that the store can deliver the download.",
+)
+PICKUP_NOT_CHOSEN = Message(
+    type="error",
+    code="shipping_option_unavailable",
+    field="shipping_option",
+    message="The store defaults to pickup, which the buyer has not asked for. Choose one of"
+    " shipping_options.",
+)
+# How a message names an address field. The protocols put their own names in its place.
+NAMED_FIELD = re.compile("`(line1|city|state|postal_code|country)`")
+
+
+def store_cart(cart: Cart) -> Cart:
+    """Return the cart as a store receives it."""
+    return replace(cart, address=store_address(cart.address)) if cart.address else cart
+
+
+def has_goods(quote: Quote) -> bool:
+    """Whether any item must be shipped or collected."""
+    return any(line.requires_shipping for line in quote.lines)
+
+
+def is_parcel(quote: Quote) -> bool:
+    """Whether anything is sent to the shipping address."""
+    return has_goods(quote) and not quote.is_pickup
+
+
+def check_delivery(cart: Cart, quote: Quote) -> Quote:
+    """Return the quote with an error for whatever prevents delivery, and its amounts unchanged.
+
+    It can be applied again, such as to a stored quote with the email that a completion names.
+    """
+    messages = [message for message in quote.messages if message.code != EMAIL_REQUIRED.code]
+    is_imposed = quote.is_pickup and quote.shipping_option != cart.shipping_option
+    if is_imposed:
+        quote = replace(quote, shipping_option="")
+    if error := _address_error(cart.address, quote):
+        # What the store says about a wrong address follows from the wrong value.
+        replaced = {"address_required", error.code}
+        messages = [error, *(message for message in messages if message.code not in replaced)]
+    if is_imposed and has_goods(quote):
+        messages += _pickup_errors(cart, quote, messages)
+    if not cart.email and not all(line.requires_shipping for line in quote.lines):
+        messages.append(EMAIL_REQUIRED)
+    return replace(quote, messages=tuple(messages))
+
+
+def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message | None:
+    if not address:
+        # Without shipping options, only the store knows whether it sends anything.
+        is_needed = is_parcel(quote) and quote.shipping_options
+        return quotes.address_required() if is_needed else None
+    missing = missing_fields(address) if is_parcel(quote) else []
+    wrong = wrong_fields(address)
+    # Wallets shorten the postal code for as long as they withhold the street.
+    if wrong and not (wrong == ["postal_code"] and "line1" in missing):
+        return quotes.address_undeliverable(
+            f"The shipping address has no valid {_listed(wrong, 'or')}. Check it with the buyer."
+        )
+    if missing:
+        text = f"Add {_listed(missing, 'and')} to the shipping address."
+        return replace(quotes.address_required(), message=text)
+    return None
+
+
+def _pickup_errors(cart: Cart, quote: Quote, messages: Sequence[Message]) -> list[Message]:
+    """Explain why a pickup that the store chose was dropped, unless a message already does."""
+    can_ship = not all(rate.is_pickup for rate in quote.shipping_options)
+    error = PICKUP_NOT_CHOSEN if can_ship or not cart.address else quotes.pickup_only()
+    is_known = any(message.code in (error.code, PICKUP_NOT_CHOSEN.code) for message in messages)
+    return [] if is_known else [error]
+
+
+def _listed(fields: Sequence[str], conjunction: str) -> str:
+    *others, last = (f"`{name}`" for name in fields)
+    return f"{', '.join(others)} {conjunction} {last}" if others else last
