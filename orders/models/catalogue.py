@@ -184,7 +184,7 @@ class ProductImport(models.Model):
     file_name = models.CharField(max_length=255)
     # The preview's counts, samples and notes.
     summary = models.JSONField()
-    # JSON: the values to write for each product, in SKU order. Empty once it has finished.
+    # The values to write, in SKU order: see `stored_batches`. Empty once it has finished.
     rows = models.BinaryField()
     total = models.PositiveIntegerField()
     done = models.PositiveIntegerField(default=0)

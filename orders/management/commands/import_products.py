@@ -1,4 +1,4 @@
-"""import_products MERCHANT FILE [--dry-run]."""
+"""import_products MERCHANT FILE [--dry-run] [--skip-invalid] [--shop-url URL]."""
 
 from __future__ import annotations
 
@@ -10,13 +10,16 @@ from django.utils import timezone
 
 from orders.merchants.lookup import NoSuchMerchant, find_merchant
 from orders.stores.catalogue.importer import import_products
+from orders.stores.catalogue.layout import clean_shop_url
 from orders.stores.catalogue.preview import MAX_FILE_SIZE, ImportReport
+from orders.stores.catalogue.product_file import MAX_PRODUCTS
 
 
 class Command(BaseCommand):
     help = (
         "Create and update products in the built-in catalogue from a CSV file with the columns"
-        " sku, name, price (such as 19.99) and stock. A file with an error imports nothing."
+        " sku, name, price (such as 19.99) and stock, or from a Shopify or WooCommerce export."
+        f" The file can have {MAX_PRODUCTS:,} products in {MAX_FILE_SIZE >> 20} MB."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -25,9 +28,24 @@ class Command(BaseCommand):
         parser.add_argument(
             "--dry-run", action="store_true", help="show the changes without making them"
         )
+        parser.add_argument(
+            "--skip-invalid",
+            action="store_true",
+            help="import the valid rows and list the others; by default, an error imports nothing",
+        )
+        parser.add_argument(
+            "--shop-url",
+            metavar="URL",
+            default="",
+            help="the shop's home page, to give the products of its export their page URLs",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         path = Path(options["file"])
+        try:
+            shop_url = clean_shop_url(options["shop_url"])
+        except ValueError as error:
+            raise CommandError(f"--shop-url: {error}") from error
         try:
             merchant = find_merchant(options["merchant_id"])
             with path.open("rb") as file:
@@ -42,21 +60,30 @@ class Command(BaseCommand):
             content=content,
             file_name=path.name,
             dry_run=options["dry_run"],
+            shop_url=shop_url,
+            skip_invalid=options["skip_invalid"],
             progress=self._show_progress if options["verbosity"] else None,
             actor="system:command",
             now=timezone.now(),
         )
         for note in report.notes:
             self._print(f"note: {note}")
+        if report.can_skip:
+            self._print("note: --skip-invalid imports the valid rows.")
         if report.errors:
             raise CommandError(_error_list(report))
         for sample in report.samples:
             status, changes = "new" if sample.is_new else "changed", ", ".join(sample.changes)
             self._print(f"  {status:8}{sample.sku}  {sample.name}: {changes}")
+        for problem in report.skipped:
+            self._print(f"skipped: {problem}")
+        if more := report.skipped_error_count - len(report.skipped):
+            self._print(f"and {more:,} more errors")
+        skipped = f" Rows skipped: {report.skipped_rows:,}." if report.skipped_rows else ""
         outcome = "Dry run, nothing was imported" if options["dry_run"] else "Imported"
         self.stdout.write(
             f"{outcome}: {report.new:,} new, {report.changed:,} changed,"
-            f" {report.unchanged:,} unchanged."
+            f" {report.unchanged:,} unchanged.{skipped}"
         )
 
     def _print(self, line: str) -> None:

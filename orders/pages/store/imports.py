@@ -18,7 +18,9 @@ from orders.errors import NotFound
 from orders.models import Merchant, ProductImport
 from orders.pages.store.tabs import PERMISSION, SECTION
 from orders.stores.catalogue.importer import KEEP_IMPORTS, apply_import, save_import
+from orders.stores.catalogue.layout import clean_shop_url
 from orders.stores.catalogue.preview import MAX_FILE_SIZE, preview_import
+from orders.stores.catalogue.product_file import MAX_PRODUCTS
 from orders.ui.forms.steps import UNPROCESSABLE
 from orders.ui.spending.steps import own_merchant
 from orders.ui.viewer import Viewer
@@ -34,9 +36,29 @@ class UploadForm(forms.Form):
     file = forms.FileField(
         label="CSV file",
         widget=forms.FileInput({"accept": ".csv,.tsv,.txt,text/csv"}),
-        help_text=f"At most {MAX_MEGABYTES} MB. Nothing changes until you confirm the preview.",
+        help_text=(
+            f"At most {MAX_PRODUCTS:,} products and {MAX_MEGABYTES} MB. Nothing changes until you"
+            " confirm the preview."
+        ),
         error_messages={"required": "Choose a file."},
     )
+    shop_url = forms.CharField(
+        label="Shop URL (optional)",
+        required=False,
+        widget=forms.TextInput({"inputmode": "url", "autocapitalize": "none"}),
+        help_text="For a Shopify or WooCommerce export. It links each product to its page.",
+    )
+    skip_invalid = forms.BooleanField(
+        label="Skip invalid rows",
+        required=False,
+        help_text="Import the valid rows. The preview lists the others.",
+    )
+
+    def clean_shop_url(self) -> str:
+        try:
+            return clean_shop_url(self.cleaned_data["shop_url"])
+        except ValueError as error:
+            raise forms.ValidationError(str(error)) from error
 
 
 @require_http_methods(["GET", "HEAD", "POST"])
@@ -48,7 +70,12 @@ def upload(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     form, report = UploadForm(request.POST, request.FILES), None
     if form.is_valid():
         file = form.cleaned_data["file"]
-        report = preview_import(merchant=merchant, content=file.read())
+        report = preview_import(
+            merchant=merchant,
+            content=file.read(),
+            shop_url=form.cleaned_data["shop_url"],
+            skip_invalid=form.cleaned_data["skip_invalid"],
+        )
         if not report.error_count:
             saved = save_import(
                 report,

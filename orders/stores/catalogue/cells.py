@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from datetime import datetime, tzinfo
+
+import orjson
 
 from orders import currencies
 
@@ -21,13 +24,18 @@ _COUNT = re.compile(
 _SCIENTIFIC = re.compile(r"[0-9](?:[.,][0-9]+)?E\+[0-9]{2,3}", re.IGNORECASE)
 _FORMULA_ERROR = re.compile(r"#(?:N/A|REF!|VALUE!|NAME\?|DIV/0!|NUM!|NULL!|SPILL!)")
 _NEGATIVE = re.compile(r"\D*[-−(]\D*[0-9].*|.*[0-9]-")
+_DATE = re.compile(
+    r"(\d{4})[-/](\d\d?)[-/](\d\d?)(?:[ T](\d\d?):(\d\d)(?::(\d\d))?)?", flags=re.ASCII
+)
+# A comma separates options only before another name, because values such as 1,5 have one too.
+_OPTION_SEPARATOR = re.compile(r"[;|\n]|,(?=[^,;|\n:=]+[:=])")
 MAX_NUMBER_LENGTH = 40
 
 
 def decimal_mark(prices: Iterable[str]) -> str:
     """Return the mark that a column's unambiguous prices have before their decimals, or ""."""
     marks = set()
-    for text in set(prices):
+    for text in prices:
         if len(text) > MAX_NUMBER_LENGTH or _AMBIGUOUS.fullmatch(text):
             continue
         if (match := _DECIMALS.search(text)) and text.count(match["mark"]) == 1:
@@ -80,9 +88,14 @@ def read_price(text: str, *, currency: str, mark: str) -> int:
 
 
 def read_stock(text: str, *, mark: str) -> int | None:
-    """Return a count, or None for unlimited stock. `mark` is the file's `decimal_mark`."""
+    """Return a count, or None for unlimited stock. `mark` is the file's `decimal_mark`.
+
+    A shop that has oversold exports a count below zero, which is sold out.
+    """
     if text.lower() in UNLIMITED:
         return None
+    if re.fullmatch(r"'?[-−][0-9][0-9.,]*", text):
+        return 0
     _check_number(text)
     if ambiguous := _AMBIGUOUS.fullmatch(text):
         if ambiguous["mark"] == (mark or "."):
@@ -96,8 +109,13 @@ def read_stock(text: str, *, mark: str) -> int | None:
     return int(re.sub(r"\D", "", match["whole"]))
 
 
+def flag_word(text: str) -> str:
+    """Undo what exports and spreadsheets do to a number, as in `'-1` and `1.0`."""
+    return text.lower().lstrip("'").removesuffix(".0")
+
+
 def read_flag(text: str) -> bool:
-    word = text.lower().lstrip("'")
+    word = flag_word(text)
     if word not in TRUE and word not in FALSE:
         raise ValueError("Must be yes or no.")
     return word in TRUE
@@ -106,6 +124,31 @@ def read_flag(text: str) -> bool:
 def read_image(text: str) -> str:
     """Return the first URL of a comma-separated list."""
     return re.split(r", ?(?=https?://)", text, maxsplit=1)[0]
+
+
+def read_options(text: str) -> dict[str, str]:
+    """Read `Size: M; Colour: Black`, or a JSON object of strings."""
+    if text.startswith("{"):
+        options: dict[str, str] = orjson.loads(text)
+        if all(isinstance(value, str) for value in options.values()):
+            return options
+    else:
+        pairs = [
+            re.split("[:=]", part, maxsplit=1) for part in _OPTION_SEPARATOR.split(text) if part
+        ]
+        if all(len(pair) == 2 for pair in pairs):
+            return {pair[0]: pair[1] for pair in pairs}
+    raise ValueError("Write options as Size: M; Colour: Black.")
+
+
+def read_time(text: str, *, zone: tzinfo | None, is_end: bool) -> datetime:
+    """Return a time in `zone`. A date alone is the start of its day, or with `is_end` the end."""
+    if not (match := _DATE.fullmatch(text)):
+        raise ValueError("Write the date with the year first, such as 2027-01-31.")
+    year, month, day, hour, minute, second = (int(part or 0) for part in match.groups())
+    if is_end and not match[4]:
+        hour, minute, second = 23, 59, 59
+    return datetime(year, month, day, hour, minute, second, tzinfo=zone)
 
 
 def _check_number(text: str) -> None:

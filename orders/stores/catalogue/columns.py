@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 
 from orders import currencies
 from orders.base.spreadsheet import Row, UnreadableFile, column_letter
@@ -21,14 +22,28 @@ SYNONYMS = {
     ),
     "description": "product description, beschreibung",
     "image_url": "image, images, image src, image link, product image url",
-    "active": "is active, published, enabled",
+    "active": "is active, published, enabled, published on online store",
     "currency": "currency code",
+    "status": "product status",
+    "sale_price": "special price",
+    "sale_starts": "date sale price starts",
+    "sale_ends": "date sale price ends",
+    "requires_shipping": "needs shipping",
+    "taxable": "charge tax",
+    "group": "variant group, item group id",
+    "options": "variant options",
+    "category": "categories, product category",
+    "url": "product url, page url, permalink",
+    "brand": "brands",
+    "gtin": "barcode, ean, upc, isbn",
 }
+# Columns that describe a product but do not affect a purchase. A fault in one refuses nothing.
+DETAILS = frozenset({"group", "options", "category", "url", "brand", "gtin"})
 
 
 def heading_key(heading: str) -> str:
     """Drop case, spaces and punctuation. `?` stays: WooCommerce's "In stock?" is not a count."""
-    return re.sub(r"[\s_.*:#()\[\]'\"/-]", "", heading[:100].casefold())
+    return re.sub(r"[\s_.*:#()\[\]'’\"/-]", "", heading[:100].casefold())
 
 
 _COLUMNS = {
@@ -39,35 +54,55 @@ _COLUMNS = {
 _QUALIFIED = re.compile(r"(?P<heading>.+?)[ _]*(?:[ _]in |[ _(\[])(?P<unit>[^ _()\[\]]+)[)\]]?")
 
 
+def find_headings(headings: list[str], names: Mapping[str, str]) -> dict[str, int]:
+    """Return the position of each column that has one of its `|`-separated `names`, best first."""
+    positions = {heading_key(heading): index for index, heading in reversed([*enumerate(headings)])}
+    return {
+        column: positions[key]
+        for column, alternatives in names.items()
+        for key in map(heading_key, reversed(alternatives.split("|")))
+        if key in positions
+    }
+
+
 def header_score(cells: list[str]) -> int:
     """Return how many different columns a row names."""
     return len({_recognise(cell)[0] for cell in cells[:1000]} - {""})
 
 
-def find_columns(header: Row, currency: str) -> dict[str, int]:
-    """Return the position of each known column. Raises `UnreadableFile`."""
+def find_columns(
+    header: Row, currency: str, export: Mapping[str, int] | None = None
+) -> dict[str, int]:
+    """Return the position of each known column. Raises `UnreadableFile`.
+
+    `export` has the columns that a shop's own headings identify. An export needs no SKUs.
+    """
     number, headings = header
-    found: dict[str, list[int]] = {}
+    export = export or {}
+    found = {column: [index] for column, index in export.items()}
     for index, heading in enumerate(headings):
         column, unit = _recognise(heading)
+        if column in export or index in export.values():
+            continue
         if column and (not unit or is_currency_name(unit, currency)):
             found.setdefault(column, []).append(index)
         elif column and not any(heading_key(other) == "price" for other in headings):
             message = f"Prices must be in {currency.upper()}, the merchant's currency."
             raise UnreadableFile(message, row=number, column=column_label(headings, index))
-    if "sku" not in found or len(found) < 2:
+    if not export and ("sku" not in found or len(found) < 2):
         seen = ", ".join(excerpt(heading) for heading in headings[:8] if heading)
         missing = "a name, price or stock column" if "sku" in found else "a sku column"
+        advice = "Start the file with a row of headings: sku, name, price, stock."
+        if headings[0] == "ID":
+            advice += " From WooCommerce, export all columns."
         raise UnreadableFile(
-            f"The header needs {missing}, but has only {seen}. Start the file with a row of"
-            " headings: sku, name, price, stock.",
-            row=number,
+            f"The header needs {missing}, but has only {seen}. {advice}", row=number
         )
     columns = {}
     for column, indexes in found.items():
         exact = [index for index in indexes if heading_key(headings[index]) == heading_key(column)]
         columns[column], *others = exact or indexes
-        if others:
+        if others and column not in DETAILS:
             first = column_label(headings, columns[column])
             message = f"Column {first} is also the {column} column. Rename or delete one of them."
             raise UnreadableFile(message, row=number, column=column_label(headings, others[0]))

@@ -13,7 +13,7 @@ from audit.record import record
 from orders.base import storable
 from orders.clock import Stopwatch
 from orders.core import audit_lines
-from orders.models import Merchant, ProductImport
+from orders.models import Merchant, Product, ProductImport
 from orders.models.catalogue import product_words
 from orders.stores.catalogue.preview import (
     BATCH_SIZE,
@@ -23,25 +23,29 @@ from orders.stores.catalogue.preview import (
     products_with,
 )
 from orders.stores.catalogue.product_file import Progress
+from orders.stores.catalogue.stored_batches import batch_reader, save_with_batches
 
 KEEP_IMPORTS = timedelta(days=1)
-DEFAULTS = {"stock": None, "description": "", "image_url": "", "is_active": True}
+DEFAULTS = {
+    field.name: field.get_default()
+    for field in Product._meta.fields
+    if field.name in PRODUCT_FIELDS
+}
 
+_COLUMNS = [f'"{name}"' for name in PRODUCT_FIELDS]
 # One JSON parameter: building the same statement with `bulk_create` takes longer than running it.
-_INSERT = """
-    INSERT INTO orders_product
-        (merchant_id, sku, name, unit_amount, stock, description, image_url, is_active, search)
-    SELECT %s, sku, name, unit_amount, stock, description, image_url, is_active, search
+_INSERT = f"""
+    INSERT INTO orders_product (merchant_id, {", ".join(_COLUMNS)}, search)
+    SELECT %s, {", ".join(_COLUMNS)}, search
     FROM json_populate_recordset(NULL::orders_product, %s::json)
     ON CONFLICT ON CONSTRAINT one_product_per_sku
-"""
+"""  # noqa: S608 (the names are constants)
 _CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
 _REPLACE = f"""{_INSERT} DO UPDATE SET
-    name = excluded.name, unit_amount = excluded.unit_amount, stock = excluded.stock,
+    {", ".join(f"{column} = excluded.{column}" for column in _COLUMNS if column != '"sku"')},
     test_sold = CASE excluded.stock WHEN orders_product.stock
         THEN orders_product.test_sold ELSE 0 END,
-    description = excluded.description, image_url = excluded.image_url,
-    is_active = excluded.is_active, search = coalesce(excluded.search, orders_product.search)
+    search = coalesce(excluded.search, orders_product.search)
     RETURNING sku
 """
 
@@ -55,9 +59,18 @@ def import_products(
     file_name: str = "",
     dry_run: bool = False,
     progress: Progress | None = None,
+    shop_url: str = "",
+    skip_invalid: bool = False,
 ) -> ImportReport:
     """Preview a file, and apply it unless it has errors. Call it outside a transaction."""
-    report = preview_import(merchant=merchant, content=content, progress=progress)
+    report = preview_import(
+        merchant=merchant,
+        content=content,
+        progress=progress,
+        now=now,
+        shop_url=shop_url,
+        skip_invalid=skip_invalid,
+    )
     if report.writes and not dry_run:
         saved = save_import(report, merchant=merchant, file_name=file_name, actor=actor, now=now)
         apply_import(saved, actor=actor, now=now, progress=progress)
@@ -69,7 +82,7 @@ def save_import(
 ) -> ProductImport:
     """Store a preview without errors for `apply_import`, and delete the merchant's old ones."""
     merchant.product_imports.filter(created_at__lt=now - KEEP_IMPORTS).delete()
-    return ProductImport.objects.create(
+    product_import = ProductImport(
         merchant=merchant,
         actor=actor,
         file_name=storable.text(file_name, most=255),
@@ -79,11 +92,15 @@ def save_import(
             "unchanged": report.unchanged,
             "notes": report.notes,
             "samples": [asdict(sample) for sample in report.samples],
+            "skipped": [str(problem) for problem in report.skipped],
+            "skipped_error_count": report.skipped_error_count,
+            "skipped_rows": report.skipped_rows,
         },
-        rows=orjson.dumps(report.writes),
         total=len(report.writes),
         created_at=now,
     )
+    save_with_batches(product_import, report.writes, size=BATCH_SIZE)
+    return product_import
 
 
 def apply_import(
@@ -99,14 +116,14 @@ def apply_import(
     The position commits with each batch. Writing a batch twice would put sold stock back.
     """
     imports = ProductImport.objects.filter(id=product_import.id)
-    writes = orjson.loads(imports.values_list("rows", flat=True).get() or b"[]")
+    next_batch = batch_reader(product_import, size=BATCH_SIZE)
     stopwatch = Stopwatch.now()
     while True:
         with transaction.atomic(durable=True):
             current = imports.select_for_update().defer("rows", "summary").get()
             if current.finished_at:
                 return current
-            if batch := writes[current.done : current.done + BATCH_SIZE]:
+            if batch := next_batch(current.done):
                 _apply_batch(current, batch, actor=actor, now=now)
             current.done += len(batch)
             if current.done == current.total:

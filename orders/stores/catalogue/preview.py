@@ -3,23 +3,33 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from typing import Any
+from zoneinfo import ZoneInfo
 
 from django.db.models import QuerySet
+from django.utils import timezone
 
 from orders.base.spreadsheet import MAX_FILE_SIZE, Problem, UnreadableFile
 from orders.currencies import format_amount
 from orders.models import Merchant, Product
 from orders.stores.catalogue.columns import excerpt
+from orders.stores.catalogue.layout import clean_shop_url
 from orders.stores.catalogue.product_file import FIELDS, ProductFile, Progress, read_products
+from orders.stores.catalogue.row_notes import RowNotes
+from orders.stores.catalogue.spool import SpooledList
 
 __all__ = ["MAX_FILE_SIZE", "ImportReport", "Sample", "preview_import"]
 
 BATCH_SIZE = 1000
 MAX_ERRORS = 100
 MAX_SAMPLES = 5  # each, of new and of changed products
-PRODUCT_FIELDS = ("sku", "name", "unit_amount", "stock", "description", "image_url", "is_active")
+PRODUCT_FIELDS = (
+    *("sku", "name", "unit_amount", "stock", "description", "image_url", "is_active"),
+    *("requires_shipping", "taxable", "group", "options", "category", "url", "brand", "gtin"),
+)
 _COLUMNS = {name: column for column, name in FIELDS.items()}
 
 
@@ -36,6 +46,7 @@ class ImportReport:
     """The effect of a file. `errors` has the first of `error_count`; with any, nothing is written.
 
     `writes` has the SKU and the differing values of each new or changed product, in SKU order.
+    If invalid rows are skipped, `skipped` has the first of their `skipped_error_count` errors.
     """
 
     new: int = 0
@@ -45,19 +56,62 @@ class ImportReport:
     notes: list[str] = field(default_factory=list)
     errors: list[Problem] = field(default_factory=list)
     error_count: int = 0
-    writes: list[dict[str, Any]] = field(default_factory=list, repr=False)
+    skipped: list[Problem] = field(default_factory=list)
+    skipped_error_count: int = 0
+    skipped_rows: int = 0
+    can_skip: bool = False  # whether a file with errors also has valid rows
+    writes: Sequence[dict[str, Any]] = field(default_factory=list, repr=False)
 
 
 def preview_import(
-    *, merchant: Merchant, content: bytes, progress: Progress | None = None
+    *,
+    merchant: Merchant,
+    content: bytes,
+    progress: Progress | None = None,
+    now: datetime | None = None,
+    shop_url: str = "",
+    skip_invalid: bool = False,
 ) -> ImportReport:
-    """Report what importing a file would do. A bad file gives `errors`, and never an exception."""
+    """Report what importing a file would do. A bad file gives `errors`, and never an exception.
+
+    `shop_url` gives the products of a shop's export their page URLs.
+
+    Raises:
+        ValueError: `shop_url` is not valid.
+    """
     progress = progress or (lambda stage, done, total: None)
     try:
-        file = read_products(content, currency=merchant.currency, progress=progress)
+        file = read_products(
+            content,
+            currency=merchant.currency,
+            progress=progress,
+            now=(now or timezone.now()).astimezone(ZoneInfo(merchant.time_zone)),
+            shop_url=clean_shop_url(shop_url),
+            skip_invalid=skip_invalid,
+        )
+        report = _compare(merchant, file, progress)
     except UnreadableFile as error:
         return ImportReport(errors=[error.problem], error_count=1)
-    report, skus = ImportReport(notes=file.notes), sorted(file.rows)
+    problems = file.first_problems()
+    can_skip = bool(report.new or report.changed or report.unchanged)
+    if problems and not (skip_invalid and can_skip):
+        return ImportReport(
+            notes=file.notes,
+            errors=problems[:MAX_ERRORS],
+            error_count=file.problem_count,
+            can_skip=can_skip,
+        )
+    report.skipped, report.skipped_error_count = problems, file.problem_count
+    report.skipped_rows = len(file.invalid_rows)
+    if merchant.store_id:
+        report.notes.append("A store is connected, so agents do not see the built-in catalogue.")
+    return report
+
+
+def _compare(merchant: Merchant, file: ProductFile, progress: Progress) -> ImportReport:
+    """Also rejects the rows of new products that lack a required value."""
+    writes: SpooledList[dict[str, Any]] = SpooledList()
+    report, skus, notes = ImportReport(writes=writes), sorted(file.rows), RowNotes()
     empty_cells: Counter[str] = Counter()
     for start in range(0, len(skus), BATCH_SIZE):
         batch = skus[start : start + BATCH_SIZE]
@@ -66,21 +120,26 @@ def preview_import(
         for sku in batch:
             number, values = file.rows[sku]
             if sku in stored:
-                _add_existing(report, values, stored[sku], merchant.currency)
+                if differing := _add_existing(report, values, stored[sku], merchant.currency):
+                    writes.append({"sku": sku} | differing)
                 empty_cells.update(_kept_columns(file, values, stored[sku]))
-            else:
+            elif not (missing := _missing_values(file, number, values)):
                 _add_new(report, values, merchant.currency)
-                file.problems += _missing_values(file, number, values)
+                writes.append(values)
+            elif values.get("is_active") is False:
+                notes.add("New inactive products skipped as they lack a name or a price", number)
+            else:
+                for problem in missing:
+                    file.reject(problem)
+            result = stored.get(sku, {}) | values
+            if result.get("unit_amount") == 0 and result.get("is_active", True):
+                notes.add("Products with a price of 0, which agents can buy for nothing", number)
         progress("Comparing", start + len(batch), len(skus))
-    if file.problems:
-        errors = sorted(file.problems, key=lambda problem: problem.row or 0)
-        return ImportReport(notes=file.notes, errors=errors[:MAX_ERRORS], error_count=len(errors))
+    report.notes += [*notes.sentences(), *file.notes]
     report.notes += [
         f"Products that keep their {column} because the cell is empty: {count:,}."
         for column, count in empty_cells.items()
     ]
-    if merchant.store_id:
-        report.notes.append("A store is connected, so agents do not see the built-in catalogue.")
     return report
 
 
@@ -94,13 +153,12 @@ def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
 
 def _add_new(report: ImportReport, values: dict[str, Any], currency: str) -> None:
     report.new += 1
-    report.writes.append(values)
     if report.new <= MAX_SAMPLES:
         shown = values | {"stock": values.get("stock")}
         changes = [
             f"{_COLUMNS.get(name, name)} {_display(name, shown[name], currency)}"
-            for name in ("unit_amount", "stock", "is_active")
-            if name in shown
+            for name in ("unit_amount", "stock", "is_active", "requires_shipping", "taxable")
+            if shown.get(name, True) is not True
         ]
         sku, name = values["sku"], values.get("name", "")
         report.samples.append(Sample(sku=sku, name=name, is_new=True, changes=changes))
@@ -108,13 +166,13 @@ def _add_new(report: ImportReport, values: dict[str, Any], currency: str) -> Non
 
 def _add_existing(
     report: ImportReport, values: dict[str, Any], stored: dict[str, Any], currency: str
-) -> None:
+) -> dict[str, Any]:
+    """Return the values that change."""
     differing = {name: value for name, value in values.items() if value != stored[name]}
     if not differing:
         report.unchanged += 1
-        return
+        return {}
     report.changed += 1
-    report.writes.append({"sku": stored["sku"]} | differing)
     if report.changed <= MAX_SAMPLES:
         changes = [
             f"{_COLUMNS.get(name, name)} {_display(name, stored[name], currency)}"
@@ -123,13 +181,15 @@ def _add_existing(
         ]
         sku, name = stored["sku"], stored["name"]
         report.samples.append(Sample(sku=sku, name=name, is_new=False, changes=changes))
+    return differing
 
 
 def _kept_columns(file: ProductFile, values: dict[str, Any], stored: dict[str, Any]) -> list[str]:
     return [
         column
         for column in file.labels
-        if (name := FIELDS.get(column, column)) not in values and stored.get(name) not in ("", None)
+        if (name := FIELDS.get(column, column)) not in values
+        and stored.get(name) not in ("", None, {})
     ]
 
 
@@ -148,6 +208,8 @@ def _display(name: str, value: Any, currency: str) -> str:
         return format_amount(value, currency)
     if name == "stock":
         return "unlimited" if value is None else f"{value:,}"
-    if name == "is_active":
+    if isinstance(value, bool):
         return "yes" if value else "no"
+    if name == "options":
+        return excerpt("; ".join(map(": ".join, value.items())))
     return excerpt(value)

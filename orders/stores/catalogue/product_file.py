@@ -3,153 +3,229 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, MutableMapping
 from dataclasses import dataclass, field
-from functools import cache, partial
+from datetime import datetime
 from typing import Any
 
-from orders.base.spreadsheet import (
-    SAVE_AS_CSV,
-    UNDECODABLE,
-    Problem,
-    Sheet,
-    UnreadableFile,
-    read_sheet,
-)
+from django.utils import timezone
+
+from orders.base.spreadsheet import Problem, Row, Table, UnreadableFile, open_table
 from orders.stores.catalogue import cells
-from orders.stores.catalogue.columns import (
-    column_label,
-    excerpt,
-    find_columns,
-    header_score,
-    heading_key,
-    is_currency_name,
-)
-from orders.stores.catalogue.fields import clean
-from orders.stores.catalogue.shop_exports import without_shop_layout
+from orders.stores.catalogue.columns import column_label, excerpt, heading_key
+from orders.stores.catalogue.layout import Layout, Texts
+from orders.stores.catalogue.row_values import FIELDS, RowReader
+from orders.stores.catalogue.shop_exports import find_layout, layout_score
+from orders.stores.catalogue.spool import SpooledDict
+
+__all__ = ["FIELDS", "MAX_PRODUCTS", "ProductFile", "Progress", "read_products"]
 
 # Called with a stage's name, the rows done and the total.
 Progress = Callable[[str, int, int], None]
 PROGRESS_INTERVAL = 1000
-# Columns that are not named after their `Product` field.
-FIELDS = {"price": "unit_amount", "active": "is_active"}
+MAX_PRODUCTS = 150_000
+MAX_PROBLEMS = 1000
 
 
 @dataclass(slots=True, kw_only=True)
 class ProductFile:
-    """A file's valid rows, as SKU → row number and `Product` values. Empty cells have no value."""
+    """A file's valid rows, as SKU → row number and `Product` values. Empty cells have no value.
+
+    `problems` has at least the first `MAX_PROBLEMS` of `problem_count`.
+    """
 
     labels: dict[str, str]
     notes: list[str]
-    rows: dict[str, tuple[int, dict[str, Any]]] = field(default_factory=dict)
+    rows: MutableMapping[str, tuple[int, dict[str, Any]]] = field(default_factory=SpooledDict)
     problems: list[Problem] = field(default_factory=list)
+    problem_count: int = 0
+    invalid_rows: set[int] = field(default_factory=set)
+
+    def reject(self, problem: Problem) -> None:
+        self.problems.append(problem)
+        self.problem_count += 1
+        self.invalid_rows.add(problem.row or 0)
+        if len(self.problems) > 2 * MAX_PROBLEMS:
+            self.problems = self.first_problems()
+
+    def first_problems(self) -> list[Problem]:
+        return sorted(self.problems, key=lambda problem: problem.row or 0)[:MAX_PROBLEMS]
 
 
-def read_products(content: bytes, *, currency: str, progress: Progress) -> ProductFile:
-    """Read every row, collecting the errors in `problems`. Raises `UnreadableFile`."""
-    sheet = read_sheet(content, score=header_score)
-    columns, headings = find_columns(sheet.header, currency), sheet.header[1]
-    sheet = without_shop_layout(sheet, columns)
-    rows = [row for row in sheet.rows if row[1] != headings]  # pasted files repeat the header
-    notes = [*sheet.notes, *_ignored_columns(headings, columns)]
-    if rows and _is_total(rows[-1][1], columns):
-        notes.append(f"Row {rows.pop()[0]} was skipped as a total.")
-    if not rows:
-        raise UnreadableFile("The file has no products below its header.", row=sheet.header[0])
-    labels = {column: column_label(headings, index) for column, index in columns.items()}
-    file = ProductFile(labels=labels, notes=notes)
-    price = columns.get("price", len(headings))
-    mark = cells.decimal_mark(texts[price] for _, texts in rows if price < len(texts))
-    readers = _readers(currency, mark)
-    shifted = {problem.row: problem for problem in _shifted_rows(sheet, price)}
-    file.problems += shifted.values()
-    first_rows: dict[str, int] = {}
-    for done, (number, texts) in enumerate(rows):
-        if not done % PROGRESS_INTERVAL:
-            progress("Reading", done, len(rows))
-        if number in shifted:
+@dataclass(slots=True, kw_only=True)
+class _Survey:
+    """What a row's reader must know about the whole file."""
+
+    products: int = 0
+    other_rows: int = 0
+    min_width: int | None = None
+    total_row: int | None = None
+    mark: str = ""
+
+
+def read_products(
+    content: bytes,
+    *,
+    currency: str,
+    progress: Progress,
+    now: datetime | None = None,
+    shop_url: str = "",
+    skip_invalid: bool = False,
+) -> ProductFile:
+    """Read every row, collecting the errors in `problems`. Raises `UnreadableFile`.
+
+    Sale dates are compared with `now`, in its time zone. With `skip_invalid`, rows that share a
+    SKU but differ are all invalid, so that `rows` is safe to import.
+    """
+    table = open_table(content, score=layout_score)
+    headings = table.header[1]
+    layout = find_layout(table.header, currency=currency, shop_url=shop_url)
+    survey = _survey(table, layout)
+    labels = {column: column_label(headings, index) for column, index in layout.columns.items()}
+    file = ProductFile(labels=labels, notes=[])
+    reader = RowReader(layout, currency=currency, mark=survey.mark, now=now or timezone.now())
+    collector = _Collector(file, layout, skip_invalid=skip_invalid)
+    shifted = _shift_check(table, layout, width=max(len(headings), survey.min_width or 0))
+    done = 0
+    for number, row in _body(table):
+        if number == survey.total_row or not layout.is_product(texts := layout.texts(row)):
             continue
-        values, errors = _read_row(texts, columns, readers)
-        if (sku := values.get("sku")) and (first := first_rows.setdefault(sku, number)) != number:
-            errors["sku"] = f"The SKU {excerpt(sku)} is also in row {first}. Keep one of the rows."
-        if errors:
-            file.problems += [Problem(number, labels[name], text) for name, text in errors.items()]
+        if not done % PROGRESS_INTERVAL:
+            progress("Reading", done, survey.products)
+        done += 1
+        values, errors = reader.read(number, layout.product(number, texts))
+        problems = [Problem(number, labels.get(name, ""), text) for name, text in errors.items()]
+        if misplaced := shifted(number, row):
+            collector.add(number, values, misplaced)
+        elif layout.is_export and values.get("is_active") is False:
+            collector.add_draft(number, values, is_valid=not problems)
         else:
-            file.rows[values["sku"]] = number, values
-    progress("Reading", len(rows), len(rows))
+            collector.add(number, values, problems)
+    progress("Reading", done, done)
+    file.notes += [*table.notes, *layout.notes.sentences(), *reader.sale_notes()]
+    file.notes += _file_notes(headings, layout, survey)
     return file
 
 
-def _read_row(
-    texts: list[str], columns: dict[str, int], readers: dict[str, Callable[[str], Any]]
-) -> tuple[dict[str, Any], dict[str, str]]:
-    values, errors = {}, {}
-    for column, index in columns.items():
-        text = texts[index] if index < len(texts) else ""
-        if UNDECODABLE in text:
-            errors[column] = f"{excerpt(text)} has a damaged character. Retype it. {SAVE_AS_CSV}"
-        elif text:
-            try:
-                values[FIELDS.get(column, column)] = readers[column](text)
-            except ValueError as error:
-                errors[column] = f"{excerpt(text)} is not valid. {error}"
-        elif column == "sku":
-            errors[column] = "The SKU is empty. Enter one, or delete the row."
-    values.pop("currency", None)
-    return values, errors
+def _body(table: Table) -> Iterator[Row]:
+    return (row for row in table.rows() if row[1] != table.header[1])  # pasted files repeat it
 
 
-def _readers(currency: str, mark: str) -> dict[str, Callable[[str], Any]]:
-    def reader(name: str, read: Callable[[str], Any]) -> Callable[[str], Any]:
-        return lambda text: clean(name, read(text), currency)
+def _survey(table: Table, layout: Layout) -> _Survey:
+    """Read the file once without validating it, so that one above the limit is refused quickly."""
+    survey, prices = _Survey(), set()
+    number, texts = 0, Texts()
+    for number, row in _body(table):  # noqa: B007 (the last row may be a total)
+        texts = layout.texts(row)
+        layout.survey(texts)
+        if layout.is_product(texts):
+            survey.products += 1
+            for column in ("price", "sale_price"):
+                if len(price := texts.get(column, "")) <= cells.MAX_NUMBER_LENGTH:
+                    prices.add(price)
+        else:
+            survey.other_rows += 1
+        if max(survey.products, layout.parent_count()) > MAX_PRODUCTS:
+            raise UnreadableFile(f"The file has more than {MAX_PRODUCTS:,} products. Split it.")
+        survey.min_width = min(len(row), survey.min_width or len(row))
+    if _is_total(texts):
+        survey.total_row = number
+        survey.products -= layout.is_product(texts)
+    if not survey.products:
+        raise UnreadableFile("The file has no products below its header.", row=table.header[0])
+    survey.mark = cells.decimal_mark(prices)
+    return survey
 
-    def check_currency(text: str) -> None:
-        if not is_currency_name(text, currency):
-            raise ValueError(f"Prices must be in {currency.upper()}, the merchant's currency.")
 
-    read_price = partial(cells.read_price, currency=currency, mark=mark)
-    return {
-        "sku": reader("sku", cells.read_sku),
-        "name": reader("name", cells.read_text),
-        "price": cache(reader("unit_amount", read_price)),
-        "stock": cache(reader("stock", partial(cells.read_stock, mark=mark))),
-        "description": reader("description", cells.read_text),
-        "image_url": reader("image_url", cells.read_image),
-        "active": cells.read_flag,
-        "currency": cache(check_currency),
-    }
+class _Collector:
+    """Adds rows to a file, and decides between those that share a SKU."""
+
+    def __init__(self, file: ProductFile, layout: Layout, *, skip_invalid: bool) -> None:
+        self._file, self._layout, self._skip_invalid = file, layout, skip_invalid
+        self._first_rows: dict[str, int] = {}
+        self._drafts: set[str] = set()
+
+    def add(self, number: int, values: dict[str, Any], problems: list[Problem]) -> None:
+        file, sku = self._file, values.get("sku", "")
+        # A draft copy of a product keeps its SKUs, but only the original is for sale.
+        if sku in self._drafts:
+            self._drafts.remove(sku)
+            del file.rows[sku]
+        if sku and (first := self._first_rows.setdefault(sku, number)) != number:
+            if (
+                self._skip_invalid
+                and sku in file.rows
+                and (problems or file.rows[sku][1] != values)
+            ):
+                del file.rows[sku]
+                file.reject(self._duplicate(sku, first, other=number))
+            problems = [*problems, self._duplicate(sku, number, other=first)]
+        for problem in problems:
+            file.reject(problem)
+        if not problems:
+            file.rows[sku] = number, values
+
+    def add_draft(self, number: int, values: dict[str, Any], *, is_valid: bool) -> None:
+        """Deactivate the product whatever else the row has. Its errors refuse nothing."""
+        self._layout.notes.add("Drafts and other products that are not for sale", number)
+        sku = values.get("sku")
+        if sku and sku not in self._first_rows:
+            if not is_valid or sku in self._drafts:
+                values = {"sku": sku, "is_active": False}
+            self._drafts.add(sku)
+            self._file.rows[sku] = number, values
+
+    def _duplicate(self, sku: str, number: int, *, other: int) -> Problem:
+        message = f"The SKU {excerpt(sku)} is also in row {other}. Keep one of the rows."
+        return Problem(number, self._file.labels.get("sku", ""), message)
 
 
-def _shifted_rows(sheet: Sheet, price: int) -> Iterator[Problem]:
-    """Find rows in which an unquoted delimiter has pushed cells to the right."""
-    headings = sheet.header[1]
+def _shift_check(
+    table: Table, layout: Layout, *, width: int
+) -> Callable[[int, list[str]], list[Problem]]:
+    """Return a check for a row in which an unquoted delimiter has pushed cells to the right."""
+    headings = table.header[1]
+    price = layout.columns.get("price", len(headings))
     named = max(index for index, heading in enumerate(headings) if heading) + 1
-    width = max(len(headings), min(len(texts) for _, texts in sheet.rows))
-    advice = f"Put quotation marks around any cell that contains {sheet.delimiter!r}"
-    for number, texts in sheet.rows:
-        if any(texts[named:]):
-            index = next(index for index in range(named, len(texts)) if texts[index])
-            message = f"{excerpt(texts[index])} has no heading. {advice}, or add a heading."
-            yield Problem(number, column_label(headings, index), message)
-        elif len(texts) > width and sheet.delimiter == ",":
+    advice = f"Put quotation marks around any cell that contains {table.delimiter!r}"
+
+    def check(number: int, row: list[str]) -> list[Problem]:
+        if any(row[named:]):
+            index = next(index for index in range(named, len(row)) if row[index])
+            message = f"{excerpt(row[index])} has no heading. {advice}, or add a heading."
+            return [Problem(number, column_label(headings, index), message)]
+        if len(row) > width and table.delimiter == ",":
             # Only an empty cell was pushed out, as in `TEE,T-shirt,12,50,`.
-            joined = ",".join(texts[price : price + 2])
+            joined = ",".join(row[price : price + 2])
             if re.fullmatch(r"\D*[0-9]+,[0-9][0-9.]*\D*", joined):
                 message = f"The row has an extra cell, so the price may be {excerpt(joined)}."
-                yield Problem(number, column_label(headings, price), f"{message} {advice}.")
+                return [Problem(number, column_label(headings, price), f"{message} {advice}.")]
+        return []
+
+    return check
 
 
-def _is_total(texts: list[str], columns: dict[str, int]) -> bool:
-    """Whether a row's SKU and name together say only "Total"."""
-    indexes = {columns["sku"], columns.get("name")}
-    label = "".join(text for index, text in enumerate(texts) if index in indexes)
+def _is_total(texts: Texts) -> bool:
+    """Whether a row's identifying cells together say only "Total"."""
+    label = "".join(texts.get(column, "") for column in ("sku", "name", "handle", "id"))
     return heading_key(label) in {"total", "totals", "grandtotal", "summe"}
 
 
-def _ignored_columns(headings: list[str], columns: dict[str, int]) -> list[str]:
-    ignored = [
-        column_label(headings, index)
-        for index, heading in enumerate(headings)
-        if heading and index not in columns.values()
-    ]
-    return [f"Ignored columns: {', '.join(ignored[:100])}."] if ignored else []
+def _file_notes(headings: list[str], layout: Layout, survey: _Survey) -> Iterator[str]:
+    if survey.other_rows:
+        yield f"Rows skipped because they are not items for sale: {survey.other_rows:,}."
+    if survey.total_row:
+        yield f"Row {survey.total_row} was skipped as a total."
+    if layout.is_export and not {"active", "status"} & layout.columns.keys():
+        yield "The export does not say which products are drafts, so all new ones are for sale."
+    if layout.is_export and not layout.shop_url and "url" not in layout.columns:
+        yield "Product feeds need page URLs, which exports lack. Give the shop's URL to add them."
+    if layout.shop_url and not layout.is_export:
+        yield "The shop's URL was not used, because the file is not a shop's export."
+    used = set(layout.columns.values())
+    ignored = [index for index, heading in enumerate(headings) if heading and index not in used]
+    if ignored:
+        shown = 10 if layout.is_export else 100  # an export can have hundreds
+        labels = ", ".join(column_label(headings, index) for index in ignored[:shown])
+        labels += f" and {len(ignored) - shown:,} more" if len(ignored) > shown else ""
+        yield f"Ignored columns: {labels}."

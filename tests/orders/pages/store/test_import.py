@@ -68,6 +68,24 @@ def test_names_the_row_of_each_error_and_imports_nothing(acme, manager):
     assert not ProductImport.objects.filter(merchant=acme.id).exists()
 
 
+def test_skips_invalid_rows_and_links_products_on_request(acme, manager):
+    export = "Title,URL handle,SKU,Price\nAnt,ant,A,0.00\nBee,bee,B,<b>1\n"
+    choices = {"skip_invalid": "on", "shop_url": "https://bugs.test"}
+    assert 'name="skip_invalid"' in manager.send(UPLOAD, csv_file(export)).text
+    refused = manager.send(UPLOAD, csv_file(export) | choices | {"shop_url": "my shop"})
+    assert (refused.status_code, "address of the shop" in refused.text) == (422, True)
+
+    url = manager.client.post(UPLOAD, csv_file(export) | choices).headers["Location"]
+
+    page = manager.see(url)
+    assert "Row 3, column D (Price): '<b>1'" in text(page)
+    assert "for nothing: 1 (row 2)" in text(page)
+    assert "Skipped rows 1" in text(manager.send(url, {}).text)
+    assert list(products(acme).values_list("sku", "url")) == [
+        ("A", "https://bugs.test/products/ant")
+    ]
+
+
 def test_says_when_a_file_changes_nothing(acme, manager):
     add_product(acme, stock=10)
 

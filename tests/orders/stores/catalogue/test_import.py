@@ -1,5 +1,6 @@
 """Import products into the database."""
 
+import json
 import time
 from datetime import timedelta
 from functools import partial
@@ -11,12 +12,14 @@ from django.db import connection, transaction
 from django.db.models import F
 from django.utils import timezone
 
-from orders.models import Product
+from orders.models import Product, ProductImport, ShippingOption, TaxRate
 from orders.stores.catalogue import importer
 from orders.stores.catalogue.importer import apply_import, save_import
 from orders.stores.catalogue.preview import preview_import
 from orders.stores.catalogue.storefront import search_products
 from tests.patience import PATIENCE
+from tests.shop import new_key
+from tests.stores import create_cart, items, open_cart
 from tests.threads import Threads, at_once
 
 BY = {"actor": "merchant:ann", "now": timezone.now()}
@@ -45,6 +48,29 @@ def stored(merchant):
 def saved(merchant, text):
     report = preview_import(merchant=merchant, content=text.encode())
     return save_import(report, merchant=merchant, file_name="products.csv", **BY)
+
+
+def test_an_agent_buys_from_an_export_on_the_shops_terms(run, acme, add):
+    add(ShippingOption, name="Post", amount=500)
+    add(TaxRate, country="DE", percentage="10")
+    address = {"name": "Ada", "line1": "Weg 1", "city": "Bonn", "postal_code": "53111"}
+    buyer = {"shipping_address": address | {"country": "DE"}, "buyer": {"email": "ada@example.com"}}
+    run(
+        "Title,URL handle,Status,SKU,Option1 name,Option1 value,Price,Charge tax,Requires shipping,"
+        "Inventory tracker,Inventory quantity\n"
+        "Atlas,atlas,active,,Format,Print,40.00,true,true,shopify,3\n"
+        ",atlas,,,,PDF,12.00,false,false,,\n"
+        ",atlas,,,,Poster,9.00,true,true,shopify,-1\n"
+        "Globe,globe,draft,GLOBE,Title,Default Title,0.00,true,true,,\n"
+    )
+
+    def buy(sku):
+        return acme.complete(open_cart(acme, items(**{sku: 1}), **buyer), new_key())
+
+    assert "no product for sale" in str(create_cart(acme, items(GLOBE=1)).json())
+    assert buy("atlas:Print").json()["amount_total"] == 4000 + 400 + 500
+    assert buy("atlas:PDF").json()["amount_total"] == 1200
+    assert buy("atlas:Poster").status == 409
 
 
 class TestCommand:
@@ -95,6 +121,63 @@ class TestCommand:
         assert second.startswith("Row 6, column D (stock): 'many'")
         assert stored(merchant) == []
 
+    def test_does_not_sell_the_drafts_of_an_export(self, run, merchant):
+        run(FILE)
+
+        output = run(
+            "Title,URL handle,Status,SKU,Price\nTee,tee,draft,TEE,\nHat,hat,draft,HAT,0.00\n"
+            "Bag,bag,draft,BAG,\nPen,pen,active,PEN,2.00\n"
+        )
+
+        for_sale = merchant.products.filter(is_active=True).values_list("sku", flat=True)
+        assert sorted(for_sale) == ["CAP", "MUG", "PEN"]
+        assert "for nothing" not in output
+        assert "for nothing: 1 (row 2)" in run("sku,active\nHAT,yes")
+        assert "lack a name or a price: 1 (row 4)" in output
+
+    def test_stores_the_details_of_an_export(self, run, merchant):
+        export = (
+            "ID,Type,SKU,Name,Tax status,Sale price,Regular price,Parent,Brands,Categories,GTIN,"
+            "Attribute 1 name,Attribute 1 value(s)\n5,variable,,Atlas,none,,,,Globe,Maps,,,\n"
+            '6,"variation, virtual",,Atlas - PDF,,32,40,id:5,,,20000004,Format,PDF\n'
+        )
+        details = {"sku": "wc-6", "unit_amount": 3200, "taxable": False, "requires_shipping": False}
+        details |= {"group": "wc-5", "options": {"Format": "PDF"}, "brand": "Globe"}
+        details |= {"category": "Maps", "gtin": "20000004", "url": "https://maps.test/?p=5"}
+
+        run(export, "--shop-url", "maps.test/")
+        run("sku,stock\nwc-6,3")
+
+        assert merchant.products.values(*details).get() == details
+        assert "1 unchanged" in run(export)
+        assert "options 'Format: PDF' → 'Format: EPUB'" in run(export.replace("PDF", "EPUB"))
+        with pytest.raises(CommandError, match="--shop-url"):
+            run(export, "--shop-url", "https://maps.test/?page=2")
+
+    def test_skips_invalid_rows_on_request_and_never_picks_a_price(self, run, merchant):
+        rows = "TEE,Tee,12.00,10\nCAP,Cap,5,2\nHAT,Hat,,1\nBAG,Bag,x,1\nBAG,Bag,3,1\n"
+
+        output = run(FILE + rows, "--skip-invalid")
+
+        assert stored(merchant) == STORED[:2]
+        assert {line[:14] for line in output.splitlines() if line.startswith("skipped")} == {
+            f"skipped: Row {number}" for number in (2, 5, 6, 7, 8, 9)
+        }
+        assert output.endswith("Imported: 2 new, 0 changed, 0 unchanged. Rows skipped: 6.\n")
+
+    def test_fails_if_every_row_would_be_skipped(self, run):
+        with pytest.raises(CommandError, match="nothing was imported"):
+            run("sku,name,price\nHAT,Hat,x\n", "--skip-invalid")
+
+    def test_counts_more_errors_than_it_lists(self, run):
+        rows = "".join(f"A{number},Ant,x\n" for number in range(2500))
+
+        output = run(f"sku,name,price\nZ,Zip,\n{rows}B,Bee,1", "--skip-invalid")
+
+        assert "skipped: Row 2, column C" in output
+        assert "and 1,501 more errors" in output
+        assert output.endswith("Rows skipped: 2,501.\n")
+
     def test_writes_to_an_ascii_terminal(self, acme, tmp_path):
         (tmp_path / "products.csv").write_bytes("sku,name,price\nTEA,Thé,1".encode())
         terminal = TextIOWrapper(BytesIO(), "ascii", write_through=True)
@@ -121,6 +204,28 @@ class TestApply:
 
         assert {(result.done, bool(result.finished_at)) for result in results} == {(3, True)}
         assert stored(merchant) == [("CAP", "Cap", 500, 1), *STORED[1:]]
+
+    def test_ends_a_batch_early_if_its_products_are_large(self, merchant, monkeypatch):
+        monkeypatch.setattr("orders.stores.catalogue.stored_batches.MAX_BATCH_BYTES", 1)
+        upload = saved(merchant, FILE)
+
+        assert apply_import(upload, at_most=timedelta(0), **BY).done == 1
+        assert apply_import(upload, **BY).finished_at
+        assert stored(merchant) == STORED
+
+    def test_continues_an_import_that_0_3_stored(self, merchant):
+        rows = [{"sku": sku, "name": "Old", "unit_amount": 100} for sku in "AB"]
+        upload = ProductImport.objects.create(
+            merchant=merchant,
+            summary={"new": 2, "changed": 0, "unchanged": 0, "notes": [], "samples": []},
+            rows=json.dumps(rows).encode(),
+            total=2,
+            done=1,
+            created_at=BY["now"],
+        )
+
+        assert apply_import(upload, **BY).finished_at
+        assert stored(merchant) == [("B", "Old", 100, None)]
 
     def test_skips_a_product_that_was_deleted_after_the_preview(self, run, merchant):
         run(FILE)

@@ -116,6 +116,12 @@ ERRORS = [
     (PLAIN + "A,B,12,50,", "Row 4, column C (price): The row has an extra cell"),
     (HEADER + 'A,"B,1,1\nC,D,1,1', "Row 2: A cell starts with a quotation mark"),
     (PLAIN.encode() + b"A,Th\xe9,1,1", "Row 4, column B (name): 'Th\ufffd' has a damaged"),
+    ("sku,price,taxable\nA,1,19%", "Row 2, column C (taxable): '19%' is not valid. Must be yes"),
+    ("sku,price,sale price\nA,9,half", "Row 2, column C (sale price): 'half' is not valid."),
+    (
+        "sku,price,sale price,sale ends\nA,9,8,01/02/2027",
+        "Row 2, column D (sale ends): '01/02/2027' is not valid. Write the date",
+    ),
     (codecs.BOM_UTF16_LE + b"s", "Row 1: The header needs a sku column"),
 ]
 
@@ -125,34 +131,63 @@ def test_names_the_row_column_and_cause(content, error):
     assert [found[: len(error)] for found in read(content)[1]] == [error]
 
 
-def test_reads_a_woocommerce_export():
-    products, errors = read(
-        "ID,Type,SKU,Name,Published,In stock?,Stock,Sale price,Regular price,Images\n"
-        "1,variable,TEE,Tee,1,1,,,,\n"
-        '2,variation,TEE-M,Tee - M,1,1,7,12,15,"https://a.test/1.jpg, https://a.test/2.jpg"\n'
-        '3,"simple, virtual",GIFT,Gift,\'-1,0,,,20,\n'
-    )
+@pytest.mark.parametrize(
+    ("headings", "cells", "values"),
+    [
+        ("requires_shipping,taxable", "no,No", {"requires_shipping": False, "taxable": False}),
+        ("group,brand,category", "a,B,C > D", {"group": "a", "brand": "B", "category": "C > D"}),
+        (
+            "options",
+            '"Size: M, Fit: 1,5; Cut=V"',
+            {"options": {"Size": "M", "Fit": "1,5", "Cut": "V"}},
+        ),
+        ("url,gtin", "https://a.test,20000004", {"url": "https://a.test", "gtin": "20000004"}),
+        ("url,EAN,Barcode,options", "see site,n/a,7,many", {}),
+        ("stock", "-1", {"stock": 0}),
+        ("Status", "Draft", {"is_active": False}),
+        ("Status", "New", {}),
+        ("Sale price", "32", {"unit_amount": 3200}),
+        ("Sale price", "0", {}),
+    ],
+)
+def test_reads_optional_columns(headings, cells, values):
+    product = {"sku": "A", "unit_amount": 4000} | values
 
-    assert errors == []
-    assert [list(product.values()) for product in products] == [
-        ["TEE-M", "Tee - M", True, 7, 1500, "https://a.test/1.jpg"],
-        ["GIFT", "Gift", False, 0, 2000],
+    assert read(f"sku,price,{headings}\nA,40,{cells}") == ([product], [])
+
+
+TOO_LARGE = {
+    "short rows": (b"A,B,1\n", "The file has more than 150,000 products."),
+    "invalid rows": (b",B,x,\n", "The file has more than 150,000 products."),
+    "blank rows": (b",,,,,\n", "The file has more than 1,048,576 rows"),
+    "one row of delimiters": (b",,,,,,", "Row 2: The row is too long."),
+    "one row on many lines": (b'"\n",,,', "Row 2: The row is too long."),
+}
+
+
+@pytest.mark.parametrize("form", TOO_LARGE)
+def test_refuses_48_mb_of(form):
+    piece, error = TOO_LARGE[form]
+
+    assert [found[: len(error)] for found in read(HEADER.encode() + piece * 8_000_000)[1]] == [
+        error
     ]
 
 
-def test_reads_a_shopify_export():
-    products, errors = read(
-        "Handle,Title,Published,Option1 Value,Variant SKU,Variant Inventory Tracker,"
-        "Variant Inventory Qty,Variant Price,Status\n"
-        "tee,Tee,true,M,TEE-M,shopify,7,15.00,active\n"
-        "tee,,,L,TEE-L,shopify,0,16.00,\n"
-        "tee,,,,,,,,\n"
-        "mug,Mug,true,Default Title,'007,,0,9.00,draft\n"
-    )
+def test_counts_products_but_not_image_rows_towards_the_limit(monkeypatch):
+    monkeypatch.setattr("orders.stores.catalogue.product_file.MAX_PRODUCTS", 2)
+    header = "Handle,Title,Variant Price,Image Src\n"
+    rows = [f"{name},{name},1,\n{name},,,https://a.test/1.jpg\n" for name in "abc"]
 
-    assert errors == []
-    assert [list(product.values()) for product in products] == [
-        ["Tee - M", True, "TEE-M", 7, 1500],
-        ["Tee - L", True, "TEE-L", 0, 1600],
-        ["Mug", False, "007", None, 900],
-    ]
+    assert len(read(header + "".join(rows[:2]))[0]) == 2
+    assert "more than 2 products" in read(header + "".join(rows))[1][0]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+@pytest.mark.parametrize("line_end", ["\r", "\r\n", "\r\r\n"])
+def test_reads_characters_and_line_ends_that_span_chunks(monkeypatch, encoding, line_end):
+    monkeypatch.setattr("orders.base.spreadsheet.CHUNK_SIZE", 1)
+
+    products, errors = read((PLAIN + "X,Y,free,").replace("\n", line_end).encode(encoding))
+
+    assert (products, [error[:6] for error in errors]) == (PRODUCTS, ["Row 4,"])

@@ -1,0 +1,120 @@
+"""The layout of a plain product file, and what the layouts of shops' exports share."""
+
+from __future__ import annotations
+
+import hashlib
+import html
+import re
+
+from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, clean
+from orders.stores.catalogue.row_notes import RowNotes
+
+# A row's cells by column. After `Layout.product`, they are those of a plain file.
+Texts = dict[str, str]
+
+MAX_IDENTIFIER_LENGTH, MAX_NAME_LENGTH = 100, 200
+FOR_SALE = frozenset({"active", "publish", "published"})
+NOT_FOR_SALE = frozenset(
+    {"draft", "archived", "unlisted", "private", "pending", "trash", "inactive", "disabled"}
+)
+BACKORDERS = "Products that the shop sells on backorder, whose stock is unlimited"
+NO_COUNT = "Products with no count in the file, which keep theirs or, if new, are unlimited"
+
+# Each pattern takes linear time. An HTML parser would need most of a minute for 50 MB.
+_INVISIBLE = re.compile(
+    r"<!--.*?(?:-->|\Z)|<(script|style)\b.*?(?:</\1>|\Z)"
+    r"|\[(?:/?(?:vc_|et_pb_)|\w{1,40} \w{1,40}=)[^\[\]]*\]",  # WordPress's shortcodes
+    re.DOTALL | re.IGNORECASE,
+)
+_BLOCK_TAG = re.compile(r"</?(?:p|div|br|li|tr|h[1-6])\b[^<>]*>", re.IGNORECASE)
+_CELL_END = re.compile(r"</t[dh]>\s*", re.IGNORECASE)
+_TAG = re.compile(r"<[a-zA-Z/!][^<>]*>")
+_UNPRINTABLE = re.compile(r"[\x00-\x08\x0e-\x1f\x7f\ufffd]")
+
+
+class Layout:
+    """A file with one product in each row. It is read twice: `survey`, then `product`."""
+
+    is_export = False
+
+    def __init__(self, columns: dict[str, int], *, shop_url: str = "") -> None:
+        self.columns = columns
+        self.shop_url = shop_url
+        self.notes = RowNotes()
+
+    def texts(self, cells: list[str]) -> Texts:
+        width = len(cells)
+        return {name: cells[index] if index < width else "" for name, index in self.columns.items()}
+
+    def survey(self, texts: Texts) -> None:
+        """Remember what other rows inherit from this one, wherever in the file they are."""
+
+    def is_product(self, texts: Texts) -> bool:
+        return True
+
+    def parent_count(self) -> int:
+        return 0
+
+    def product(self, number: int, texts: Texts) -> Texts:
+        """Return the plain columns of a row that `is_product`."""
+        status = texts.get("status", "").lower()
+        if status in NOT_FOR_SALE:
+            texts["active"] = "no"
+        elif status in FOR_SALE and not texts.get("active"):
+            texts["active"] = "yes"
+        return texts
+
+    def derived_sku(self, number: int, base: str, options: dict[str, str]) -> str:
+        """Return a SKU that depends on neither the order of the rows nor that of the options."""
+        if not base:
+            return ""
+        self.notes.add("Products without a SKU, which get a derived one", number)
+        return identifier(":".join([base, *(options[name] for name in sorted(options))]))
+
+    def variant_name(self, number: int, title: str, options: dict[str, str]) -> str:
+        suffix = f" - {' / '.join(options.values())}" if title and options else ""
+        if len(title + suffix) > MAX_NAME_LENGTH:
+            self.notes.add(f"Names shortened to {MAX_NAME_LENGTH} characters", number)
+            suffix = shortened(suffix, MAX_NAME_LENGTH // 2)
+            title = shortened(title, MAX_NAME_LENGTH - len(suffix))
+        return title + suffix
+
+
+def clean_shop_url(text: str) -> str:
+    """Return a shop's URL without a final slash, or "". Raises `ValueError`."""
+    if not (text := text.strip()):
+        return ""
+    url = (text if "://" in text else f"https://{text}").rstrip("/")
+    if not re.fullmatch(r"https?://[^\s/?#@]+\.[^\s?#@]+", url, re.IGNORECASE):
+        raise ValueError("Enter the address of the shop's home page, such as https://example.com.")
+    return str(clean("url", url, ""))
+
+
+def identifier(text: str) -> str:
+    """Fit text into a SKU or a group. Long texts stay distinct."""
+    text = " ".join(text.split())
+    if len(text) <= MAX_IDENTIFIER_LENGTH and text.isprintable():
+        return text
+    digest = hashlib.sha256(text.encode()).hexdigest()[:12]
+    start = "".join(filter(str.isprintable, text[: MAX_IDENTIFIER_LENGTH - len(digest) - 1]))
+    return f"{start}-{digest}"
+
+
+def shortened(text: str, length: int) -> str:
+    return text if len(text) <= length else f"{text[: length - 1]}…"
+
+
+def unescaped(text: str) -> str:
+    # `html.unescape` fails on a reference with thousands of digits.
+    return html.unescape(re.sub(r"&#[0-9]{8,}", "", text)) if "&" in text else text
+
+
+def plain_text(markup: str) -> str:
+    """Return an HTML description as lines of text, cut a little above the length limit."""
+    if not markup:
+        return ""
+    markup = re.sub(r"\A'(?=[-+=@])", "", markup)  # exports escape what looks like a formula
+    text = _CELL_END.sub(" ", _BLOCK_TAG.sub("\n", _INVISIBLE.sub("", markup)))
+    text = _UNPRINTABLE.sub("", unescaped(_TAG.sub("", text)[: 20 * MAX_DESCRIPTION_LENGTH]))
+    lines = (" ".join(line.split()) for line in text.splitlines())
+    return "\n".join(filter(None, lines))[: MAX_DESCRIPTION_LENGTH + 2]

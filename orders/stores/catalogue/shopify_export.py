@@ -1,0 +1,132 @@
+"""Read Shopify's product export, with its current or its older headings."""
+
+from __future__ import annotations
+
+import re
+from urllib.parse import quote
+
+import orjson
+
+from orders.stores.catalogue.columns import find_headings, heading_key
+from orders.stores.catalogue.layout import (
+    BACKORDERS,
+    NO_COUNT,
+    Layout,
+    Texts,
+    identifier,
+    plain_text,
+)
+from orders.stores.catalogue.spool import SpooledDict
+
+OPTIONS = [(f"option{position}_name", f"option{position}_value") for position in (1, 2, 3)]
+HEADINGS = {
+    "handle": "URL handle|Handle",
+    "name": "Title",
+    "description": "Description|Body (HTML)",
+    "brand": "Vendor",
+    "category": "Product category|Standardized Product Type|Standard Product Type",
+    "type": "Type|Custom Product Type",
+    "active": "Published on online store|Published",
+    "status": "Status",
+    "sku": "SKU|Variant SKU",
+    "gtin": "Barcode|Barcodes|Variant Barcode|Variant Barcodes",
+    "price": "Price|Variant Price",
+    "taxable": "Charge tax|Variant Taxable",
+    "requires_shipping": "Requires shipping|Variant Requires Shipping",
+    "tracker": "Inventory tracker|Variant Inventory Tracker",
+    "stock": "Inventory quantity|Variant Inventory Qty",
+    "policy": "Continue selling when out of stock|Variant Inventory Policy",
+    "image_url": "Product image URL|Image Src",
+    "variant_image": "Variant image URL|Variant Image",
+    "gift_card": "Gift card",
+} | {column: column for pair in OPTIONS for column in pair}
+# A plain file can have a "Handle" column too, but has none of these.
+_TYPICAL = frozenset({"urlhandle", "option1value", "variantprice", "variantsku", "bodyhtml"})
+_INHERITED = ("name", "description", "brand", "category", "type", "active", "status", "image_url")
+
+
+def shopify_columns(headings: list[str]) -> dict[str, int]:
+    """Return the export's columns, or none if the file is not one."""
+    columns = find_headings(headings, HEADINGS)
+    is_export = "handle" in columns and not _TYPICAL.isdisjoint(map(heading_key, headings))
+    return columns if is_export else {}
+
+
+class ShopifyExport(Layout):
+    """Each variant and further image has a row. The row with the title describes the product."""
+
+    is_export = True
+
+    def __init__(self, columns: dict[str, int], *, shop_url: str = "") -> None:
+        super().__init__(columns, shop_url=shop_url)
+        self._products: SpooledDict[Texts] = SpooledDict()
+
+    def survey(self, texts: Texts) -> None:
+        handle = texts["handle"]
+        if handle and (texts.get("name") or texts.get("status") or texts.get("active")):
+            known = self._products.get(handle)
+            if not known or (texts.get("name") and not known["name"]):
+                self._products[handle] = _product_texts(texts)
+
+    def is_product(self, texts: Texts) -> bool:
+        if any(map(texts.get, ("sku", "price", "option1_value"))):
+            return True
+        # Some tools repeat the title in the rows of further images.
+        return bool(texts.get("name")) and not texts.get("image_url")
+
+    def parent_count(self) -> int:
+        return len(self._products)
+
+    def product(self, number: int, texts: Texts) -> Texts:
+        handle = texts["handle"]
+        parent = self._products.get(handle) or _product_texts(texts)
+        options = {
+            parent[name] or f"Option {position}": texts[value]
+            for position, (name, value) in enumerate(OPTIONS, start=1)
+            if texts.get(value, "") not in {"", "Default Title"}
+        }
+        if parent["gift_card"].lower() == "true":
+            self.notes.add("Gift cards, whose codes you have to send yourself", number)
+        sku = texts.get("sku", "").removeprefix("'")
+        category = "" if parent["category"] == "Uncategorized" else parent["category"]
+        title = texts.get("name") or parent["name"]
+        if handle and self.shop_url:
+            texts["url"] = f"{self.shop_url}/products/{quote(handle, safe='')}"
+        if options:
+            texts |= {"group": identifier(handle), "options": orjson.dumps(options).decode()}
+        return texts | {
+            "sku": sku or self.derived_sku(number, handle or title, options),
+            "name": self.variant_name(number, title, options),
+            "stock": self._stock(number, texts),
+            "active": self._active(texts, parent),
+            "description": parent["description"],
+            "image_url": texts.get("variant_image") or parent["image_url"],
+            "brand": parent["brand"],
+            "category": category or parent["type"],
+            # Several barcodes are written as `ean:…; upc:…`.
+            "gtin": re.sub(r"^'?(?:[A-Za-z]+:)?", "", texts.get("gtin", "").partition(";")[0]),
+        }
+
+    def _active(self, texts: Texts, parent: Texts) -> str:
+        statuses = {parent["status"].lower(), (texts.get("status") or parent["status"]).lower()}
+        is_known = "status" in self.columns and bool(parent["name"] or parent["status"])
+        if is_known and statuses != {"active"}:
+            return "no"
+        return parent["active"] or ("yes" if is_known else "")
+
+    def _stock(self, number: int, texts: Texts) -> str:
+        if texts.get("tracker") == "":
+            return "unlimited"
+        if texts.get("policy", "").lower() in {"continue", "true"}:
+            self.notes.add(BACKORDERS, number)
+            return "unlimited"
+        # A shop with several locations exports no counts.
+        if texts.get("tracker") and not texts.get("stock"):
+            self.notes.add(NO_COUNT, number)
+        return texts.get("stock", "")
+
+
+def _product_texts(texts: Texts) -> Texts:
+    columns = (*_INHERITED, "gift_card", *(name for name, _ in OPTIONS))
+    product = {column: texts.get(column, "") for column in columns}
+    return product | {"description": plain_text(product["description"])}

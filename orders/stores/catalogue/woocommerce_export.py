@@ -1,0 +1,186 @@
+"""Read WooCommerce's product export. Its headings are translated, but its values are not."""
+
+from __future__ import annotations
+
+import re
+
+import orjson
+
+from orders.stores.catalogue.cells import FALSE, TRUE, flag_word
+from orders.stores.catalogue.layout import (
+    BACKORDERS,
+    FOR_SALE,
+    NO_COUNT,
+    NOT_FOR_SALE,
+    Layout,
+    Texts,
+    identifier,
+    plain_text,
+    unescaped,
+)
+from orders.stores.catalogue.spool import SpooledDict
+from orders.stores.catalogue.woocommerce_columns import POSITIONS
+
+PARENT_TYPES = frozenset({"variable", "variable-subscription"})
+VARIATION_TYPES = frozenset({"variation", "subscription_variation"})
+# One payment to the merchant does not buy these.
+UNSUPPORTED_TYPES = frozenset(
+    {"external", "subscription", "subscription_variation", "booking", "composite"}
+)
+# "Published" is 1, or -1 for a draft, 0 if private and 2 if pending review.
+_UNPUBLISHED = FALSE | NOT_FOR_SALE | {"2"}
+_INHERITED = (
+    *("id", "sku", "name", "active", "visibility", "tax_status", "tax_class"),
+    *("stock", "backorders", "category", "image_url", "brand"),
+)
+
+
+class WooCommerceExport(Layout):
+    """Each product and variation has a row. A variation names its parent by SKU or as `id:12`."""
+
+    is_export = True
+
+    def __init__(self, columns: dict[str, int], *, shop_url: str = "") -> None:
+        super().__init__(columns, shop_url=shop_url)
+        self._parents: SpooledDict[Texts] = SpooledDict()
+        self._parent_count = 0
+
+    def survey(self, texts: Texts) -> None:
+        if _types(texts)[0] in PARENT_TYPES:
+            self._parent_count += 1
+            parent = {column: texts.get(column, "") for column in _INHERITED}
+            parent["description"] = _description(texts)
+            for key in filter(None, (parent["sku"], parent["id"] and f"id:{parent['id']}")):
+                self._parents[key] = parent
+
+    def is_product(self, texts: Texts) -> bool:
+        return _types(texts)[0] not in {*PARENT_TYPES, "grouped"}
+
+    def parent_count(self) -> int:
+        return self._parent_count
+
+    def product(self, number: int, texts: Texts) -> Texts:
+        texts, types = super().product(number, texts), _types(texts)
+        name = _name(texts)
+        parent: Texts = {}
+        options: dict[str, str] = {}
+        page_id = texts.get("id", "")
+        if types[0] in VARIATION_TYPES:
+            parent, options = self._parent(number, texts), self._options(number, texts)
+            page_id = parent.get("id", "")
+            texts["group"] = identifier(parent.get("sku") or (page_id and f"wc-{page_id}"))
+            texts["options"] = orjson.dumps(options).decode() if options else ""
+        if self.shop_url and page_id.isdecimal():
+            texts["url"] = f"{self.shop_url}/?p={page_id}"
+        if not texts.get("sku"):
+            identity = (f"wc-{texts['id']}", {}) if texts.get("id") else (name, options)
+            texts["sku"] = self.derived_sku(number, *identity)
+        # WooCommerce leaves the options out of the name if there are more than two.
+        is_named = name not in {"", _name(parent)}
+        if _is_shop_type(types) and not texts.get("requires_shipping"):
+            texts["requires_shipping"] = "no" if "virtual" in types else "yes"
+        return texts | {
+            "name": self.variant_name(number, name or _name(parent), {} if is_named else options),
+            "active": self._active(number, texts, parent),
+            "stock": self._stock(number, texts, parent),
+            "taxable": self._taxable(number, texts, parent),
+            "description": _description(texts) or parent.get("description", ""),
+            "image_url": texts.get("image_url") or parent.get("image_url", ""),
+            "category": _deepest(texts.get("category") or parent.get("category", "")),
+            "brand": _deepest(texts.get("brand") or parent.get("brand", "")),
+        }
+
+    def _parent(self, number: int, texts: Texts) -> Texts:
+        key = texts.get("parent", "")
+        if parent := self._parents.get(key):
+            return parent
+        self.notes.add("Variations whose parent is not in the file to give its status", number)
+        return {"id": key.removeprefix("id:")} if key.startswith("id:") else {"sku": key}
+
+    def _options(self, number: int, texts: Texts) -> dict[str, str]:
+        attributes = {
+            unescaped(name): unescaped(texts.get(f"attribute{position}_value", ""))
+            for position in POSITIONS
+            if (name := texts.get(f"attribute{position}_name"))
+        }
+        if not all(attributes.values()):
+            subject = 'Variations with an "Any" option, which orders will not specify'
+            self.notes.add(subject, number)
+        return {name: value.replace("\\,", ",") for name, value in attributes.items() if value}
+
+    def _active(self, number: int, texts: Texts, parent: Texts) -> str:
+        flags = [flag for flag in (texts.get("active"), parent.get("active")) if flag]
+        if not _UNPUBLISHED.isdisjoint(map(flag_word, flags)):
+            return "no"
+        if _types(texts)[0] in UNSUPPORTED_TYPES:
+            subject = "Subscriptions, bookings, kits and external products, which are not sold"
+            self.notes.add(subject, number)
+            return "no"
+        if texts.get("price") == "" and (_is_shop_type(_types(texts)) or texts.get("in_stock")):
+            self.notes.add("Products without a price, which are not sold", number)
+            return "no"
+        if (parent or texts).get("visibility") == "hidden":
+            self.notes.add("Products that the shop hides, but agents will find", number)
+        unknown = (flag for flag in flags if flag_word(flag) not in TRUE | FOR_SALE)
+        return next(unknown, "yes" if flags else "")
+
+    def _stock(self, number: int, texts: Texts, parent: Texts) -> str:
+        in_stock, count = flag_word(texts.get("in_stock", "")), texts.get("stock", "")
+        if in_stock in FALSE:
+            return "0"
+        is_shared = count == "parent" or (not count and bool(parent.get("stock")))
+        owner = parent if is_shared else texts
+        if in_stock == "backorder" or flag_word(owner.get("backorders", "")) in {"1", "notify"}:
+            self.notes.add(BACKORDERS, number)
+            return "unlimited"
+        if count := owner.get("stock", ""):
+            if is_shared:
+                subject = "Variations that share their parent's stock, and each get all of it"
+                self.notes.add(subject, number)
+            return count
+        if in_stock and "stock" in self.columns and not is_shared:
+            return "unlimited"
+        if in_stock:
+            self.notes.add(NO_COUNT, number)
+        return ""
+
+    def _taxable(self, number: int, texts: Texts, parent: Texts) -> str:
+        status = (parent.get("tax_status") or texts.get("tax_status", "")).lower()
+        tax_class = texts.get("tax_class", "").lower()
+        if tax_class == "parent":
+            tax_class = parent.get("tax_class", "").lower()
+        if status in {"none", "shipping"} or tax_class == "zero-rate":
+            return "no"
+        if tax_class not in {"", "standard"}:
+            self.notes.add("Products with their own tax class, which get the usual rate", number)
+        return "yes" if status == "taxable" else status or texts.get("taxable", "")
+
+
+def _types(texts: Texts) -> list[str]:
+    """Return a row's type and then its flags, as in `simple, downloadable, virtual`."""
+    return texts.get("type", "")[:200].lower().replace(" ", "").split(",")
+
+
+def _is_shop_type(types: list[str]) -> bool:
+    """A merchant's own spreadsheet can have the same headings, and types such as "Mugs"."""
+    return types[0] in {"simple", "variation"} or "virtual" in types
+
+
+def _name(texts: Texts) -> str:
+    return unescaped(texts.get("name", "").replace("<span> - </span>", " - "))
+
+
+def _description(texts: Texts) -> str:
+    for column in ("description", "summary"):
+        # The export writes a line break as \n, and \n itself as \\n.
+        parts = texts.get(column, "").split("\\\\n")
+        if text := plain_text("\\n".join(part.replace("\\n", "\n") for part in parts)):
+            return text
+    return ""
+
+
+def _deepest(terms: str) -> str:
+    """Return the most specific of `Home, Home > Kitchen`. A comma in a name has a backslash."""
+    paths = [path.strip() for path in re.split(r"(?<!\\),", terms)]
+    path = max(paths, key=lambda path: path.count(">"))
+    return "" if path == "Uncategorized" else unescaped(path.replace("\\,", ","))
