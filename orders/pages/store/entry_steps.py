@@ -18,7 +18,7 @@ from orders.core.responses import done
 from orders.errors import NotFound
 from orders.models import Merchant, Product
 from orders.pages.store.forms import EntryForm
-from orders.pages.store.tabs import PERMISSION, SECTION, TABS
+from orders.pages.store.tabs import PERMISSION, SECTION, TABS, with_pictures
 from orders.payments.retries.keys import Change, respond_once
 from orders.stores.catalogue.entries import (
     Entry,
@@ -51,7 +51,8 @@ class EntryPages:
         return serve(request, SaveEntry(viewer, self, None))
 
     def edit(self, request: HttpRequest, viewer: Viewer, entry_id: str) -> HttpResponse:
-        return serve(request, SaveEntry(viewer, self, self._find(viewer, entry_id)))
+        step = SaveEntry(viewer, self, self._find(viewer, entry_id))
+        return with_pictures(serve)(request, step) if step.picture else serve(request, step)
 
     def delete(self, request: HttpRequest, viewer: Viewer, entry_id: str) -> HttpResponse:
         try:
@@ -129,6 +130,10 @@ class SaveEntry(EntryStep):
     def delete_url(self) -> str:
         name = f"delete-{self.pages.tab}"
         return self.viewer.address(name, entry_id=str(self.entry.pk)) if self.entry else ""
+
+    @property
+    def picture(self) -> str:
+        return self.entry.image_url if isinstance(self.entry, Product) else ""
 
     def initial(self) -> dict[str, Any]:
         return self.form_class.values_of(self.entry) if self.entry else {}

@@ -9,9 +9,11 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from django import forms
+from django.template.defaultfilters import pluralize
 from django.utils import timezone
 
 from orders.currencies import decimal_text, format_amount, row_of
+from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.entries import Entry
 from orders.ui.forms.fields import AmountField
 from orders.ui.forms.step_forms import StepForm
@@ -49,13 +51,45 @@ class CountriesField(forms.CharField):
         return re.findall(r"[^\s,;]+", super().clean(value))
 
 
+class StatesField(forms.CharField):
+    """Codes or names, which can have spaces: `HI, New York`."""
+
+    def clean(self, value: Any) -> list[str]:
+        return [state.strip() for state in re.findall(r"[^\s,;][^,;]*", super().clean(value))]
+
+
+class OptionsField(forms.CharField):
+    """One `Name: value` on each line."""
+
+    widget = forms.Textarea({"rows": 2})
+
+    def clean(self, value: Any) -> dict[str, str]:
+        options: dict[str, str] = {}
+        for line in filter(str.strip, super().clean(value).splitlines()):
+            name, _, choice = line.partition(": " if ": " in line else ":")
+            name = " ".join(name.split())
+            if name.casefold() in map(str.casefold, options):
+                raise forms.ValidationError(f"“{name}” is listed more than once.")
+            options[name] = choice
+        return options
+
+
+class OnByDefaultField(forms.BooleanField):
+    """A checkbox that stays on if it is missing from a form that an earlier release rendered."""
+
+    def __init__(self, *, label: str, help_text: str) -> None:
+        super().__init__(
+            label=label, help_text=help_text, required=False, initial=True, show_hidden_initial=True
+        )
+
+
 class EntryForm(StepForm):
     """An edit form carries the values that it first showed, so only changed fields are saved."""
 
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
         for name, field in self.fields.items():
-            field.show_hidden_initial = self.step.entry is not None and name != "intent"
+            field.show_hidden_initial |= self.step.entry is not None and name != "intent"
             if isinstance(field, AmountField):
                 field.in_currency(self.step.row.currency)
             if not field.required and not isinstance(field, forms.BooleanField):
@@ -65,6 +99,10 @@ class EntryForm(StepForm):
         """Read times in the merchant's time zone, and drop the fields that were not edited."""
         with timezone.override(self.step.viewer.clock.zone):
             super().full_clean()
+            for name, field in self.fields.items():
+                was_shown = name in self.data or self.add_initial_prefix(name) in self.data
+                if self.is_bound and isinstance(field, OnByDefaultField) and not was_shown:
+                    del self.cleaned_data[name]
             if self.is_bound and self.step.entry is not None:
                 kept = {"intent", *self.changed_data}
                 values = self.cleaned_data.items()
@@ -77,7 +115,11 @@ class EntryForm(StepForm):
 
     def typed(self) -> dict[str, Any]:
         """Start an edit again from the stored values: typed ones would count as unchanged."""
-        return {} if self.step.entry else super().typed()
+        if self.step.entry:
+            return {}
+        # A browser does not send a cleared checkbox.
+        shown = [name for name in self.fields if self.add_initial_prefix(name) in self.data]
+        return dict.fromkeys(shown, False) | super().typed()
 
     def ambiguous_amounts(self) -> list[str]:
         """Return how amounts such as `1.000` in USD were read."""
@@ -106,6 +148,8 @@ class EntryForm(StepForm):
                 value = f"{value.normalize():f}"
             elif isinstance(value, list):
                 value = ", ".join(value)
+            elif isinstance(value, dict):
+                value = "\n".join(f"{option}: {choice}" for option, choice in value.items())
             elif isinstance(value, datetime):
                 value = f"{value.astimezone(ZoneInfo(merchant.time_zone)):{TIME_FORMAT}}"
             values[name] = value
@@ -126,6 +170,28 @@ class ProductForm(EntryForm):
     )
     image_url = forms.CharField(label="Image URL", required=False)
     is_active = forms.BooleanField(label="For sale", required=False, initial=True)
+    requires_shipping = OnByDefaultField(
+        label="Needs shipping", help_text="Clear it for a download or a service."
+    )
+    taxable = OnByDefaultField(label="Charge tax", help_text="Clear it for a tax-exempt product.")
+    group = forms.CharField(
+        label="Variant group",
+        required=False,
+        help_text="Give all sizes and colours of a product the same group, such as black-tee.",
+    )
+    options = OptionsField(
+        label="Options", required=False, help_text="One on each line, such as Size: M."
+    )
+    category = forms.CharField(
+        label="Category", required=False, help_text="Such as Clothing > T-shirts."
+    )
+    url = forms.CharField(
+        label="Page URL", required=False, help_text="The product's page on your website."
+    )
+    brand = forms.CharField(label="Brand", required=False)
+    gtin = forms.CharField(
+        label="GTIN", required=False, help_text="The barcode's number: an EAN, UPC or ISBN."
+    )
 
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
@@ -144,10 +210,20 @@ class ShippingOptionForm(EntryForm):
         required=False,
         help_text="Two-letter codes, such as US, CA. Leave it empty to ship everywhere.",
     )
+    states = StatesField(
+        label="States",
+        required=False,
+        help_text="Such as AK, HI. In these states, it replaces the options for the country.",
+    )
     free_from = AmountField(
         label="Free from",
         required=False,
         help_text="Shipping is free from this subtotal, after discounts.",
+    )
+    pickup = forms.BooleanField(
+        label="Pickup",
+        required=False,
+        help_text="Buyers collect the items, if they ask to. Give the address in the description.",
     )
 
 
@@ -169,7 +245,18 @@ class DiscountCodeForm(EntryForm):
     amount_off = AmountField(label="Amount off", required=False)
     minimum_subtotal = AmountField(label="Minimum subtotal", required=False)
     expires_at = TimeField(label="Expires")
+    max_uses = CountField(
+        label="Maximum uses",
+        required=False,
+        help_text="By all buyers together. Leave it empty for no limit.",
+    )
+    combinable = OnByDefaultField(
+        label="Combines with other codes", help_text="Clear it to allow this code only on its own."
+    )
 
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
         self.fields["expires_at"].help_text = f"In {self.step.row.time_zone}."
+        if code := self.step.entry:
+            count = times_used([code])[code.id]
+            self.fields["max_uses"].help_text += f" Used {count:,} time{pluralize(count)} so far."

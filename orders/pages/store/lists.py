@@ -8,7 +8,8 @@ from django.views.decorators.http import require_safe
 
 from orders.models import StockHold
 from orders.pages.store.imports import current_imports
-from orders.pages.store.tabs import render_tab
+from orders.pages.store.tabs import render_tab, with_pictures
+from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.storefront import search_products
 from orders.ui.spending.lists import paginate
 from orders.ui.spending.steps import own_merchant
@@ -16,6 +17,7 @@ from orders.ui.viewer import Viewer
 
 
 @require_safe
+@with_pictures
 def products(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     merchant = own_merchant(viewer)
     # `q` belongs to the search box in the header.
@@ -29,7 +31,8 @@ def products(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         viewer,
         "products",
         page=page,
-        rows=[(product, held.get(product.sku, 0)) for product in page.rows],
+        rows=[(row, row.options.items(), held.get(row.sku, 0)) for row in page.rows],
+        has_pictures=any(product.image_url for product in page.rows),
         query=query,
         unfinished=current_imports(merchant).filter(done__gt=0, finished_at=None),
     )
@@ -51,4 +54,6 @@ def tax_rates(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 @require_safe
 def discount_codes(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     page = paginate(request, own_merchant(viewer).discount_codes.all())
-    return render_tab(request, viewer, "discount-codes", page=page, now=timezone.now())
+    uses = times_used(page.rows)
+    rows = [(code, uses[code.id]) for code in page.rows]
+    return render_tab(request, viewer, "discount-codes", page=page, rows=rows, now=timezone.now())

@@ -139,7 +139,7 @@ class TestCreate:
         page = submit(member_of(shop, "manager"), f"{BASE}/discount-codes/new", **typed)
 
         assert stored(DiscountCode, shop).expires_at == datetime(2037, 6, 30, 16, tzinfo=UTC)
-        assert "SUMMER 10% – Expires: 30 Jun 2037, 18:00 Active" in text(page.text)
+        assert "SUMMER 10% – Expires: 30 Jun 2037, 18:00 Used: 0 Active" in text(page.text)
 
 
 class TestEdit:
