@@ -1,5 +1,8 @@
 """A manager fills the catalogue in a browser, and follows orders into a connected store."""
 
+import gzip
+import json
+
 import pytest
 
 from orders.models import StoreOrder
@@ -20,6 +23,31 @@ SHADE-L;Linen lampshade, large;42;0
 """
 ADDRESS = {"name": "Ada", "line1": "1 Main St", "city": "Albany", "postal_code": "12207"}
 ADDRESS |= {"state": "NY", "country": "US"}
+OPTIONS = {"Finish": "Brass", "Height": "45 cm"}
+LAMP = {
+    "Description": "A brass lamp with a linen shade.",
+    "Image URL": "https://pictures.example/lamp.svg",
+    "Variant group": "table-lamp",
+    "Options": "Finish: Brass\nHeight: 45 cm",
+    "Category": "Lighting > Table lamps",
+    "Page URL": "https://nordljus.example/lamp",
+    "Brand": "Nordljus",
+}
+PICTURE = """<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 48 48">
+<path d="M17 8h14l6 16H11z" fill="#e8d9b5"/><path d="M23 24h2v13h7v3H16v-3h7z" fill="#a67c2e"/>
+</svg>"""
+
+
+def serve_picture(browser):
+    """Answer for the lamp's picture in the browser itself, and return each request's headers."""
+    requests = []
+
+    def respond(route):
+        requests.append(route.request.headers)
+        route.fulfill(body=PICTURE, content_type="image/svg+xml")
+
+    browser.page.route(LAMP["Image URL"], respond)
+    return requests
 
 
 def inspect(browser, name, text):
@@ -56,6 +84,7 @@ class TestEveryPage:
     ):
         shop, browser = open_shop("nordljus", time_zone="Europe/Stockholm"), visit(size=size)
         member_of(shop, "manager").enter(browser)
+        picture_requests = serve_picture(browser)
         browser.follow("Store")
         inspect(browser, "catalogue", "Built-in catalogue")
         browser.follow("Products")
@@ -67,9 +96,14 @@ class TestEveryPage:
         browser.press("Import")
         browser.follow("View products")
 
-        create(browser, "Shipping", "shipping option", {"Name": "Standard", "Price in USD": "4,90"})
+        shipping = {"Name": "Standard", "Price in USD": "4,90", "Countries (optional)": "US"}
+        create(browser, "Shipping", "shipping option", shipping | {"States (optional)": "NY, Ohio"})
         create(browser, "Tax rates", "tax rate", {"Country": "US", "Rate in percent": "8,875"})
-        discount = {"Code": "welcome", "Percent off (optional)": "10"}
+        discount = {
+            "Code": "welcome",
+            "Percent off (optional)": "10",
+            "Maximum uses (optional)": "50",
+        }
         create(browser, "Discount codes", "discount code", discount)
 
         browser.follow("Products")
@@ -78,6 +112,8 @@ class TestEveryPage:
         lamps = items(**{"LAMP-BRASS": 2})
         sold = shop.complete(open_cart(shop, lamps, **cart), new_key()).json()["order_id"]
         browser.fill("Price in USD", "119")
+        for label, value in LAMP.items():
+            browser.fill(f"{label} (optional)", value)
         inspect(browser, "product-form", "Edit LAMP-BRASS")
         browser.press("Save")
         browser.see("The product is saved.")
@@ -85,8 +121,25 @@ class TestEveryPage:
         shop.complete(open_cart(shop, lamps, **cart), new_key(), headers=ASYNC)
         browser.follow("Products")
         inspect(browser, "products", "119.00 USD")
+        picture = browser.page.locator("img.product-picture")
+        picture.scroll_into_view_if_needed()
+        picture.evaluate("image => image.decode()")
+        assert {headers.get("referer", "") for headers in picture_requests} == {""}
+        browser.follow("Brass table lamp")
+        inspect(browser, "product-picture", "Edit LAMP-BRASS")
         browser.go(f"/orders/{sold}")
+        expected = f"asked elsewhere: {LAMP['Image URL']}"
+        browser.complaints[:] = [line for line in browser.complaints if line != expected]
         inspect(browser, "priced-order", "WELCOME")
+
+        browser.follow("Store")
+        browser.follow("Product feed")
+        browser.press("Check products")
+        inspect(browser, "feed", "1 of 4 products can be exported")
+        with browser.page.expect_download() as download:
+            browser.press("Download for OpenAI")
+        row = json.loads(gzip.decompress(download.value.path().read_bytes()))
+        assert (row["variant_dict"], row["is_eligible_checkout"]) == (OPTIONS, False)
 
         http_store.connect(shop)
         order_id = shop.bought(buyer={"name": "Åsa Lindqvist", "email": "asa@example.com"})

@@ -8,6 +8,7 @@ from django.urls.converters import StringConverter
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.pages.store import forms, imports, lists
 from orders.pages.store.entry_steps import EntryPages
+from orders.pages.store.feeds import product_feed
 from orders.pages.store.overview import overview
 from orders.ui.spending.urls import Route
 from orders.ui.viewer import SharedView
@@ -37,6 +38,7 @@ def _routes(pages: EntryPages, list_view: SharedView[...], converter: str) -> li
 
 STORE: list[Route] = [
     ("store", "store", overview),
+    ("store/feed", "product-feed", product_feed),
     (imports.UPLOAD_ROUTE, "import-products", imports.upload),
     (f"{imports.UPLOAD_ROUTE}/<uuid:import_id>", "product-import", imports.product_import),
     *_routes(EntryPages(Product, forms.ProductForm, "products"), lists.products, "product-id"),

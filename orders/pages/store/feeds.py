@@ -1,0 +1,105 @@
+"""Check and download a product feed."""
+
+from __future__ import annotations
+
+import gzip
+from contextlib import ExitStack
+from tempfile import TemporaryFile
+from threading import BoundedSemaphore
+from typing import IO, Any
+
+from django import forms
+from django.core.exceptions import PermissionDenied
+from django.http import FileResponse, HttpRequest, HttpResponseBase
+from django.views.decorators.http import require_http_methods
+
+from orders.errors import Invalid, ServiceUnavailable
+from orders.models import Merchant
+from orders.pages.store.tabs import PERMISSION, SECTION
+from orders.stores.base import StoreUnavailable
+from orders.stores.feeds.export import FeedReport, export_feed, feed_for
+from orders.stores.feeds.rows import Feed
+from orders.stores.feeds.seller import seller_of
+from orders.stores.transport import time_limit
+from orders.ui.spending.steps import own_merchant
+from orders.ui.viewer import NO_COPY, Viewer
+
+PLATFORMS = {"openai": "OpenAI", "google": "Google Merchant Center"}
+TIMEOUT = 50  # seconds, for all requests to a connected store; many proxies wait for 60
+# An export occupies a thread for long, and purchases need the others.
+_slots = BoundedSemaphore(2)
+
+
+class FeedForm(forms.Form):
+    platform = forms.ChoiceField(choices=PLATFORMS.items())
+    seller_url = forms.CharField(
+        label="Seller URL (optional)", required=False, help_text="Your shop's home page."
+    )
+    store_country = forms.CharField(
+        label="Store country (optional)",
+        required=False,
+        help_text="For OpenAI. A two-letter code, such as US.",
+    )
+    target_countries = forms.CharField(
+        label="Target countries (optional)",
+        required=False,
+        help_text="For OpenAI. Where you sell, such as US, CA. Leave it empty to use the countries"
+        " of the catalogue's shipping options.",
+    )
+    checkout = forms.BooleanField(
+        label="Offer the platform's own checkout",
+        required=False,
+        help_text="Only if the platform has admitted you. It applies to products that are shipped.",
+    )
+
+
+@require_http_methods(["GET", "HEAD", "POST"])
+def product_feed(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
+    """Report what a feed would leave out, and with `download` send it."""
+    merchant = own_merchant(viewer)
+    if not viewer.may(PERMISSION):
+        raise PermissionDenied(PERMISSION)
+    form = FeedForm(request.POST if request.method == "POST" else None)
+    report, problem, status = None, "", 200
+    try:
+        if form.is_valid():
+            options = dict(form.cleaned_data)
+            platform = options.pop("platform")
+            feed = feed_for(platform, seller_of(merchant, **options))
+            with ExitStack() as cleanup:
+                file = cleanup.enter_context(TemporaryFile())
+                report = _write(merchant, feed, file)
+                if report.exported and "download" in request.POST:
+                    cleanup.pop_all()  # the response closes it
+                    return _download(file, f"{merchant.id}-{platform}.{feed.extension}.gz")
+    except Invalid as error:
+        form.add_error(None, forms.ValidationError(error.members["errors"]))
+    except ServiceUnavailable as error:
+        problem, status = error.detail, 503
+    except StoreUnavailable as error:
+        problem, status = f"Your store did not list its products. {error}", 503
+    context: dict[str, Any] = {
+        "form": form,
+        "report": report,
+        "problem": problem,
+        "timeout": TIMEOUT,
+    }
+    context["platform"] = PLATFORMS.get(request.POST.get("platform", ""))
+    status = 422 if form.errors else status
+    return viewer.page(request, "pages/store/feed.html", context, section=SECTION, status=status)
+
+
+def _write(merchant: Merchant, feed: Feed, file: IO[bytes]) -> FeedReport:
+    """Write the whole feed before any of it is sent, so that a download is never partial."""
+    if not _slots.acquire(blocking=False):
+        raise ServiceUnavailable("Other feeds are being exported. Try again in a minute.")
+    try:
+        with time_limit(TIMEOUT), gzip.GzipFile("", "wb", 6, file) as compressed:
+            return export_feed(merchant=merchant, feed=feed, write=compressed.write)
+    finally:
+        _slots.release()
+
+
+def _download(file: IO[bytes], name: str) -> FileResponse:
+    file.seek(0)
+    return FileResponse(file, as_attachment=True, filename=name, headers={"Cache-Control": NO_COPY})

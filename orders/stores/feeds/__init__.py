@@ -1,0 +1,1 @@
+"""Product feeds for OpenAI and Google Merchant Center."""

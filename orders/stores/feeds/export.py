@@ -1,0 +1,112 @@
+"""Write a feed from any store's product listing, one page of products at a time."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
+
+from orders.clock import database_now
+from orders.errors import Invalid
+from orders.models import Merchant, StockHold
+from orders.stores.base import StoreUnavailable
+from orders.stores.feeds.google import GoogleFeed
+from orders.stores.feeds.openai import OpenAIFeed
+from orders.stores.feeds.rows import Feed, valid
+from orders.stores.feeds.seller import Seller
+from orders.stores.quotes import ListedProduct
+from orders.stores.registry import storefront_for
+
+FEEDS: dict[str, type[Feed]] = {"openai": OpenAIFeed, "google": GoogleFeed}
+CATALOGUE_PAGE_SIZE, STORE_PAGE_SIZE = 1000, 100
+MAX_EXAMPLES = 5
+
+
+@dataclass
+class FeedReport:
+    """`problems` counts the products that were left out, under each of their reasons."""
+
+    listed: int = 0
+    exported: int = 0
+    warnings: list[str] = field(default_factory=list)
+    problems: Counter[str] = field(default_factory=Counter)
+    examples: defaultdict[str, list[str]] = field(default_factory=lambda: defaultdict(list))
+
+    def problem_lines(self) -> list[str]:
+        lines = []
+        for problem, count in self.problems.most_common():
+            skus = [*self.examples[problem], *(["…"] if count > MAX_EXAMPLES else [])]
+            lines.append(f"{problem}: {count:,} ({', '.join(skus)})")
+        return lines
+
+
+def feed_for(platform: str, seller: Seller) -> Feed:
+    """Raises `Invalid` if the seller offers checkout without the settings that it needs."""
+    feed = FEEDS[platform](seller)
+    if seller.offers_checkout and (missing := feed.missing_for_checkout()):
+        message = f"Checkout needs {' and '.join(missing)} in the merchant's settings."
+        raise Invalid(message, errors={"checkout": [message]})
+    return feed
+
+
+def export_feed(
+    *,
+    merchant: Merchant,
+    feed: Feed,
+    write: Callable[[bytes], object],
+    on_left_out: Callable[[str, list[str]], object] = lambda sku, problems: None,
+    on_progress: Callable[[FeedReport], object] = lambda report: None,
+) -> FeedReport:
+    """Write every product that has the platform's required fields. Call it outside a transaction.
+
+    Raises:
+        StoreUnavailable: the listing is incomplete, so discard what was written.
+    """
+    report, wrong_gtins = FeedReport(warnings=feed.warnings()), 0
+    write(feed.header())
+    for products in _pages(merchant):
+        rows = []
+        for product in products:
+            problems = list(feed.problems(product))
+            report.problems.update(problems)
+            for problem in problems:
+                if report.problems[problem] <= MAX_EXAMPLES:
+                    report.examples[problem].append(product.sku)
+            if problems:
+                on_left_out(product.sku, problems)
+            else:
+                rows.append(feed.row(product))
+                wrong_gtins += bool(product.gtin and not valid("gtin", product.gtin))
+        write(b"".join(rows))
+        report.listed += len(products)
+        report.exported += len(rows)
+        on_progress(report)
+    write(feed.footer)
+    if wrong_gtins:
+        report.warnings.append(f"Products exported without their invalid GTIN: {wrong_gtins:,}.")
+    return report
+
+
+def _pages(merchant: Merchant) -> Iterator[list[ListedProduct]]:
+    """Yield each SKU once, with the stock that is not held. Raises `StoreUnavailable`."""
+    storefront = storefront_for(merchant)
+    limit = STORE_PAGE_SIZE if merchant.store_id else CATALOGUE_PAGE_SIZE
+    skus: set[str] = set()
+    cursors: set[str] = set()
+    cursor: str | None = ""
+    while cursor is not None:
+        if cursor in cursors:
+            raise StoreUnavailable("The store returned the same page cursor twice.")
+        cursors.add(cursor)
+        counted_at = database_now() if merchant.store_id else None
+        try:
+            page = storefront.find_products(cursor=cursor, limit=limit)
+        except Invalid as error:
+            raise StoreUnavailable("The store rejected its own page cursor.") from error
+        # A store's pages can overlap if its products change meanwhile.
+        products = {product.sku: product for product in page.products if product.sku not in skus}
+        skus.update(products)
+        counts = {item.held_as: item.stock for item in products.values() if item.stock is not None}
+        left = StockHold.available(merchant, counts, counted_at=counted_at)
+        yield [replace(item, stock=left.get(item.held_as)) for item in products.values()]
+        cursor = page.next_cursor
