@@ -27,6 +27,30 @@ CATALOGUE = (
     ("PRINT", "Signed print", 4500, 3),
     ("EBOOK", "Field guide, PDF", 900, None),
 )
+# The demo has no storefront, so its product pages are at a domain that is reserved for examples.
+PAGES = "https://shop.example/products/"
+DETAILS: dict[str, dict[str, Any]] = {
+    **{
+        f"TEE-{size}": {
+            "description": "A crew-neck T-shirt in heavy organic cotton.",
+            "category": "Clothing > T-shirts",
+            "group": "black-tee",
+            "options": {"Size": size, "Colour": "Black"},
+        }
+        for size in "SML"
+    },
+    "MUG": {
+        "description": "A glazed stoneware mug for coffee or tea. It holds 350 ml.",
+        "category": "Kitchen > Mugs",
+        "gtin": "2000000000015",  # in the range for a shop's internal use
+    },
+    "PRINT": {"description": "A numbered landscape on A3 cotton paper.", "category": "Art"},
+    "EBOOK": {
+        "description": "An illustrated guide to coastal birds, as a download.",
+        "category": "Books",
+        "requires_shipping": False,
+    },
+}
 
 
 def seed_catalogue() -> None:
@@ -39,6 +63,17 @@ def seed_catalogue() -> None:
             create_entry(Product, values=values, **common)
     if not merchant.discount_codes.filter(code=DISCOUNT_CODE).exists():
         create_entry(DiscountCode, values={"code": DISCOUNT_CODE, "percent_off": "10"}, **common)
+
+
+def seed_details() -> None:
+    """Describe the demo's products, unless a developer has renamed or described them."""
+    names = {sku: name for sku, name, _, _ in CATALOGUE}
+    blank = dict.fromkeys(("description", "category", "group", "brand", "url", "gtin"), "")
+    for product in Product.objects.filter(merchant=MERCHANT, sku__in=names, options={}, **blank):
+        if product.name == names[product.sku]:
+            url = PAGES + product.sku.lower()
+            changes = DETAILS[product.sku] | {"brand": "Demo Goods", "url": url}
+            update_entry(product, changes=changes, actor=ACTOR, now=timezone.now())
 
 
 def seed_pictures(service_url: str) -> None:

@@ -66,12 +66,13 @@ def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
     """Each part is created once, also in a home from before stores existed."""
     # Both import models.
     from orders.models import Merchant
-    from sarvex.dev.demo_stores import connect_shop, seed_catalogue, seed_pictures
+    from sarvex.dev.demo_stores import connect_shop, seed_catalogue, seed_details, seed_pictures
 
     demonstration.has_remote_store = Merchant.objects.get(id=MERCHANT).store is not None
     if not demonstration.has_catalogue:
         seed_catalogue()
         demonstration.has_catalogue = True
+    seed_details()
     seed_pictures(os.environ.get("SARVEX_URL") or _service_url())
     if not with_shop:
         return

@@ -297,6 +297,9 @@ class TestDemonstration:
 
         assert buy(agent, "TEE-M")["amount_total"] == 3000
         assert buy(agent, "TEE-M", discount_codes=["WELCOME10"])["amount_total"] == 2700
+        merchant = Api(stack.url, api_keys(stack)["merchant"])
+        assert merchant.read("GET", "/merchants/demo/products/TEE-M")["options"]["Size"] == "M"
+        assert not merchant.read("GET", "/merchants/demo/products/EBOOK")["requires_shipping"]
 
     def sells_to_the_official_mcp_client(self, stack):
         [server] = json.loads(re.search(".*mcpServers.*", stack.details)[0])["mcpServers"].values()
