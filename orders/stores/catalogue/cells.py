@@ -94,7 +94,7 @@ def read_stock(text: str, *, mark: str) -> int | None:
     """
     if text.lower() in UNLIMITED:
         return None
-    if re.fullmatch(r"'?[-−][0-9][0-9.,]*", text):
+    if re.fullmatch(r"'?[-−][0-9][0-9.,]*|[0-9]+-|\([0-9]+\)", text):
         return 0
     _check_number(text)
     if ambiguous := _AMBIGUOUS.fullmatch(text):

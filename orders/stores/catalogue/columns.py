@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections.abc import Mapping
 
 from orders import currencies
@@ -43,7 +44,8 @@ DETAILS = frozenset({"group", "options", "category", "url", "brand", "gtin"})
 
 def heading_key(heading: str) -> str:
     """Drop case, spaces and punctuation. `?` stays: WooCommerce's "In stock?" is not a count."""
-    return re.sub(r"[\s_.*:#()\[\]'’\"/-]", "", heading[:100].casefold())
+    text = unicodedata.normalize("NFKC", heading[:100]).casefold()
+    return re.sub(r"[\s_.*:#()\[\]'’\"/-]", "", text)
 
 
 _COLUMNS = {

@@ -62,6 +62,8 @@ class Layout:
             texts["active"] = "no"
         elif status in FOR_SALE and not texts.get("active"):
             texts["active"] = "yes"
+        elif status and status not in FOR_SALE:
+            self.notes.add("Products with an unknown status, which is ignored", number)
         return texts
 
     def derived_sku(self, number: int, base: str, options: dict[str, str]) -> str:

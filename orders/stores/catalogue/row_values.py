@@ -115,7 +115,9 @@ def _readers(currency: str, mark: str, now: datetime) -> dict[str, Callable[[str
         "stock": cached(reader("stock", partial(cells.read_stock, mark=mark))),
         "image_url": reader("image_url", cells.read_image),
         "options": reader("options", cells.read_options),
-        "gtin": reader("gtin", lambda text: cells.read_sku(text).removeprefix("'")),
+        "gtin": reader(
+            "gtin", lambda text: cells.read_sku(text).removeprefix("'").removesuffix(".0")
+        ),
         "currency": cached(check_currency),
         **dict.fromkeys(("active", "requires_shipping", "taxable"), cells.read_flag),
         **{

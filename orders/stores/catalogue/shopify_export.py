@@ -61,6 +61,11 @@ class ShopifyExport(Layout):
         super().__init__(columns, shop_url=shop_url)
         self._products: SpooledDict[Texts] = SpooledDict()
 
+    def texts(self, cells: list[str]) -> Texts:
+        texts = super().texts(cells)
+        texts["handle"] = texts["handle"].lower()
+        return texts
+
     def survey(self, texts: Texts) -> None:
         handle = texts["handle"]
         if handle and (texts.get("name") or texts.get("status") or texts.get("active")):
@@ -92,7 +97,9 @@ class ShopifyExport(Layout):
         title = texts.get("name") or parent["name"]
         if handle and self.shop_url:
             texts["url"] = f"{self.shop_url}/products/{quote(handle, safe='')}"
-        if options:
+        if not any(parent.values()):
+            self.notes.add("Variants whose product is not in the file to give its status", number)
+        elif options:
             texts |= {"group": identifier(handle), "options": orjson.dumps(options).decode()}
         return texts | {
             "sku": sku or self.derived_sku(number, handle or title, options),

@@ -45,6 +45,11 @@ class WooCommerceExport(Layout):
         self._parents: SpooledDict[Texts] = SpooledDict()
         self._parent_count = 0
 
+    def texts(self, cells: list[str]) -> Texts:
+        texts = super().texts(cells)
+        texts["id"] = texts.get("id", "").removesuffix(".0")  # as some tools rewrite numbers
+        return texts
+
     def survey(self, texts: Texts) -> None:
         if _types(texts)[0] in PARENT_TYPES:
             self._parent_count += 1

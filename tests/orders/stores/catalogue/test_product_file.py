@@ -144,6 +144,8 @@ def test_names_the_row_column_and_cause(content, error):
         ("url,gtin", "https://a.test,20000004", {"url": "https://a.test", "gtin": "20000004"}),
         ("url,EAN,Barcode,options", "see site,n/a,7,many", {}),
         ("stock", "-1", {"stock": 0}),
+        ("stock", "(2)", {"stock": 0}),
+        ("Ｓｔｏｃｋ", "2-", {"stock": 0}),
         ("Status", "Draft", {"is_active": False}),
         ("Status", "New", {}),
         ("Sale price", "32", {"unit_amount": 3200}),

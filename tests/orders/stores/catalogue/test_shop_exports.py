@@ -164,6 +164,7 @@ class TestShopify:
             ({"gift": "true", "tax": "false"}, {"taxable": False}, "Gift cards"),
             ({"barcode": "'012345678905"}, {"gtin": "012345678905"}, ""),
             ({"barcode": "ean:2000000000008; upc:012345678905"}, {"gtin": "2000000000008"}, ""),
+            ({"barcode": "2000000000008.0"}, {"gtin": "2000000000008"}, ""),
             ({"barcode": "12345"}, {"gtin": "absent"}, "invalid gtin"),
             ({"image": "jug.jpg"}, {"image_url": "absent"}, "invalid image_url"),
             ({"body": "x" * 9000}, {"description": "x" * 4999 + "…"}, "shortened"),
@@ -181,6 +182,15 @@ class TestShopify:
 
         assert [subset(values, expected) for values in products.values()] == [expected]
         assert note in notes
+
+    def test_finds_a_variants_product_or_says_that_it_is_missing(self, shopify):
+        variant = {"handle": "Jug", "sku": "JUG-L", "value1": "Large", "price": "5"}
+
+        products, notes = shopify(variant)
+
+        assert "options" not in products["JUG-L"]
+        assert "product is not in the file" in notes
+        assert shopify(JUG | {"status": "draft"}, variant)[0]["JUG-L"]["is_active"] is False
 
     def test_says_that_an_export_has_no_counts(self, shopify):
         products, notes = shopify(JUG, without="count")
@@ -287,6 +297,7 @@ class TestWooCommerce:
             ({"count": "9"}, {"count": ""}, {"stock": 9}, "share"),
             ({"count": "9", "backorders": "1"}, {"count": ""}, {"stock": None}, "backorder"),
             ({"tax_class": "zero-rate"}, {}, {"taxable": False}, ""),
+            ({"id": "20.0", "published": "0"}, {"id": "21.0"}, {"is_active": False}, ""),
             ({}, {"name2": "Colour"}, {"options": {"Size": "S"}}, '"Any"'),
             ({}, {"parent": "id:99"}, {"group": "wc-99"}, "parent is not in the file"),
         ],
@@ -364,6 +375,10 @@ class TestWooCommerce:
         file = read_products(content, currency="usd", progress=lambda *_: None)
 
         assert (len(file.rows), error in str(file.problems)) == (0, True)
+
+
+def test_says_that_it_ignores_an_unknown_status():
+    assert "unknown status, which is ignored: 1 (row 2)" in read("sku,status\nA,on hold")[1]
 
 
 def test_reduces_a_sheet_for_programs_written_against_0_3():
