@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, TypeVar
 
 from orders.base import storable
 from orders.base.text import single_line
 from orders.currencies import MAX_AMOUNT, is_currency
+
+T = TypeVar("T")
 
 
 class Malformed(Exception):
@@ -39,6 +41,14 @@ class Fields:
         if not isinstance(value, bool):
             raise self.error(name, "must be true or false")
         return value
+
+    def added(self, name: str, default: T) -> T:
+        """Return a field that the contract gained later, or the default if it has another type.
+
+        A store may have used the name for something else while Sarvex ignored it.
+        """
+        value = self._values.get(name)
+        return value if isinstance(value, type(default)) else default
 
     def integer(self, name: str, *, default: int | None = None, least: int = 0) -> int:
         """Reject 19.0 too: a float suggests major units."""

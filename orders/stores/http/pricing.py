@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from typing import Any
+
 from orders.currencies import MAX_AMOUNT
 from orders.stores import quotes
+from orders.stores.catalogue.fields import clean
 from orders.stores.http.fields import Fields
 from orders.stores.quotes import (
     AppliedDiscount,
@@ -17,6 +21,7 @@ from orders.stores.quotes import (
 )
 
 MAX_CURSOR = 1000
+TEXT_DETAILS = ("group", "category", "url", "brand", "gtin")
 
 
 def parse_products(body: Fields, *, sku: str, limit: int) -> ProductPage:
@@ -40,7 +45,22 @@ def _product(product: Fields) -> ListedProduct:
         stock=_stock(product),
         description=product.text("description", most=2000, required=False),
         image_url=image_url if is_usable else "",
+        requires_shipping=product.added("requires_shipping", True),
+        taxable=product.added("taxable", True),
+        **_details(product),
     )
+
+
+def _details(product: Fields) -> dict[str, Any]:
+    """Return the descriptive fields that the built-in catalogue would accept."""
+    options: dict[str, Any] = product.added("options", {})
+    values: dict[str, Any] = {name: product.added(name, "") for name in TEXT_DETAILS}
+    values["options"] = {name: text for name, text in options.items() if isinstance(text, str)}
+    details = {}
+    for name, value in values.items():
+        with suppress(ValueError):
+            details[name] = clean(name, value, currency="")
+    return details
 
 
 def _stock(item: Fields) -> int | None:
@@ -58,6 +78,9 @@ def parse_quote(body: Fields, *, cart: Cart) -> Quote:
     errors = [_error(error) for error in body.objects("errors", required=False)]
     if cart.shipping_option not in ("", option) and not errors:
         errors.append(quotes.shipping_option_unavailable(cart.shipping_option))
+    rates = tuple(map(_rate, body.objects("shipping_options", required=False)))
+    if rates and all(rate.is_pickup for rate in rates) and not (option or errors):
+        errors.append(quotes.pickup_only() if cart.address else quotes.address_required())
     reference = body.key("reference", most=2000, required=False)
     quote = Quote(
         currency=body.currency("currency"),
@@ -66,7 +89,7 @@ def parse_quote(body: Fields, *, cart: Cart) -> Quote:
         tax_amount=body.integer("tax_amount", default=0),
         discount_amount=body.integer("discount_amount", default=0),
         shipping_option=option,
-        shipping_options=tuple(map(_rate, body.objects("shipping_options", required=False))),
+        shipping_options=rates,
         discounts=discounts,
         messages=(*errors, *_unapplied_codes(body, cart, discounts)),
         reference={"quote": reference} if reference else {},
@@ -103,6 +126,7 @@ def _line(line: Fields) -> QuotedLine:
         discount=discount,
         tax=line.integer("tax", default=0),
         stock=_stock(line),
+        requires_shipping=line.added("requires_shipping", True),
     )
 
 
@@ -112,6 +136,7 @@ def _rate(rate: Fields) -> ShippingRate:
         name=rate.text("name", most=200),
         amount=rate.integer("amount"),
         description=rate.text("description", most=500, required=False),
+        is_pickup=rate.added("pickup", False),
     )
 
 

@@ -221,3 +221,33 @@ class TestChanges:
         page = Fields({"orders": [], "cursor": None, "has_more": False})
 
         assert parse_changes(page, cursor="4").cursor == "4"
+
+
+class TestOptionalDetails:
+    def test_a_quote_marks_downloads_and_pickup(self):
+        changes = {"line_items.1.requires_shipping": False, "shipping_options.0.pickup": True}
+
+        assert [line.requires_shipping for line in quote(changes).lines] == [True, False]
+        assert (quote(changes).is_pickup, quote({}).is_pickup) == (True, False)
+        assert quote({"line_items.0.requires_shipping": 0}).lines[0].requires_shipping
+
+    def test_a_store_with_only_pickup_need_not_choose_it(self):
+        changes = {f"shipping_options.{index}.pickup": True for index in (0, 1)}
+        changes |= {"shipping_option": None, "shipping_amount": 0, "total": 6500}
+
+        assert [message.code for message in quote(changes).messages] == ["address_undeliverable"]
+
+    def test_a_product_keeps_its_details(self):
+        details = {"requires_shipping": False, "taxable": False, "options": {"Size": "M"}}
+        details |= {"group": "mug", "category": "Mugs", "brand": "Acme", "gtin": "4006381333931"}
+        details |= {"url": "https://shop.example/mug"}
+
+        assert {name: getattr(self.product(details), name) for name in details} == details
+
+    def test_a_field_that_a_store_already_used_for_something_else_is_ignored(self):
+        own = {"options": ["S"], "category": {"id": 1}, "url": "javascript:x", "taxable": "yes"}
+
+        assert self.product(own | {"gtin": "n/a", "brand": 1.5}) == self.product({})
+
+    def product(self, fields):
+        return parse_products(Fields({"products": [PRODUCT | fields]}), sku="", limit=1).products[0]
