@@ -2,10 +2,26 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from dataclasses import asdict
+from typing import Any
+
+from django.db import connection
+
+from orders.api.capacity import slow_request
 from orders.api.protocols.calls import Call
 from orders.api.protocols.pay import mandate_of
+from orders.checkouts.offers import QUOTE_TIMEOUT
+from orders.checkouts.pricing import changed_cart
 from orders.checkouts.terms import default_mandate
-from orders.models import CheckoutSession
+from orders.models import CheckoutSession, Merchant
+from orders.stores.base import StoreUnavailable, UnknownProducts
+from orders.stores.quotes import Cart
+from orders.stores.registry import storefront_for
+from orders.stores.transport import time_limit
+
+ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
+MAX_ESTIMATES = 20
 
 TOTAL = """
 SELECT amount_total, status = 'open' AND expires_at > %s, pricing ->> 'updated_by'
@@ -19,3 +35,21 @@ def named_mandate(call: Call) -> str:
 
 def mandate_for(call: Call, checkout: CheckoutSession) -> str:
     return named_mandate(call) or default_mandate(checkout, call.principal, now=call.now)
+
+
+def estimate_options(
+    merchant_id: str, fields: dict[str, Any], address: dict[str, str]
+) -> list[dict[str, Any]]:
+    """Return the store's options for a partial address, or none if the store cannot say."""
+    changes = fields | {"shipping_address": {"line1": "", **address}, "shipping_option": ""}
+    merchant = Merchant.objects.select_related("store").get(id=merchant_id)
+    with (
+        slow_request(merchant_id),
+        suppress(StoreUnavailable, UnknownProducts),
+        time_limit(QUOTE_TIMEOUT),
+    ):
+        storefront = storefront_for(merchant)
+        connection.close()  # no database connection waits for the store
+        quote = storefront.quote(changed_cart(Cart(items=()), changes))
+        return [asdict(rate) for rate in quote.shipping_options[:MAX_ESTIMATES]]
+    return []

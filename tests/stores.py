@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from django.db.models.functions import Now
 
-from orders.models import Product, StockHold
+from orders.models import Product, ShippingOption, StockHold
 from tests.shop import Reply, Shop
 
 
@@ -44,3 +44,16 @@ def stop_calling(stores) -> None:
     """Keep later tests from syncing or polling these `Store` rows, whose servers are gone."""
     never = Now() + timedelta(days=365)
     stores.update(paused_until=never, poll_due_at=never, reconcile_due_at=never)
+
+
+def add_download(shop: Shop, sku="EBOOK") -> Product:
+    return Product.objects.create(
+        merchant_id=shop.id, sku=sku, name="The book", unit_amount=1000, requires_shipping=False
+    )
+
+
+def add_pickup(shop: Shop) -> str:
+    """Add a free pickup, and return its id."""
+    return ShippingOption.objects.create(
+        merchant_id=shop.id, name="Workshop", description="2 Dock Road", amount=0, pickup=True
+    ).id

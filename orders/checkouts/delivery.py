@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from typing import Any
 
 from orders.base.addresses import missing_fields, store_address, wrong_fields
+from orders.core.wording import address_lines
 from orders.stores import quotes
 from orders.stores.quotes import Cart, Message, Quote
 
@@ -23,8 +25,8 @@ PICKUP_NOT_CHOSEN = Message(
     message="The store defaults to pickup, which the buyer has not asked for. Choose one of"
     " shipping_options.",
 )
-# How a message names an address field. The protocols put their own names in its place.
-NAMED_FIELD = re.compile("`(line1|city|state|postal_code|country)`")
+# How a message names an address field.
+_NAMED_FIELD = re.compile("`(line1|city|state|postal_code|country)`")
 
 
 def store_cart(cart: Cart) -> Cart:
@@ -42,6 +44,41 @@ def is_parcel(quote: Quote) -> bool:
     return has_goods(quote) and not quote.is_pickup
 
 
+def delivery_method(quote: Quote) -> str:
+    """Return `shipping`, `pickup` or `digital`, the words that UCP and ACP use."""
+    if not has_goods(quote):
+        return "digital"
+    return "pickup" if quote.is_pickup else "shipping"
+
+
+def destinations(
+    pricing: Mapping[str, Any] | None, address: Mapping[str, str] | None
+) -> dict[str, list[str]]:
+    """Return the lines to show for a checkout's `pricing` and address, by their heading."""
+    quote = Quote.load(pricing["quote"]) if pricing else None
+    if quote is None or is_parcel(quote):
+        places = {"Ship to": address_lines(address)}
+    else:
+        chosen = [rate for rate in quote.shipping_options if rate.id == quote.shipping_option]
+        pickup = [text for rate in chosen for text in (rate.name, rate.description) if text]
+        places = {
+            "Pickup": pickup if quote.is_pickup else [],
+            "Buyer's address": address_lines(address),
+        }
+    return {heading: lines for heading, lines in places.items() if lines}
+
+
+def named_field(text: str) -> str:
+    """Return the first address field that a message names; empty if it names none."""
+    match = _NAMED_FIELD.search(text)
+    return match[1] if match else ""
+
+
+def rename_fields(text: str, names: Mapping[str, str], *, quote: str = "`") -> str:
+    """Return a message with a protocol's own names for the address fields."""
+    return _NAMED_FIELD.sub(lambda match: quote + names.get(match[1], match[1]) + quote, text)
+
+
 def check_delivery(cart: Cart, quote: Quote) -> Quote:
     """Return the quote with an error for whatever prevents delivery, and its amounts unchanged.
 
@@ -57,6 +94,9 @@ def check_delivery(cart: Cart, quote: Quote) -> Quote:
         messages = [error, *(message for message in messages if message.code not in replaced)]
     if is_imposed and has_goods(quote):
         messages += _pickup_errors(cart, quote, messages)
+    is_ignored = has_goods(quote) and cart.shipping_option not in ("", quote.shipping_option)
+    if is_ignored and not any(message.type == "error" for message in messages):
+        messages.append(quotes.shipping_option_unavailable(cart.shipping_option))
     if not cart.email and not all(line.requires_shipping for line in quote.lines):
         messages.append(EMAIL_REQUIRED)
     return replace(quote, messages=tuple(messages))
@@ -72,10 +112,10 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
     # Wallets shorten the postal code for as long as they withhold the street.
     if wrong and not (wrong == ["postal_code"] and "line1" in missing):
         return quotes.address_undeliverable(
-            f"The shipping address has no valid {_listed(wrong, 'or')}. Check it with the buyer."
+            f"The shipping address has no valid {_listed(wrong, 'or')}."
         )
     if missing:
-        text = f"Add {_listed(missing, 'and')} to the shipping address."
+        text = f"Add the {_listed(missing, 'and')} to the shipping address."
         return replace(quotes.address_required(), message=text)
     return None
 

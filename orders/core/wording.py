@@ -6,6 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from idempotency.models import OutboxEvent
+from orders.base import addresses
+from orders.base.addresses import POSTAL_FIELDS
 from orders.base.verbs import VERBS
 from orders.core.events import FOR_MERCHANTS
 from orders.currencies import format_amount
@@ -42,9 +44,6 @@ OPERATION_NAMES = {
 }
 BEING_REFUNDED = "A full refund is in progress. Do not ship unless it fails."
 
-# Postal address fields in display order. Stored JSON objects do not keep their key order.
-ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
-
 
 def provider_name(handler: str) -> str:
     """Return a payment provider's display name."""
@@ -59,10 +58,9 @@ def operation_name(operation: Operation) -> str:
 
 
 def address_lines(address: dict[str, Any] | None) -> list[str]:
-    """Return a postal address's lines: known fields in display order, then any others."""
-    lines = dict(address or {})
-    known_lines = [lines.pop(name, "") for name in ADDRESS]
-    return [str(line) for line in [*known_lines, *lines.values()] if line]
+    """Return an address in its country's layout, followed by its phone number."""
+    others = [value for name, value in (address or {}).items() if name not in POSTAL_FIELDS]
+    return [*addresses.address_lines(address), *filter(None, others)]
 
 
 def difference(order: Order) -> str:

@@ -12,10 +12,11 @@ import time_machine
 from django.utils import timezone
 
 from orders.api.acp import schemas, shapes
-from orders.models import AgentSettings, Product
+from orders.api.acp.orders import render_order
+from orders.models import AgentSettings, Order, Product
 from tests.orders.api.acp.shops import add_code, add_shipping
 from tests.protocols.acp import ADDRESS, Acp
-from tests.stores import add_product
+from tests.stores import add_download, add_pickup, add_product
 
 FOLDER = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "protocols"
 REQUESTS = {
@@ -100,6 +101,8 @@ def sample(schema, definitions):
         return sample(schema["oneOf"][0], definitions)
     if "enum" in schema:
         return schema["enum"][0]
+    if schema is definitions["Address"]:
+        return dict.fromkeys(schema["properties"], "US") | ADDRESS
     if schema["type"] == "object":
         fields = schema.get("properties", {})
         return {name: sample(inner, definitions) for name, inner in fields.items()}
@@ -200,3 +203,19 @@ class TestResponses:
 
     def test_of_discovery_is_valid(self, client, definitions):
         validate(client.get("/.well-known/acp.json").json(), "DiscoveryResponse", definitions)
+
+
+def test_pickup_and_downloads(acp, acme, definitions):
+    add_shipping(acme)
+    add_download(acme)
+    choice = [{"type": "pickup", "option_id": add_pickup(acme), "item_ids": ["li_1"]}]
+    details = {"email": "ada@example.com", "address": ADDRESS | {"line_one": ""}}
+    collected = acp.open(fulfillment_details=details)
+    acp.update(collected, selected_fulfillment_options=choice)
+    downloaded = acp.open(line_items=[{"id": "EBOOK"}], fulfillment_details=details)
+
+    for session_id, kind in ((collected, "pickup"), (downloaded, "digital")):
+        order = Order.objects.get(id=acp.complete(session_id).json()["order"]["id"])
+        document = render_order(order, base_url="https://sarvex.example")
+        validate(document, "Order", definitions)
+        assert [entry["type"] for entry in document["fulfillments"]] == [kind]

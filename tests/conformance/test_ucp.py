@@ -20,7 +20,7 @@ from orders.models import CheckoutSession, DiscountCode, Product, Store
 from orders.stores.connect import set_store
 from tests.mandates import new_mandate
 from tests.protocols.ucp import ADDRESS, Ucp, cart, profile, stock_shop
-from tests.stores import stop_calling
+from tests.stores import add_download, add_pickup, stop_calling
 
 FOLDER = Path(os.environ.get("SARVEX_SCHEMAS", "")) / "protocols"
 ERROR = {LATEST: "common/types/error_response.json", PREVIOUS: "shopping/types/error_response.json"}
@@ -71,6 +71,29 @@ def test_the_profile(acme, settings, version):
     validator(version, PROFILE[version]).validate(
         Client().get(f"/.well-known/ucp/{version}").json()
     )
+
+
+def test_pickup_and_downloads(acme):
+    """In the previous version, every location matches both parts of the destination's `oneOf`."""
+    stock_shop(acme)
+    add_download(acme)
+    ucp, location = Ucp.of(acme), add_pickup(acme)
+    buyer = {"buyer": {"email": "ada@example.com"}}
+    collected, downloaded = (ucp.open(cart(address=ADDRESS)) for _ in range(2))
+    assert checked(ucp.get(collected), LATEST) == ("ready_for_complete",)
+
+    for selected, expected in (
+        (None, ("incomplete", "missing")),
+        (location, ("ready_for_complete",)),
+    ):
+        methods = [{"type": "pickup", "selected_destination_id": selected}]
+        body = cart(MUG=1, EBOOK=1) | buyer | {"fulfillment": {"methods": methods}}
+        assert checked(ucp.update(collected, body), LATEST) == expected
+    download = ucp.update(downloaded, cart(address={"address_country": "US"}, EBOOK=1) | buyer)
+    assert checked(download, LATEST) == ("ready_for_complete",)
+    for checkout_id in (collected, downloaded):
+        order = ucp.order(ucp.complete(checkout_id).json()["order"]["id"]).json()
+        validator(LATEST, "shopping/order.json").validate(order)
 
 
 @pytest.mark.parametrize("version", VERSIONS)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from orders.api.acp.errors import InvalidField
+from orders.api.acp.schemas import ADDRESS
+from orders.checkouts.delivery import has_goods
 from orders.models import CheckoutSession
 from orders.stores.quotes import Quote, ShippingRate
 
@@ -16,10 +18,10 @@ def render_options(checkout: CheckoutSession, quote: Quote) -> tuple[list[dict[s
     """Return the options, and the id of the selected one or an empty string."""
     if not _has_no_choice(quote):
         return [_option(rate) for rate in quote.shipping_options], quote.shipping_option
-    if checkout.shipping_address or quote.shipping_amount:
+    if has_goods(quote) and (checkout.shipping_address or quote.shipping_amount):
         rate = ShippingRate(id=STANDARD, name="Standard delivery", amount=quote.shipping_amount)
         return [_option(rate)], STANDARD
-    rate = ShippingRate(id=DIGITAL, name="No shipping required", amount=0)
+    rate = ShippingRate(id=DIGITAL, name="No shipping required", amount=quote.shipping_amount)
     return [_option(rate, kind="digital")], DIGITAL
 
 
@@ -37,14 +39,19 @@ def native_option(selections: list[dict[str, Any]], quote: Quote) -> str | None:
 
 def _has_no_choice(quote: Quote) -> bool:
     needs_address = any(message.field == "shipping_address" for message in quote.messages)
-    return not quote.shipping_options and not needs_address
+    return not quote.shipping_options and not (needs_address and has_goods(quote))
 
 
 def _option(rate: ShippingRate, *, kind: str = "shipping") -> dict[str, Any]:
-    return {
+    option = {
         "type": kind,
         "id": rate.id,
         "title": rate.name,
         **({"description": rate.description} if rate.description else {}),
         "totals": [{"type": "total", "display_text": "Shipping", "amount": rate.amount}],
     }
+    if not rate.is_pickup:
+        return option
+    # ACP requires an address in parts, and stores give a location only as text.
+    location = {"name": rate.name, "address": dict.fromkeys(ADDRESS.required, "")}
+    return option | {"type": "pickup", "location": location}

@@ -10,11 +10,13 @@ from orders.api.acp.paths import json_path
 from orders.api.protocols.buyer_advice import decline_message
 from orders.api.protocols.sessions import LATE_PAYMENT, Session
 from orders.api.protocols.shops import Shop
+from orders.checkouts.delivery import named_field, rename_fields
 from orders.stores import quotes
 
 ERROR_CODES = {
     "address_required": "missing",
     "address_undeliverable": "region_restricted",
+    "email_required": "missing",
     "out_of_stock": "out_of_stock",
 }
 # A store gives its reason for rejecting a discount code only as text.
@@ -43,16 +45,7 @@ def render_messages(
     shop: Shop | None = None,
 ) -> list[dict[str, Any]]:
     """`errors` are the store's, and `unused` the paths of request fields without an effect."""
-    messages = [
-        _message(
-            "error",
-            error.message.replace("shipping_options", "fulfillment_options"),
-            code=ERROR_CODES.get(error.code, "invalid"),
-            param=json_path(error.field, {}),
-            resolution="recoverable",
-        )
-        for error in errors
-    ]
+    messages = [_store_error(error) for error in errors]
     if session.payment_error:
         fields = {"param": "$.payment_data", "resolution": "recoverable"}
         content = decline_message(session, shop)
@@ -70,6 +63,19 @@ def render_messages(
         path = f"$.discounts.codes[{index}]"
         messages.append(_message("warning", code["message"], code=code["reason"], param=path))
     return messages + [_message("info", UNUSED, param=path) for path in unused]
+
+
+def _store_error(error: quotes.Message) -> dict[str, Any]:
+    name = named_field(error.message) if error.field == "shipping_address" else ""
+    code = ERROR_CODES.get(error.code, "invalid")
+    text = error.message.replace("shipping_options", "fulfillment_options")
+    return _message(
+        "error",
+        rename_fields(text, {"line1": "line_one"}),
+        code="invalid" if name and code != "missing" else code,
+        param=json_path(f"{error.field}.{name}" if name else error.field, {}),
+        resolution="recoverable",
+    )
 
 
 def rejected_codes(

@@ -14,6 +14,7 @@ from orders.api.protocols.orders import (
     placed_order,
 )
 from orders.base.json_documents import time_text
+from orders.checkouts.delivery import delivery_method
 from orders.models import Order
 from orders.stores.quotes import QuotedLine
 
@@ -71,16 +72,16 @@ def _line(placed: PlacedOrder, line_id: str, line: QuotedLine) -> dict[str, Any]
 
 
 def _fulfillments(placed: PlacedOrder) -> list[dict[str, Any]]:
-    address = placed.order.shipping_address
-    if not address and not placed.shipped_at:
+    address, method = placed.order.shipping_address, delivery_method(placed.quote)
+    if method == "shipping" and not address and not placed.shipped_at:
         return []
     fulfillment: dict[str, Any] = {
         "id": "ful_1",
-        "type": "shipping",
+        "type": method,
         "status": "canceled" if placed.is_called_off else "pending",
         "line_items": _references(placed),
     }
-    if address:
+    if address and method == "shipping":
         fulfillment["destination"] = render_details(address, None)["address"]
     if description := placed.shipping_description:
         fulfillment["description"] = description

@@ -11,13 +11,15 @@ from django.views.decorators.http import require_safe
 from audit.snapshot import one_moment
 from orders.api.buyer.buyer_responses import LINK_NAMES as LINK_NAMES
 from orders.api.buyer.buyer_responses import failure_page, page, shop_context
+from orders.api.buyer.error_messages import problem_text
 from orders.api.buyer.open_purchases import read_open_purchase
 from orders.api.buyer.tickets import begin_visit
+from orders.checkouts.delivery import destinations
 from orders.core.buyer_links import BuyerLink, read_link
-from orders.core.wording import address_lines
 from orders.mails.receipts import basket_lines, receipt
 from orders.models import CheckoutSession, Order
 from orders.purchases.buyer_status import buyer_status
+from orders.stores.quotes import Message
 
 REFRESH_SECONDS = 10
 
@@ -47,7 +49,7 @@ def _purchase_page(link: BuyerLink) -> HttpResponse:
     context = {
         **shop_context(checkout.merchant),
         "status": status,
-        "problems": [message["message"] for message in messages],
+        "problems": [problem_text(Message(**message)) for message in messages],
         **(_order_details(status.order) if status.order else basket_lines(checkout)),
     }
     response = page("purchase", context)
@@ -57,4 +59,5 @@ def _purchase_page(link: BuyerLink) -> HttpResponse:
 
 
 def _order_details(order: Order) -> dict[str, Any]:
-    return {**receipt(order).context, "address": address_lines(order.shipping_address)}
+    places = destinations(order.checkout.pricing, order.shipping_address)
+    return {**receipt(order).context, "destinations": places}

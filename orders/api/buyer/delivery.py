@@ -5,16 +5,27 @@ from __future__ import annotations
 from typing import Any
 
 from django import forms
-from django.http import HttpRequest
+from django.http import HttpRequest, QueryDict
 from django.utils import timezone
 
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.capacity import slow_request
 from orders.api.validation.cart_inputs import CheckoutUpdateInput
 from orders.api.validation.inputs import validated
+from orders.base.addresses import missing_fields, store_address, wrong_fields
 from orders.base.countries import countries
+from orders.checkouts.delivery import is_parcel
 from orders.checkouts.store_checkout import update_checkout
 from orders.models import CheckoutSession
+from orders.stores.quotes import Quote
+
+MISSING = {
+    "line1": "Enter your street address.",
+    "city": "Enter your city.",
+    "state": "Enter the name or code of your state or province.",
+    "postal_code": "Enter your postal code.",
+}
+WRONG = MISSING | {"postal_code": "Check your postal code. It is not valid in this country."}
 
 
 def _text(label: str, autocomplete: str, length: int, *, required: bool = True) -> forms.CharField:
@@ -32,28 +43,35 @@ class AddressForm(forms.Form):
     country = forms.ChoiceField(
         choices=_country_choices, widget=forms.Select({"autocomplete": "shipping country"})
     )
-    line1 = _text("Address", "address-line1", 200)
+    line1 = _text("Address", "address-line1", 200, required=False)
     line2 = _text("Flat or suite (optional)", "address-line2", 200, required=False)
-    city = _text("City", "address-level2", 100)
+    city = _text("City", "address-level2", 100, required=False)
     state = _text("State or region", "address-level1", 100, required=False)
     postal_code = _text("Postal code", "postal-code", 20, required=False)
 
+    def __init__(self, *args: Any, quote: Quote | None = None, **options: Any) -> None:
+        super().__init__(*args, **options)
+        self._is_parcel = quote is None or is_parcel(quote)
+        self._is_pickup = quote is not None and quote.is_pickup
+        self.fields["line1"].required = self._is_parcel
+        self.fields["line1"].error_messages["required"] = MISSING["line1"]
+
     @classmethod
-    def of(cls, checkout: CheckoutSession) -> AddressForm:
-        return cls(initial=checkout.buyer | (checkout.shipping_address or {}))
+    def of(cls, checkout: CheckoutSession, posted: QueryDict | None = None) -> AddressForm:
+        quote = Quote.load(checkout.pricing["quote"]) if checkout.pricing else None
+        return cls(posted, quote=quote, initial=checkout.buyer | (checkout.shipping_address or {}))
 
     def clean(self) -> None:
         values = self.cleaned_data
-        country = countries().get(values.get("country", ""))
-        if country is None:
+        if "country" not in values:
             return
-        if country.needs_postal_code and not values.get("postal_code"):
-            self.add_error("postal_code", "Enter your postal code.")
-        if country.state_codes:
-            spelling = values.get("state", "").replace(".", "").casefold()
-            values["state"] = country.state_codes.get(spelling)
-            if not values["state"]:
-                self.add_error("state", "Enter the name or code of your state or province.")
+        values |= store_address(values)
+        errors = {name: WRONG[name] for name in wrong_fields(values)}
+        if self._is_parcel:
+            errors |= {name: MISSING[name] for name in missing_fields(values)}
+        for name, message in errors.items():
+            if name not in self.errors:
+                self.add_error(name, message)
 
     def changes(self, checkout: CheckoutSession) -> dict[str, Any]:
         """Return the update. It keeps the recipient's phone, for which the form has no field."""
@@ -63,7 +81,8 @@ class AddressForm(forms.Form):
         buyer = {"name": address["name"]} | checkout.buyer | {"email": address.pop("email")}
         changes = {"buyer": buyer, "shipping_address": address}
         has_moved = checkout.shipping_address not in (None, address)
-        return {**changes, "shipping_option": None} if has_moved else changes
+        is_reset = has_moved and not self._is_pickup
+        return {**changes, "shipping_option": None} if is_reset else changes
 
 
 def change_purchase(request: HttpRequest, purchase: OpenPurchase, changes: dict[str, Any]) -> None:

@@ -5,8 +5,10 @@ from __future__ import annotations
 import structlog
 from rest_framework.exceptions import ValidationError
 
+from orders.checkouts.delivery import EMAIL_REQUIRED, rename_fields
 from orders.errors import Refusal
 from orders.handlers.payment_forms import FormUnavailable, TokenRejected
+from orders.stores.quotes import Message, pickup_only
 
 log = structlog.get_logger(__name__)
 
@@ -19,6 +21,7 @@ NOT_ALLOWED = (
 MAY_BE_PAID = "Another payment for this purchase may have gone through. Do not pay again."
 EXPIRED = "The page had expired, so your payment was not sent. Try again."
 NOT_AVAILABLE = "The shop can no longer sell this order as it is. Your payment was not sent."
+FIELD_NAMES = {"line1": "street address", "postal_code": "postal code"}
 MESSAGES = {
     "amount_changed": "Your order has changed. Check it and its total before you pay.",
     "approval_rejected": NOT_ALLOWED,
@@ -49,3 +52,14 @@ def message_for(error: Exception) -> str:
     if isinstance(error, ValidationError) and "email" in error.detail:
         return "Enter a valid email address."
     return "Check your details and try again."
+
+
+def problem_text(message: Message) -> str:
+    """Return one of a checkout's messages without the API's field names."""
+    if message.code == "shipping_option_unavailable":
+        return "Choose another delivery option."
+    if message.code == EMAIL_REQUIRED.code:
+        return "The shop needs your email address to send the download."
+    if message == pickup_only():
+        return "The shop does not ship to this address. Enter another one, or choose a pickup."
+    return rename_fields(message.message, FIELD_NAMES, quote="")

@@ -9,11 +9,12 @@ from django.http import HttpRequest, HttpResponse
 
 from orders.api.buyer.buyer_responses import page, shop_context
 from orders.api.buyer.delivery import AddressForm
-from orders.api.buyer.error_messages import message_for
+from orders.api.buyer.error_messages import message_for, problem_text
 from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.pictures import pictures_of
 from orders.api.buyer.tickets import Ticket
 from orders.api.capacity import slow_request
+from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.errors import ServiceUnavailable
@@ -42,6 +43,8 @@ def payment_page(
 ) -> HttpResponse:
     checkout = purchase.checkout
     messages = [Message(**message) for message in (checkout.pricing or {}).get("messages", ())]
+    # Every attempt to pay names an email.
+    messages = [message for message in messages if message.code != EMAIL_REQUIRED.code]
     errors = [message for message in messages if message.type == "error"]
     context = {
         **shop_context(checkout.merchant),
@@ -57,10 +60,12 @@ def payment_page(
         address_form or context["needs_address"] or "address" in request.GET
     ):
         context["address_form"] = address_form or AddressForm.of(checkout)
+        # The form is not the only way on: a pickup may need no address.
+        context["options"] = [entry for entry in context["options"] if entry[0].is_pickup]
         messages = [message for message in messages if message != address_required()]
     elif not errors:
         context |= _payment(purchase, ticket, request.GET.get("method", ""))
-    context["problems"] = [_problem(message) for message in messages]
+    context["problems"] = [problem_text(message) for message in messages]
     fields: CardFields | None = context.get("fields")
     response = page("pay", context, policies=(POLICY, fields.policy if fields else {}))
     response.headers["Referrer-Policy"] = "strict-origin"  # providers' fields check the origin
@@ -74,16 +79,12 @@ def _summary(checkout: CheckoutSession) -> dict[str, Any]:
     if checkout.pricing:
         quote = Quote.load(checkout.pricing["quote"])
         summary["chosen_option"] = quote.shipping_option
+        summary["is_unshipped"] = not is_parcel(quote)
         summary["options"] = [
             (rate, format_amount(rate.amount, checkout.currency) if rate.amount else "Free")
             for rate in quote.shipping_options
         ]
     return summary | {"address": address_lines(checkout.shipping_address)}
-
-
-def _problem(message: Message) -> str:
-    is_option = message.code == "shipping_option_unavailable"
-    return "Choose another delivery option." if is_option else message.message
 
 
 def _payment(purchase: OpenPurchase, ticket: Ticket, chosen: str) -> dict[str, Any]:

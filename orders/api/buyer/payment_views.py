@@ -69,7 +69,7 @@ def review(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> Http
     """Show the page. A POST saves the address or delivery option, or only updates the prices."""
     if request.method != "POST":
         return payment_page(request, purchase, ticket, notice=_read_notice(request, ticket))
-    form = AddressForm(request.POST) if "line1" in request.POST else None
+    form = AddressForm.of(purchase.checkout, request.POST) if "line1" in request.POST else None
     if form and not form.is_valid():
         return payment_page(request, purchase, ticket, address_form=form)
     changes = form.changes(purchase.checkout) if form else {}

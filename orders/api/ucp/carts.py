@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 from orders.api.ucp import addresses
 from orders.api.ucp.amounts import line_ids, remembered
 from orders.api.ucp.fields import Field
-from orders.api.ucp.fulfillment import Shipping, estimate_options, read_shipping, shipping_of
+from orders.api.ucp.fulfillment import Shipping, read_shipping, shipping_of
 from orders.api.validation.cart_inputs import MAX_ITEMS
 from orders.models import CheckoutSession
 
@@ -37,13 +37,10 @@ def read_cart(body: Any, *, merchant_id: str, current: CheckoutSession | None) -
         "line_items": items,
         "buyer": _native_buyer(buyer),
         "shipping_address": address,
-        "shipping_option": option if address and option else None,
+        "shipping_option": option if option and (address or shipping.pickup_id) else None,
         "discount_codes": list(filter(None, codes)),
     }
-    if address is None and "country" in shipping.address:
-        estimates = estimate_options(merchant_id, fields, shipping.address)
-        shipping = replace(shipping, estimates=estimates)
-    ucp = {"line_ids": ids, "buyer": buyer, "shipping": asdict(shipping)}
+    ucp = {"line_ids": ids, "buyer": buyer, **shipping.dump()}
     return CartRequest(fields=fields, client_data={"ucp": ucp}, shipping=shipping)
 
 

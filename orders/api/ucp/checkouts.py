@@ -60,8 +60,10 @@ def render_checkout(
     }
     if session.buyer:
         document["buyer"] = _buyer(session)
-    is_shipped = shipping.destinations or any(
-        message.field == "shipping_address" for message in session.messages
+    is_shipped = (
+        shipping.destinations
+        or shipping.pickup_id
+        or any(message.field.startswith("shipping_") for message in session.messages)
     )
     if FULFILLMENT in agreement.capabilities and is_shipped:
         ids = [item["id"] for item in line_items]

@@ -1,39 +1,35 @@
-"""UCP's fulfilment extension: one shipping method with one group, for all of the items."""
+"""UCP's fulfilment extension: one method with one group, either shipping or pickup."""
 
 from __future__ import annotations
 
-from contextlib import suppress
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from django.db import connection
-
-from orders.api.capacity import slow_request
-from orders.api.protocols.sessions import Session, Status
+from orders.api.protocols.sessions import Session
 from orders.api.ucp import addresses
 from orders.api.ucp.amounts import remembered
 from orders.api.ucp.capabilities import PREVIOUS
 from orders.api.ucp.fields import Field
-from orders.checkouts.offers import QUOTE_TIMEOUT
-from orders.checkouts.pricing import changed_cart
-from orders.models import CheckoutSession, Merchant
-from orders.stores.base import StoreUnavailable, UnknownProducts
-from orders.stores.quotes import Cart, Quote, ShippingRate
-from orders.stores.registry import storefront_for
-from orders.stores.transport import time_limit
+from orders.checkouts.delivery import has_goods
+from orders.models import CheckoutSession
+from orders.stores.quotes import Quote, ShippingRate
 
 METHOD = "$.fulfillment.methods[0]"
 OPTION = f"{METHOD}.groups[0].selected_option_id"
 # Platforms need an option to show, also where the store offers no choice.
 DEFAULT_OPTION = "store_default"
-MAX_DESTINATIONS, MAX_ESTIMATES = 20, 20
+# A pickup is chosen by its location, which has only this option.
+PICKUP_OPTION = "store_pickup"
+# Stands for the location until one is selected. No store has it, so the checkout cannot be paid.
+NO_LOCATION = "no_location_selected"
+MAX_DESTINATIONS = 20
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Shipping:
-    """A platform's shipping method. It is stored with the checkout, so responses can repeat it.
+    """A platform's method. It is stored with the checkout, so responses can repeat it.
 
-    `estimates` are the store's options for a destination that has no street yet.
+    With a `pickup_id`, the destinations are kept only for tax. Release 0.3.0 stored `estimates`.
     """
 
     method_id: str = "m_1"
@@ -41,6 +37,12 @@ class Shipping:
     destinations: list[dict[str, str]] = field(default_factory=list)
     selected_id: str = ""
     estimates: list[dict[str, Any]] = field(default_factory=list)
+    pickup_id: str = ""
+
+    def dump(self) -> dict[str, Any]:
+        """Return its part of `remembered`, with the pickup where release 0.3.0 ignores it."""
+        fields = asdict(self)
+        return {"pickup_id": fields.pop("pickup_id"), "shipping": fields}
 
     @property
     def index(self) -> int | None:
@@ -61,7 +63,7 @@ class Shipping:
 
     @property
     def problem(self) -> tuple[str, str] | None:
-        """The JSONPath and the reason why none of the destinations can be shipped to."""
+        """The JSONPath and the reason why none of the destinations can be used."""
         if not self.destinations:
             return None
         if self.index is None:
@@ -69,23 +71,31 @@ class Shipping:
         if "country" not in self.address:
             reason = "Set the country to its ISO 3166-1 alpha-2 code, such as US."
             return f"{self.path}.address_country", reason
-        if "line1" not in self.address:
-            return f"{self.path}.street_address", "Add the street address."
         return None
 
 
 def shipping_of(checkout: CheckoutSession) -> Shipping:
     """Return the checkout's method, whichever protocol set its address."""
+    pickup_id = _pickup_id(checkout)
     if stored := remembered(checkout).get("shipping"):
-        return Shipping(**stored)
+        return Shipping(**stored, pickup_id=pickup_id)
     if not checkout.shipping_address:
-        return Shipping()
+        return Shipping(pickup_id=pickup_id)
     destination = {"id": "dest_1", **addresses.postal_address(checkout.shipping_address)}
-    return Shipping(destinations=[destination], selected_id="dest_1")
+    return Shipping(destinations=[destination], selected_id="dest_1", pickup_id=pickup_id)
+
+
+def _pickup_id(checkout: CheckoutSession) -> str:
+    """Return the chosen pickup, or the one that the platform asked for and the store lacks."""
+    if checkout.pricing is None:
+        return ""
+    quote, chosen = Quote.load(checkout.pricing["quote"]), checkout.pricing["shipping_option"]
+    is_unmet = chosen == remembered(checkout).get("pickup_id") and chosen != quote.shipping_option
+    return str(chosen) if has_goods(quote) and (quote.is_pickup or is_unmet) else ""
 
 
 def read_shipping(fulfillment: Field, current: Shipping) -> tuple[Shipping, str]:
-    """Return a request's method and the id of its option.
+    """Return a request's method and the id of the store's option.
 
     A method without `destinations` keeps the current ones, as platforms only send the selection.
     """
@@ -93,24 +103,29 @@ def read_shipping(fulfillment: Field, current: Shipping) -> tuple[Shipping, str]
     if not methods:
         return Shipping(), ""
     method = methods[0]
-    if method["type"].text(100) not in ("", "shipping"):
-        raise method["type"].error("Only shipping is supported.")
-    selected_id = method["selected_destination_id"].text(100)
-    if method["destinations"].value is None:
-        destinations, selected_id = current.destinations, selected_id or current.selected_id
-    else:
-        destinations = _read_destinations(method["destinations"], current)
-    if len(destinations) == 1 and not selected_id:
-        selected_id = destinations[0]["id"]
+    kind, has_destinations = method["type"].text(100), method["destinations"].value is not None
+    if kind not in ("", "shipping", "pickup"):
+        raise method["type"].error("Must be shipping or pickup.")
+    selected_id = method["selected_destination_id"].text(200)
     group = next(iter(method["groups"].items(1)), Field(None))
     option = group["selected_option_id"].text(200)
-    shipping = Shipping(
+    kept = Shipping(
         method_id=method["id"].text(100) or current.method_id,
         group_id=group["id"].text(100) or current.group_id,
-        destinations=destinations,
-        selected_id=selected_id,
+        destinations=current.destinations,
+        selected_id=current.selected_id,
     )
-    return shipping, "" if option == DEFAULT_OPTION else option
+    if kind == "pickup" or (current.pickup_id and not kind and not has_destinations):
+        pickup_id = selected_id or current.pickup_id or NO_LOCATION
+        return replace(kept, pickup_id=pickup_id), pickup_id
+    if has_destinations:
+        destinations = _read_destinations(method["destinations"], current)
+    else:
+        destinations, selected_id = current.destinations, selected_id or current.selected_id
+    if len(destinations) == 1 and not selected_id:
+        selected_id = destinations[0]["id"]
+    shipping = replace(kept, destinations=destinations, selected_id=selected_id)
+    return shipping, "" if option in (DEFAULT_OPTION, PICKUP_OPTION) else option
 
 
 def _read_destinations(field: Field, current: Shipping) -> list[dict[str, str]]:
@@ -128,53 +143,62 @@ def _read_destinations(field: Field, current: Shipping) -> list[dict[str, str]]:
     return destinations
 
 
-def estimate_options(
-    merchant_id: str, fields: dict[str, Any], address: dict[str, str]
-) -> list[dict[str, Any]]:
-    """Return the store's options for a partial address, or none if the store cannot say.
-
-    Platforms withhold the street until the buyer confirms. Such an address is never saved as the
-    checkout's, so no protocol can complete a checkout that needs an address with it.
-    """
-    changes = fields | {"shipping_address": {"line1": "", **address}, "shipping_option": ""}
-    merchant = Merchant.objects.select_related("store").get(id=merchant_id)
-    with (
-        slow_request(merchant_id),
-        suppress(StoreUnavailable, UnknownProducts),
-        time_limit(QUOTE_TIMEOUT),
-    ):
-        storefront = storefront_for(merchant)
-        connection.close()  # no database connection waits for the store
-        quote = storefront.quote(changed_cart(Cart(items=()), changes))
-        return [asdict(rate) for rate in quote.shipping_options[:MAX_ESTIMATES]]
-    return []
-
-
 def render_fulfillment(
     session: Session, quote: Quote, shipping: Shipping, *, line_ids: list[str], version: str
 ) -> dict[str, Any]:
-    rates, selected = quote.shipping_options, quote.shipping_option
-    if shipping.estimates and session.status == Status.OPEN:
-        rates = tuple(ShippingRate(**rate) for rate in shipping.estimates)
-    is_deliverable = all(message.field != "shipping_address" for message in session.messages)
-    if not rates and shipping.index is not None and is_deliverable:
-        rates = (ShippingRate(id=DEFAULT_OPTION, name="Delivery", amount=quote.shipping_amount),)
-        selected = DEFAULT_OPTION
+    """`line_ids` are those of all lines. Beside goods, a download belongs to no method."""
+    pairs = zip(line_ids, quote.lines, strict=True)
+    line_ids = [line_id for line_id, line in pairs if line.requires_shipping] or line_ids
+    pickups = [rate for rate in quote.shipping_options if rate.is_pickup]
+    if shipping.pickup_id:
+        rates = [
+            replace(rate, id=PICKUP_OPTION) for rate in pickups if rate.id == shipping.pickup_id
+        ]
+        selected = PICKUP_OPTION if rates else ""
+        choice = {
+            "type": "pickup",
+            "destinations": [
+                {"type": "business_location", "id": rate.id, "name": rate.name} for rate in pickups
+            ],
+            "selected_destination_id": shipping.pickup_id if rates else None,
+        }
+    else:
+        rates, selected = _delivery_rates(session, quote, shipping)
+        choice = {
+            "type": "shipping",
+            "destinations": [
+                {"type": "shipping_address", **item} for item in shipping.destinations
+            ],
+            "selected_destination_id": None if shipping.index is None else shipping.selected_id,
+        }
     group = {
         "id": shipping.group_id,
         "line_item_ids": line_ids,
         "selected_option_id": selected or None,
         "options": [_option(rate, version) for rate in rates],
     }
-    method = {
-        "id": shipping.method_id,
-        "type": "shipping",
-        "line_item_ids": line_ids,
-        "destinations": [{"type": "shipping_address", **item} for item in shipping.destinations],
-        "selected_destination_id": None if shipping.index is None else shipping.selected_id,
-        "groups": [group],
-    }
-    return {"methods": [method]}
+    method = {"id": shipping.method_id, "line_item_ids": line_ids, **choice, "groups": [group]}
+    if not pickups:
+        return {"methods": [method]}
+    can_ship = len(pickups) < len(quote.shipping_options) or not session.checkout.shipping_address
+    kinds = ("shipping", "pickup") if can_ship else ("pickup",)
+    available = [{"type": kind, "line_item_ids": line_ids} for kind in kinds]
+    return {"methods": [method], "available_methods": available}
+
+
+def _delivery_rates(
+    session: Session, quote: Quote, shipping: Shipping
+) -> tuple[list[ShippingRate], str]:
+    """Return the options of the shipping method, and the id of the selected one."""
+    is_deliverable = all(message.field != "shipping_address" for message in session.messages)
+    if quote.shipping_options or shipping.index is None or not is_deliverable:
+        return [
+            rate for rate in quote.shipping_options if not rate.is_pickup
+        ], quote.shipping_option
+    name = "Delivery" if has_goods(quote) else "No shipping required"
+    return [
+        ShippingRate(id=DEFAULT_OPTION, name=name, amount=quote.shipping_amount)
+    ], DEFAULT_OPTION
 
 
 def _option(rate: ShippingRate, version: str) -> dict[str, Any]:

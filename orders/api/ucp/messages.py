@@ -9,14 +9,21 @@ from orders.api.protocols.buyer_advice import decline_message
 from orders.api.protocols.pay import MANDATE_REQUIRED
 from orders.api.protocols.sessions import LATE_PAYMENT, Session, Status
 from orders.api.protocols.shops import Shop
-from orders.api.ucp.fulfillment import OPTION, Shipping, shipping_of
+from orders.api.ucp.addresses import NATIVE_NAMES
+from orders.api.ucp.fulfillment import METHOD, OPTION, Shipping, shipping_of
+from orders.checkouts.delivery import named_field, rename_fields
 from orders.errors import Refusal
 from orders.stores.quotes import Message
 
 INSTRUMENTS = "$.payment.instruments"
 REVIEW = "requires_buyer_review"
+ADDRESS_FIRST = (
+    "The store needs the buyer's address. Send it in a shipping method, then change the type to"
+    " pickup."
+)
 CODES = {
     "address_required": "missing",
+    "email_required": "missing",
     "shipping_option_unavailable": "invalid",
     "invalid_request": "invalid",
     "checkout_not_ready": "invalid",
@@ -30,6 +37,7 @@ CONTENTS = {
     "amount_changed": "The prices have changed. Nothing was charged. Update the checkout to get"
     " the new prices, then complete it with a new idempotency key.",
 }
+ADDRESS_NAMES = {native: ucp for ucp, native in NATIVE_NAMES.items()}
 PATHS = {
     "buyer.name": "$.buyer",
     "buyer.phone": "$.buyer.phone_number",
@@ -62,8 +70,13 @@ def session_messages(
     session: Session, shipping: Shipping, shop: Shop | None = None
 ) -> list[dict[str, Any]]:
     """Return what the platform must know about the checkout's current state."""
-    messages = [_store_message(message, session, shipping) for message in session.messages]
     needs_address = any(message.code == "address_required" for message in session.messages)
+    if shipping.pickup_id and session.status == Status.OPEN and not session.quote.is_pickup:
+        others = [message for message in session.messages if not _is_about_delivery(message)]
+        messages = [_pickup_error(session, needs_address=needs_address)]
+    else:
+        others, messages = session.messages, []
+    messages += [_store_message(message, session, shipping) for message in others]
     if shipping.problem and not needs_address and session.status == Status.OPEN:
         path, reason = shipping.problem
         content = f"The checkout has no shipping address, and the store needs none. {reason}"
@@ -107,11 +120,30 @@ def refusal_messages(refusal: Refusal, session: Session | None = None) -> list[d
     ]
 
 
+def _is_about_delivery(message: Message) -> bool:
+    """Whether choosing a pickup location could resolve it, unlike a wrong value in the address."""
+    is_wrong = message.code == "address_undeliverable" and named_field(message.message)
+    return message.field.startswith("shipping_") and not is_wrong
+
+
+def _pickup_error(session: Session, *, needs_address: bool) -> dict[str, Any]:
+    if any(rate.is_pickup for rate in session.quote.shipping_options):
+        content = "Select one of the pickup locations in destinations."
+        return error("missing", content, f"{METHOD}.selected_destination_id")
+    if needs_address:
+        return error("missing", ADDRESS_FIRST, f"{METHOD}.type")
+    return error("invalid", "The store offers no pickup for this checkout.", f"{METHOD}.type")
+
+
 def _store_message(message: Message, session: Session, shipping: Shipping) -> dict[str, Any]:
     code, content = CODES.get(message.code, message.code), _in_ucp_terms(message.message)
     path = json_path(message.field, shipping)
+    if message.field == "shipping_address" and (name := named_field(message.message)):
+        path = f"{path}.{ADDRESS_NAMES[name]}"
     if message.code == "address_required":
         path, content = shipping.problem or (path, content)
+        if shipping.pickup_id:
+            path, content = f"{METHOD}.type", ADDRESS_FIRST
     if message.code == "discount_code_invalid":
         for index, sent in enumerate(session.discount_codes):
             if repr(sent) in content:
@@ -123,6 +155,9 @@ def _store_message(message: Message, session: Session, shipping: Shipping) -> di
 
 
 def _in_ucp_terms(text: str) -> str:
-    return text.replace("one of shipping_options", "one of the group's options").replace(
-        "address's state", "address_region"
+    return (
+        rename_fields(text, ADDRESS_NAMES)
+        .replace("one of shipping_options", "one of the group's options")
+        .replace("choose a pickup from shipping_options", "change the method's type to pickup")
+        .replace("address's state", "address_region")
     )

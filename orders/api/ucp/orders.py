@@ -9,6 +9,7 @@ from orders.api.ucp.addresses import postal_address
 from orders.api.ucp.amounts import line_items, totals
 from orders.api.ucp.capabilities import ORDER
 from orders.base.json_documents import time_text
+from orders.checkouts.delivery import delivery_method
 from orders.models import Order
 
 Lines = list[dict[str, Any]]
@@ -60,14 +61,14 @@ def _line(placed: PlacedOrder, line: dict[str, Any]) -> dict[str, Any]:
 
 
 def _expectations(placed: PlacedOrder, lines: Lines) -> list[dict[str, Any]]:
-    address = placed.order.shipping_address
-    if not address or placed.is_called_off:
+    address, method = placed.order.shipping_address or {}, delivery_method(placed.quote)
+    if (method == "shipping" and not address) or placed.is_called_off:
         return []
     expectation = {
         "id": "exp_1",
         "line_items": lines,
-        "method_type": "shipping",
-        "destination": postal_address(address),
+        "method_type": method,
+        "destination": postal_address(address) if method == "shipping" else {},
     }
     if description := placed.shipping_description:
         expectation["description"] = description

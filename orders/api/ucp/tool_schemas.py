@@ -49,7 +49,7 @@ DESTINATION = _object(
 METHOD = _object(
     {
         "id": TEXT,
-        "type": TEXT | {"description": "Only shipping is supported."},
+        "type": TEXT | {"description": "shipping, or pickup if the buyer asks for it."},
         "destinations": _array(DESTINATION),
         "selected_destination_id": CHOICE,
         "groups": _array(_object({"id": TEXT, "selected_option_id": CHOICE})),

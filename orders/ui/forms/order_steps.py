@@ -10,13 +10,13 @@ from django.utils.functional import cached_property
 
 from idempotency.responses import Answer, Claim
 from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.checkouts.delivery import destinations
 from orders.core.money import is_settling, money_position
 from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
 from orders.core.rules.order_rules import WAITING_DISPUTE, has_waiting_dispute
 from orders.core.rules.transitions import obstacles
 from orders.core.wording import (
     BEING_REFUNDED,
-    address_lines,
     difference,
     provider_name,
     refund_that_waits,
@@ -94,8 +94,9 @@ class OrderStep(Step[Order]):
 
     def shipping_facts(self) -> list[tuple[str, Any]]:
         order = self.row
+        places = destinations(order.checkout.pricing, order.shipping_address)
         facts = [
-            ("Ship to", ", ".join(address_lines(order.shipping_address))),
+            *((heading, ", ".join(lines)) for heading, lines in places.items()),
             ("Shipped with", " ".join(filter(None, [order.carrier, order.tracking_number]))),
         ]
         return [(label, value) for label, value in facts if value]

@@ -10,11 +10,11 @@ from django.urls import reverse
 from django.views.decorators.http import require_safe
 
 from orders.anomalies.likely_duplicates import intended_repeats_of
+from orders.checkouts.delivery import destinations
 from orders.core.line_items import line_subtotal
 from orders.core.money import MoneyPosition, money_position
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.states import PurchaseState
-from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundRequest
@@ -71,7 +71,9 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         "others": _others(found, answer, viewer),
         "goods": _goods(found.checkout),
         "sums": _sums(found.checkout),
-        "address": address_lines((found.order or found.checkout).shipping_address),
+        "destinations": destinations(
+            found.checkout.pricing, (found.order or found.checkout).shipping_address
+        ),
         "metadata": _metadata(found.order or found.checkout),
         "names": _names(found, request_entry),
         "platform": request_entry.platform if request_entry else "",

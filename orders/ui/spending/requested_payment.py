@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from orders.checkouts.delivery import destinations
 from orders.core.payment_approvals import checkout_of
-from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.models import Beneficiary, Card, CheckoutSession, ConfirmationIntent, Mandate
@@ -55,7 +55,7 @@ def _cart(checkout: CheckoutSession) -> Facts:
     ):
         if amount:
             facts.append((label, format_amount(amount, checkout.currency)))
-    return [
-        *facts,
-        ("Ship to", ", ".join(address_lines(checkout.shipping_address)) or "No address"),
-    ]
+    places = destinations(checkout.pricing, checkout.shipping_address) or {
+        "Ship to": ["No address"]
+    }
+    return [*facts, *((heading, ", ".join(lines)) for heading, lines in places.items())]

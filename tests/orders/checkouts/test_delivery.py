@@ -15,7 +15,7 @@ from orders.stores.quotes import (
     address_undeliverable,
 )
 from tests.shop import new_key
-from tests.stores import add_product, change_cart, create_cart, items, open_cart
+from tests.stores import add_download, add_product, change_cart, create_cart, items, open_cart
 
 HARTFORD = {
     "line1": "1 Elm St",
@@ -29,9 +29,7 @@ HARTFORD = {
 @pytest.fixture
 def shop(acme):
     add_product(acme)
-    ebook = add_product(acme, "EBOOK", price=1000)
-    ebook.requires_shipping = False
-    ebook.save()
+    add_download(acme)
     TaxRate.objects.create(merchant_id=acme.id, country="US", state="CT", percentage=10)
     ShippingOption.objects.create(merchant_id=acme.id, name="Post", amount=500)
     return acme
@@ -120,6 +118,7 @@ UNAVAILABLE = "shipping_option_unavailable"
         ({"shipping_option": "counter"}, COLLECTED, []),
         (REGION | {"shipping_option": "counter"}, COLLECTED, []),
         (HOME, COLLECTED, [UNAVAILABLE]),
+        (HOME | {"shipping_option": "drone"}, {}, [UNAVAILABLE]),
         (HOME | {"shipping_option": "post"}, COLLECTED, [UNAVAILABLE]),
         (HOME, COLLECTED | {"shipping_options": (COUNTER,)}, [UNDELIVERABLE]),
         (HOME, BY_POST | {"lines": (MUG, EBOOK)}, ["email_required"]),

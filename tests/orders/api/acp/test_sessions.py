@@ -44,7 +44,7 @@ class TestSession:
         session_id = created.json()["id"]
         early = acp.complete(session_id)
         abroad = acp.update(
-            session_id, fulfillment_details={"address": ADDRESS | {"country": "CA"}}
+            session_id, fulfillment_details={"address": ADDRESS | {"country": "FR"}}
         )
         addressed = acp.update(session_id, fulfillment_details=details, buyer=buyer)
         unknown = acp.update(session_id, **select("pigeon"))

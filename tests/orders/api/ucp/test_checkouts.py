@@ -220,7 +220,7 @@ def test_what_the_shop_refuses_is_a_message(ucp):
 
 
 def test_bad_input_names_its_field_and_begins_nothing(ucp):
-    pickup = {"methods": [{"type": "pickup"}]}
+    by_drone = {"methods": [{"type": "drone"}]}
     for body, path in (
         ([1], "$"),
         ({"line_items": None}, "$.line_items"),
@@ -229,7 +229,7 @@ def test_bad_input_names_its_field_and_begins_nothing(ucp):
         ({"line_items": [{"item": "MUG"}]}, "$.line_items[0].item"),
         (cart() | {"buyer": {"email": "ada"}}, "$.buyer.email"),
         (cart(address={"postal_code": "9" * 21}), f"{METHOD}.destinations[0].postal_code"),
-        (cart() | {"fulfillment": pickup}, f"{METHOD}.type"),
+        (cart() | {"fulfillment": by_drone}, f"{METHOD}.type"),
     ):
         response = ucp.create(body)
         assert (response.status, response.json()["path"]) == (400, path)
