@@ -40,7 +40,7 @@ class TestEditShipping:
             "DHL, tracking number JD111",
             (
                 "Tracking number changed from “JD111” to “JD222”. Shipping address changed from"
-                " “1 Wrongway Street, Leeds, GB” to “9 Quayside, Leeds, IE”."
+                " “1 Wrongway Street, Leeds, United Kingdom” to “9 Quayside, Leeds, Ireland”."
             ),
             "Carrier “DHL” removed.",
         ]
