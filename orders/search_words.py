@@ -107,6 +107,19 @@ def names_in(text: str) -> set[str]:
     return {word for word in words if 4 <= len(word) <= LONGEST and word.isalpha()}
 
 
+def plain_words(text: str) -> list[str]:
+    """Return a text's words in order, in lower case and without accents.
+
+    Chinese, Japanese and Korean have no spaces, so each pair of characters counts as a word.
+    """
+    runs = [run for word in _words(_folded(text)) for run in _CJK_RUN.split(word) if run]
+    return [
+        word
+        for run in runs
+        for word in (_pairs(run) or [run] if _CJK_RUN.fullmatch(run) else [_plain(run)])
+    ]
+
+
 def neighbours(word: str) -> list[str]:
     """Return a word and what is left of it without each of its letters.
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Any
 from uuid import uuid4
 
 import uuid6
@@ -28,8 +27,7 @@ def new_discount_code_id() -> str:
 
 
 def product_words(merchant_id: str, sku: str, name: str) -> str:
-    """Return the value of `Product.search`."""
-    # Single words repeat across an import, so they hit the cache of `vector`.
+    """Return the terms that release 0.3.0 wrote to `Product.search`. It still includes them."""
     texts = (sku, *name.split()) if name.isascii() else (sku, name)
     return search_words.vector(merchant=merchant_id, texts=texts, ids=(), marks=())
 
@@ -62,6 +60,7 @@ class Product(models.Model):
     url = models.CharField(max_length=2000, blank=True, default="", db_default="")
     brand = models.CharField(max_length=200, blank=True, default="", db_default="")
     gtin = models.CharField(max_length=14, blank=True, default="", db_default="")
+    # A trigger fills it, whatever is written. See `orders.stores.catalogue.search`.
     search = SearchVectorField(null=True, editable=False)
 
     class Meta:
@@ -72,17 +71,13 @@ class Product(models.Model):
             ),
         ]
         indexes = [
-            GinIndex(fields=["search"], name="products_by_words"),
+            # Every sale adds to the index's pending list, and every search reads all of that.
+            GinIndex(fields=["search"], name="products_by_words", gin_pending_list_limit=512),
             models.Index(fields=["merchant"], condition=Q(stock__lt=0), name="oversold_products"),
         ]
 
     def __str__(self) -> str:
         return self.sku
-
-    def save(self, **options: Any) -> None:
-        """Keep `search` current. With `update_fields`, list it whenever `name` is listed."""
-        self.search = product_words(self.merchant_id, self.sku, self.name)
-        super().save(**options)
 
 
 class ShippingOption(models.Model):

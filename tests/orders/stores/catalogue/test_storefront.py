@@ -32,11 +32,11 @@ def cart(*names, **choices):
 
 class TestFindProducts:
     @pytest.mark.parametrize("few_matches", [1, 500])
-    def test_matches_the_start_of_every_word(self, catalogue, monkeypatch, few_matches):
+    def test_matches_the_start_of_every_word(self, catalogue, merchant, monkeypatch, few_matches):
         monkeypatch.setattr(search, "FEW_MATCHES", few_matches)
         expected = {
             "": ["MUG/1", "TEE-M"],
-            "BLA": ["MUG/1", "TEE-M"],
+            "BLA": ["TEE-M", "MUG/1"],
             "black cafe": ["MUG/1"],
             "tshirt": ["TEE-M"],
             "tee-m": ["TEE-M"],
@@ -45,6 +45,8 @@ class TestFindProducts:
         }
 
         assert {text: skus(catalogue.find_products(query=text)) for text in expected} == expected
+        for text, found in expected.items():
+            assert {row.sku for row in search.search_products(merchant, text)} - {"OLD"} == {*found}
 
     def test_matches_a_whole_sku(self, catalogue):
         assert skus(catalogue.find_products(sku="MUG/1")) == ["MUG/1"]
