@@ -35,6 +35,7 @@ LINES = (
             "added to 300 ms at 50/s, p99",
             "others' p99 beside 50 duplicates / alone",
             "rate beside 10 / beside 100",
+            "search among 1,000 products, p50",
             "web memory after 60 requests",
             "web memory growth since request 20",
         )

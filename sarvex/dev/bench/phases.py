@@ -16,6 +16,7 @@ from sarvex.dev.bench import (
     memory,
     outbox,
     people,
+    product_search,
     protocols,
     redis_away,
     scale,
@@ -36,7 +37,7 @@ from sarvex.dev.console import say
 BURST = 50
 PROVIDER_MS = 250
 NAIVE, IDEMKIT = "naive view", "naive + idemkit"
-TARGETS = ("throughput", "latency", "duplicates", "scale", "memory", "cpu")
+TARGETS = ("throughput", "latency", "duplicates", "scale", "memory", "cpu", "search")
 
 
 @dataclass
@@ -79,6 +80,7 @@ class Figures:
     scale: tuple[scale.Side, scale.Side] | None = None
     memory: list[tuple[memory.Memory, memory.Memory]] = field(default_factory=list)
     cpu: list[workers.CpuRound] = field(default_factory=list)
+    searches: product_search.Searches | None = None
     without_redis: list[redis_away.Row] = field(default_factory=list)
     deliveries: outbox.Deliveries | None = None
     webhooks: webhooks.Webhooks | None = None
@@ -148,6 +150,9 @@ def _targets(
     if "scale" in names:
         with step(f"measuring beside {size.purchases:,} purchases"):
             figures.scale = scale.measure(stack, size)
+    if "search" in names:
+        with step("measuring product search"):
+            figures.searches = product_search.measure(stack, web, size)
 
 
 def measure_spending(stack: Stack, size: Size) -> Figures:

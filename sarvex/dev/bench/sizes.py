@@ -24,7 +24,7 @@ class Size:
     backlog: int  # events, at least
     paced: float  # seconds of each load at a fixed rate
     reservations: int  # under the older mandate
-    products: int  # in the smaller import; the larger has ten times as many
+    products: int  # in the smaller import; the larger, and the search, have ten times as many
     stuck_orders: int  # waiting for the store that hangs
     page_warm_up: int  # rounds that do not count: data is on disk, and statements unprepared
     page_rounds: int

@@ -17,6 +17,7 @@ MIN_REPLAY_RATIO = 5
 MAX_ADDED_MS = {"p50": (0.5, 15), "p99": (0.99, 60)}
 MAX_DUPLICATES_RATIO = 2
 MAX_SCALE_RATIO = 1.2
+MAX_SEARCH_MS = 50
 MAX_MIB = 400
 MAX_GROWTH = 0.05  # of memory that counts as flat
 
@@ -49,6 +50,11 @@ def targets(figures: Figures) -> Iterator[Target]:
         yield _duplicates(figures.duplicates)
     if figures.scale:
         yield _scale(*figures.scale)
+    if figures.searches:
+        total = figures.searches.total
+        name, p50 = f"search among {figures.searches.products:,} products, p50", total.latency(0.5)
+        is_met = p50 <= MAX_SEARCH_MS
+        yield Target(name, f"{p50:.1f} ms", f"<= {MAX_SEARCH_MS} ms", is_met, _errors([total]))
     if figures.memory:
         yield from _memory(figures.memory)
     if figures.cpu:
@@ -63,6 +69,9 @@ def notes(figures: Figures) -> Iterator[str]:
         repeated = _statuses(each.duplicates for each in figures.duplicates)
         others = _statuses(each.beside for each in figures.duplicates)
         yield f"responses in all rounds, duplicates: {repeated}; purchases beside them: {others}"
+    if figures.searches:
+        times = sorted((each.latency(0.5), q) for q, each in figures.searches.by_query.items())
+        yield f"search by query, p50 ms: {', '.join(f'{query} {ms:.0f}' for ms, query in times)}"
     if figures.cpu:
         shares = (
             f"{name} {median(each.cpu_ms[name] for each in figures.cpu):.2f}"
