@@ -24,6 +24,7 @@ OPTIONS = {
     "calc_taxes": "calc_taxes",
     "prices_include_tax": "prices_include_tax",
     "tax_round_at_subtotal": "round_at_subtotal",
+    "tax_display_cart": "tax_display_cart",
     "tax_based_on": "tax_based_on",
     "coming_soon": "coming_soon",
     "allowed_countries": "allowed_countries",
@@ -32,7 +33,6 @@ OPTIONS = {
 }
 RENAMED = {
     "class": "tax_class",
-    "minimum": "minimum_amount",
     "regular_price": "price",
     "stock_quantity": "stock",
 }
@@ -96,7 +96,7 @@ def _add_shipping(woo, method, regions):
         method=method["method"],
         regions=regions,
         taxable=method.get("tax_status") != "none",
-        min_amount=str(method["min"]) if method.get("requires") == "min" else "0",
+        min_amount=str(method["min_amount"]) if method.get("requires") == "min_amount" else "0",
         requires_coupon=method.get("requires") == "coupon",
     )
 

@@ -308,8 +308,8 @@ class CheckoutMessageDocument(Document):
     code: Annotated[
         str,
         "One of out_of_stock, item_unavailable, address_required, address_undeliverable,"
-        " email_required, shipping_option_unavailable, discount_code_invalid. New values may be"
-        " added.",
+        " email_required, shipping_option_unavailable, discount_code_invalid, item_backordered."
+        " New values may be added.",
     ]
     field: Annotated[str, "The request field to change."]
     message: str

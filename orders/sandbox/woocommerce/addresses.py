@@ -64,6 +64,8 @@ def posted(params: Params, name: str, kind: str) -> Record:
 def checked(name: str, address: Record) -> Record:
     """Return a cart's address in its normal form. Raises ApiError."""
     country, postcode = address["country"].upper(), address["postcode"].upper().strip()
+    if country in ("DE", "FR"):
+        postcode = postcode.replace(" ", "")
     state, states = address["state"], STATES.get(country, "").split()
     if states:
         by_name = {STATE_NAMES.get(code, code).upper(): code for code in states}

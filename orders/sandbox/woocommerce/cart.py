@@ -113,6 +113,12 @@ class Pricing:
         included = taxes.included_in(price, self._rates(product))
         return Amount(price - total_of(included.values()), included)
 
+    def displayed_price(self, product: Record, price: Decimal) -> Decimal:
+        amount = self.split(product, self.local_price(product, price))
+        display = self.shop.options["tax_display_cart"]
+        has_tax = display == "incl" if display else self.shop.prices_include_tax
+        return self.shop.round(amount.net + (total_of(amount.taxes.values()) if has_tax else 0))
+
     def subtotal(self, line: coupons.Discountable) -> Amount:
         return self.split(line.product, line.price)
 

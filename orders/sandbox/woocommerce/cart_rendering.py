@@ -97,7 +97,7 @@ def _totals(pricing: Pricing) -> Record:
     tax_lines = []
     for rate in shop.all("tax_rates"):
         key = str(rate["id"])
-        if parts := [amount.taxes[key] for amount in (*totals, shipping) if key in amount.taxes]:
+        if any(parts := [amount.taxes.get(key, ZERO) for amount in (*totals, shipping)]):
             price, percent = _minor(shop.line_tax(parts), shop.decimals), float(rate["rate"])
             tax_lines.append({"name": rate["name"], "price": price, "rate": f"{percent:g}%"})
     return amounts | {"tax_lines": tax_lines}
@@ -113,9 +113,8 @@ def _item(pricing: Pricing, line: Discountable) -> Record:
     parent, owner = products.parent_of(shop, product), products.stock_owner(shop, product)
     is_short = owner["stock"] is not None and owner["stock"] < line.quantity
     values = product["attributes"] | dict(line.choices) if product["parent_id"] else {}
-    # Unit prices are for display. They include tax if the shop's prices do.
-    price = pricing.local_price(product, products.price(product))
-    regular = pricing.local_price(product, Decimal(product["price"] or 0))
+    price = pricing.displayed_price(product, products.price(product))
+    regular = pricing.displayed_price(product, Decimal(product["price"] or 0))
     prices = {"price": price, "regular_price": regular, "sale_price": price}
     raw_prices = {name: _minor(amount, PRECISION) for name, amount in prices.items()}
     return {

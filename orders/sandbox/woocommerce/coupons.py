@@ -86,7 +86,7 @@ def apply(shop: Shop, coupon: Record, lines: list[Discountable]) -> None:
     """Add the coupon's discount to the lines, in whole minor units."""
     kind, amount = coupon["discount_type"], Decimal(coupon["amount"])
     lines = [line for line in lines if kind == "fixed_cart" or _covers(coupon, line)]
-    lines.sort(key=lambda line: line.price * line.quantity, reverse=True)
+    lines.sort(key=lambda line: line.price / max(line.quantity, 1), reverse=True)
     cent = Decimal(1).scaleb(-shop.decimals)
 
     def left(line: Discountable) -> Decimal:

@@ -26,6 +26,9 @@ DEFAULTS: Record = {
     "post_password": "",
     "short_description": "",
     "image": "",
+    "categories": [],  # paths, such as "Clothing > Hats"
+    "brands": [],
+    "global_unique_id": "",
     "parent_id": 0,
     "attributes": {},
     "options": {},  # of a variable product: the values of each attribute

@@ -6,7 +6,7 @@ import re
 from functools import partial
 from zlib import crc32
 
-from . import products
+from . import attributes, products
 from .shop import Record, Shop
 from .wire import ApiError, Params, Reply, list_posts, paginate
 
@@ -151,10 +151,7 @@ def _render(shop: Shop, product: Record) -> Record:
         **{name: [_term(path) for path in product.get(name, ())] for name in TAXONOMIES},
         "global_unique_id": product.get("global_unique_id", ""),
         "images": [{"id": 1, "src": product["image"], "alt": ""}] if product["image"] else [],
-        "attributes": [
-            {"id": 0, "name": name, "slug": name.lower(), "option": option}
-            for name, option in product["attributes"].items()
-        ],
+        "attributes": attributes.render(shop, product),
         "variations": [variation["id"] for variation in variations],
         "meta_data": [],
         "stock_status": status,

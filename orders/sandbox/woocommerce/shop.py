@@ -30,6 +30,7 @@ OPTIONS: Record = {
     "coming_soon": False,
     "calc_taxes": False,
     "prices_include_tax": False,
+    "tax_display_cart": "",  # `incl` or `excl`; empty: as the prices are entered
     "round_at_subtotal": False,
     "tax_based_on": "shipping",
     "shipping_requires_address": False,

@@ -28,6 +28,7 @@ from .wire import ApiError, Reply, parse_query
 CHOICES = {
     "decimals": (0, 1, 2, 3, 4),
     "tax_based_on": ("shipping", "billing", "base"),
+    "tax_display_cart": ("", "incl", "excl"),
     "allowed_countries": ("all", "all_except", "specific"),
     "ship_to_countries": ("", "all", "specific", "disabled"),
     "key_permissions": ("read", "write", "read_write"),

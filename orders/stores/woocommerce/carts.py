@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from orders.stores.base import StoreUnavailable
-from orders.stores.quotes import Cart
+from orders.stores.quotes import Cart, CartItem
+from orders.stores.woocommerce import coupons, locations
 from orders.stores.woocommerce.addresses import address_fields
 from orders.stores.woocommerce.client import STORE_API, Client
-from orders.stores.woocommerce.products import Product
+from orders.stores.woocommerce.products import Product, describe_choices
 from orders.stores.woocommerce.responses import ApiError
 
 BATCH_SIZE = 25
-TAX_PAGE_SIZE, MAX_TAX_PAGES = 100, 5  # A shop with a rate per ZIP code has hundreds of pages.
+MISSING_CHOICE = "woocommerce_rest_missing_variation_data"
 NO_BATCHES = ("rest_no_route", "rest_batch_not_allowed")
 NOT_THE_BUYERS = (*NO_BATCHES, "rate_limit_exceeded")
 ADDRESS, EMAIL, ITEM, COUPON, RATE, TOTALS = "address", "email", "item", "coupon", "rate", "totals"
@@ -39,6 +40,14 @@ class StoreCart:
     token: str
     contents: dict[str, Any]
     errors: dict[tuple[str, str], ApiError] = field(default_factory=dict)
+    limits: dict[str, coupons.Limits] = field(default_factory=dict)
+    lacks_address: bool = False
+
+    def reject(self, kind: str, subject: str, reason: str) -> None:
+        self.errors[kind, subject] = ApiError(code="rejected", message=reason, details={})
+
+    def limits_of(self, code: object) -> coupons.Limits:
+        return self.limits.get(coupons.code_key(code), coupons.Limits())
 
     @property
     def packages(self) -> list[dict[str, Any]]:
@@ -57,29 +66,71 @@ def open_cart(client: Client) -> StoreCart:
 
 
 def fill(client: Client, cart: Cart, products: Mapping[str, Product]) -> StoreCart:
-    """Return the store's cart for the buyer's choices, usually after two requests."""
+    """Return the store's cart for the buyer's choices, with the objections of its checkout."""
     store_cart = open_cart(client)
-    spent = _spent_coupons(client, cart)
-    store_cart.errors.update({(COUPON, code): error for code, error in spent.items()})
-    steps: list[Step] = []
-    if cart.address:
-        address = address_fields(cart.address)
-        steps.append((ADDRESS, "", {"billing_address": address, "shipping_address": address}))
-        if error := _missing_tax_field(client, address):
-            store_cart.errors[ADDRESS, ""] = error
+    store_cart.limits = coupons.read_limits(client, cart)
+    steps = [_address_step(cart.address)] if cart.address else []
     if cart.email and cart.discount_codes:
         # A step of its own, so that an email that WordPress rejects does not lose the address.
         steps.append((EMAIL, "", {"billing_address": {"email": cart.email}}))
-    steps += [
-        (ITEM, item.sku, {"id": products[item.sku].id, "quantity": item.quantity})
-        for item in cart.items
-    ]
-    steps += [(COUPON, code, {"code": code}) for code in cart.discount_codes if code not in spent]
+    steps += [_item_step(item, products[item.sku]) for item in cart.items]
+    for code in cart.discount_codes:
+        if reason := coupons.buyer_objection(store_cart.limits_of(code), cart.email):
+            store_cart.reject(COUPON, code, reason)
+        else:
+            steps.append((COUPON, code, {"code": code}))
     if cart.shipping_option:
         steps.append((RATE, "", {"rate_id": cart.shipping_option}))
     _run(client, store_cart, [*steps, (TOTALS, "", {})])
+    if cart.address:
+        _check_address(client, store_cart, cart.address, products)
+    else:
+        needs_shipping = store_cart.contents["needs_shipping"]
+        store_cart.lacks_address = needs_shipping or locations.needs_address(
+            client, products.values()
+        )
     _run(client, store_cart, _missing_selections(store_cart, cart.shipping_option))
+    for (kind, sku), error in store_cart.errors.items():
+        if kind == ITEM and error.code == MISSING_CHOICE:
+            store_cart.reject(ITEM, sku, describe_choices(client, products[sku]) or error.message)
     return store_cart
+
+
+def is_pickup(rate: Mapping[str, Any]) -> bool:
+    method = str(rate["method_id"])
+    return method == "pickup_location" or "local_pickup" in method
+
+
+def _address_step(address: Mapping[str, str]) -> Step:
+    fields = address_fields(address)
+    return ADDRESS, "", {"billing_address": fields, "shipping_address": fields}
+
+
+def _item_step(item: CartItem, product: Product) -> Step:
+    body: dict[str, Any] = {"id": product.id, "quantity": item.quantity}
+    if product.selections:
+        body["variation"] = [{"attribute": s.key, "value": s.value} for s in product.selections]
+    return ITEM, item.sku, body
+
+
+def _check_address(
+    client: Client,
+    store_cart: StoreCart,
+    address: Mapping[str, str],
+    products: Mapping[str, Product],
+) -> None:
+    """Send a rejected state again under the store's own code, then apply the checkout's rules."""
+    error = store_cart.errors.get((ADDRESS, ""))
+    reasons = (error and error.details.get("details")) or {}
+    if any(reason.get("code") == "invalid_state" for reason in reasons.values()):
+        state = locations.store_state(client, address["country"], address["state"])
+        if state is not None:
+            del store_cart.errors[ADDRESS, ""]
+            _run(client, store_cart, [_address_step({**address, "state": state})])
+    if (ADDRESS, "") not in store_cart.errors:
+        accepted = store_cart.contents["billing_address"]
+        if reason := locations.objection(client, accepted, products.values()):
+            store_cart.reject(ADDRESS, "", reason)
 
 
 def _run(client: Client, store_cart: StoreCart, steps: list[Step]) -> None:
@@ -115,51 +166,12 @@ def _send_batch(client: Client, token: str, steps: list[Step]) -> list[tuple[int
 
 
 def _missing_selections(store_cart: StoreCart, chosen: str) -> list[Step]:
-    """The store resets the choice when its rates change, and never defaults to a pickup."""
+    """The store resets the choice when its rates change. Only the buyer may choose a pickup."""
     steps: list[Step] = []
     for package in store_cart.packages:
         rates = {rate["rate_id"]: rate["selected"] for rate in package["shipping_rates"]}
-        wanted = chosen if chosen in rates else max(rates, key=rates.__getitem__, default="")
+        deliveries = [rate["rate_id"] for rate in package["shipping_rates"] if not is_pickup(rate)]
+        wanted = chosen if chosen in rates else max(deliveries, key=rates.__getitem__, default="")
         if wanted and not rates[wanted]:
             steps.append((RATE, "", {"package_id": package["package_id"], "rate_id": wanted}))
     return steps
-
-
-def _missing_tax_field(client: Client, address: Mapping[str, str]) -> ApiError | None:
-    """Find an empty field that the store's tax rates depend on. A cart requires none."""
-    labels = {"state": "state", "postcode": "postal code"}
-    if not (missing := [name for name in labels if not address[name]]):
-        return None
-    for rate in _tax_rates(client):
-        for name in missing:
-            if rate["country"] == address["country"] and rate.get(name):
-                message = f"Its tax depends on the {labels[name]}."
-                return ApiError(code=f"missing_{name}", message=message, details={})
-    return None
-
-
-def _tax_rates(client: Client) -> Iterator[dict[str, Any]]:
-    query = {"per_page": TAX_PAGE_SIZE, "_fields": "country,state,postcode"}
-    for page in range(1, MAX_TAX_PAGES + 1):
-        rates = client.get_list("taxes", {**query, "page": page})
-        yield from rates
-        if len(rates) < TAX_PAGE_SIZE:
-            return
-
-
-def _spent_coupons(client: Client, cart: Cart) -> dict[str, ApiError]:
-    """Check each coupon's limit per customer, which a guest's cart leaves to the checkout page."""
-    spent = {}
-    for code in cart.discount_codes:
-        query = {"code": code, "_fields": "code,usage_limit_per_user,used_by"}
-        for coupon in client.get_list("coupons", query):
-            limit = coupon["usage_limit_per_user"]
-            if not limit or coupon["code"].casefold() != code.casefold():
-                continue
-            uses = [str(user).casefold() for user in coupon["used_by"]].count(cart.email.casefold())
-            if not cart.email or uses >= limit:
-                reason = (
-                    "The buyer has used it up." if cart.email else "It needs the buyer's email."
-                )
-                spent[code] = ApiError(code="usage_limit_per_user", message=reason, details={})
-    return spent

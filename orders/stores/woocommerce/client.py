@@ -14,7 +14,7 @@ from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, Writ
 from orders.stores.woocommerce import oauth
 from orders.stores.woocommerce.responses import ApiError, Reply
 
-REST, STORE_API = "wc/v3/", "wc/store/v1/"
+REST, STORE_API, ADMIN_API = "wc/v3/", "wc/store/v1/", "wc-admin/"
 BASIC = "basic"
 API_LINK = re.compile(r'<(https?://[^>?]+/)>;\s*rel="https://api\.w\.org/"')
 
@@ -47,12 +47,14 @@ REJECTIONS = frozenset(
         "rest_missing_callback_param",
         "order_invalid_billing_email",
         "order_invalid_currency",
+        "woocommerce_api_cannot_create_order_note",
         "woocommerce_rest_cannot_create_order_refund",
         "woocommerce_rest_invalid_coupon",
         "woocommerce_rest_invalid_item_id",
         "woocommerce_rest_invalid_order_id",
         "woocommerce_rest_invalid_order_refund",
         "woocommerce_rest_invalid_product_id",
+        "woocommerce_rest_order_invalid_id",
         "woocommerce_rest_required_product_reference",
     }
 )
@@ -116,12 +118,16 @@ class Client:
         *,
         is_write: bool = False,
     ) -> Reply:
-        """Send a request, and again with other authentication only if it was not let in."""
+        """Send a request, and again with other authentication only if it was not let in.
+
+        `route` is below `wc/v3`, unless it starts with `wc-admin/`.
+        """
+        path = route if route.startswith(ADMIN_API) else REST + route
         default = BASIC if self.is_encrypted else self._root
         auth, tried, failures = _known_auth.get(self._root, default), set(), list[Reply]()
         while True:
-            headers, params = self._credentials(auth, method, route, _unique(query))
-            reply = self._send(method, REST + route, params, headers, body, is_write=is_write)
+            headers, params = self._credentials(auth, method, path, _unique(query))
+            reply = self._send(method, path, params, headers, body, is_write=is_write)
             if reply.code not in UNAUTHORISED:
                 if failures:
                     _known_auth[self._root] = auth
@@ -162,12 +168,12 @@ class Client:
         return [f"{scheme}://{address}" for scheme in schemes]
 
     def _credentials(
-        self, auth: str, method: str, route: str, params: dict[str, str]
+        self, auth: str, method: str, path: str, params: dict[str, str]
     ) -> tuple[dict[str, str], dict[str, str]]:
         if auth == BASIC:
             token = b64encode(f"{self._key}:{self._secret}".encode()).decode()
             return {"Authorization": f"Basic {token}"}, params
-        url = auth + REST + route
+        url = auth + path
         return {}, oauth.sign(method, url, params, key=self._key, secret=self._secret)
 
     def _send(

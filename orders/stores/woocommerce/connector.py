@@ -11,7 +11,7 @@ from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import Changes, OrderSnapshot, Refund, StoredOrder
 from orders.stores.woocommerce import carts, listing, product_list, products
-from orders.stores.woocommerce.client import UNKNOWN_ORDER, Client
+from orders.stores.woocommerce.client import ADMIN_API, UNKNOWN_ORDER, Client
 from orders.stores.woocommerce.order_writer import OrderWriter
 from orders.stores.woocommerce.quoting import build_quote
 from orders.stores.woocommerce.responses import expected_shape
@@ -40,7 +40,7 @@ class WooCommerce:
                 warnings += _currency_warnings(carts.open_cart(client).contents["totals"])
         except StoreUnavailable as error:
             warnings.append(f"The store cannot price checkouts, as its cart API failed. {error}")
-        return warnings
+        return warnings + _visibility_warnings(client)
 
     def find_products(
         self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
@@ -81,6 +81,21 @@ class WooCommerce:
 
     def record_refund(self, order: OrderSnapshot, stored: StoredOrder, refund: Refund) -> None:
         OrderWriter(self._client).record_refund(order, stored, refund)
+
+
+def _visibility_warnings(client: Client) -> list[str]:
+    """The "Coming soon" page hides the store from visitors, but not its cart API."""
+    name = "woocommerce_coming_soon"
+    try:
+        with expected_shape():
+            if client.get(f"{ADMIN_API}options", {"options": name}).body[name] != "yes":
+                return []
+        finding = 'The store is in "Coming soon" mode.'
+    except StoreUnavailable:
+        finding = 'Sarvex could not check whether the store is in "Coming soon" mode.'
+    return [
+        f"{finding} That mode hides it from visitors, but agents can buy while it is connected."
+    ]
 
 
 def _currency_warnings(totals: Mapping[str, Any]) -> list[str]:

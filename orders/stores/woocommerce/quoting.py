@@ -2,31 +2,33 @@
 
 The quote's `reference` has what the order needs beyond the quoted lines:
 
-    products  the ids of each line's product
-    shipping  the method, amount and tax of each package
+    products  the ids of each line's product, and any `meta_data` of the line
+    shipping  the method, amount, tax and `meta_data` of each package
     fees      the name, amount and tax of each fee, negative for a credit
     state     the store's code for the address's state
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
+from dataclasses import asdict
 from decimal import ROUND_HALF_UP, Decimal
 from typing import Any
 
+from orders.base import storable
 from orders.currencies import is_currency
-from orders.stores import quotes
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import (
     AppliedDiscount,
     Cart,
     CartItem,
-    Message,
     Quote,
     QuotedLine,
     ShippingRate,
 )
-from orders.stores.woocommerce.carts import ADDRESS, COUPON, ITEM, StoreCart
+from orders.stores.woocommerce import cart_messages
+from orders.stores.woocommerce.carts import ADDRESS, ITEM, StoreCart, is_pickup
+from orders.stores.woocommerce.coupons import code_key
 from orders.stores.woocommerce.products import Product
 from orders.stores.woocommerce.values import decimal, minor, plain_name, plain_text
 
@@ -63,8 +65,7 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
         raise UnknownProducts(unknown)
     contents, totals = store_cart.contents, store_cart.contents["totals"]
     price = _Prices(totals)
-    entries = {entry["id"]: entry for entry in reversed(contents["items"])}
-    taken = {sku: entries[product.id] for sku, product in products.items() if product.id in entries}
+    taken = _entries_by_sku(cart, products, store_cart)
     lines = tuple(
         _line(item, products[item.sku], taken.get(item.sku), price) for item in cart.items
     )
@@ -77,10 +78,13 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
     shipping = price(totals["total_shipping"] or 0)
     goods = sum(price(entry["totals"]["line_total"]) for entry in taken.values())
     tax, fees = _tax_and_fees(contents, price, goods + shipping)
+    if any(is_pickup(rate) and rate["rate_id"] != cart.shipping_option for rate in chosen):
+        # A store that ships nowhere selects a pickup, and its cart cannot do without a rate.
+        chosen, shipping, tax = [], 0, max(tax - price(totals["total_shipping_tax"] or 0), 0)
     options = _shipping_options(store_cart, price)
     rate_ids = {rate["rate_id"] for rate in chosen}
     option = rate_ids.pop() if len(rate_ids) == 1 else ""
-    discounts = _discounts(cart, contents, price)
+    discounts = _discounts(cart, store_cart, price)
     return Quote(
         currency=price.currency,
         lines=lines,
@@ -92,17 +96,48 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
         shipping_options=options,
         discounts=discounts,
         messages=(
-            *_item_messages(lines, taken, store_cart),
-            *_shipping_messages(cart, store_cart, option),
-            *_coupon_messages(cart, store_cart, discounts),
+            *cart_messages.item_messages(lines, taken, store_cart),
+            *cart_messages.backorder_messages(products, taken),
+            *cart_messages.shipping_messages(cart, store_cart, chosen, option),
+            *cart_messages.coupon_messages(cart, store_cart, discounts),
         ),
         reference={
-            "products": [products[item.sku].ids for item in cart.items],
+            "products": [
+                _line_reference(products[item.sku], taken.get(item.sku)) for item in cart.items
+            ],
             "shipping": [_shipping_reference(rate, price) for rate in chosen],
             "fees": fees,
             "state": plain_name(contents["shipping_address"]["state"]) if cart.address else "",
         },
     )
+
+
+def _entries_by_sku(
+    cart: Cart, products: Mapping[str, Product], store_cart: StoreCart
+) -> dict[str, Any]:
+    """A variation has an entry for each choice of its "Any" attributes, in the order added."""
+    entries, taken = list(store_cart.contents["items"]), {}
+    for item in cart.items:
+        entry = next((entry for entry in entries if entry["id"] == products[item.sku].id), None)
+        if entry and (ITEM, item.sku) not in store_cart.errors:
+            taken[item.sku] = entry
+            entries.remove(entry)
+    return taken
+
+
+def _line_reference(product: Product, entry: Mapping[str, Any] | None) -> dict[str, Any]:
+    """Return the fields that the store's own checkout gives the order's line."""
+    if entry is None:
+        return dict(product.ids)
+    keys = {plain_name(v["attribute"]): v.get("raw_attribute", "") for v in entry["variation"]}
+    meta = {
+        keys.get(selection.label, "").removeprefix("attribute_") or selection.key: selection.value
+        for selection in product.selections
+    }
+    if entry.get("show_backorder_badge") and (count := cart_messages.backordered(product, entry)):
+        meta["Backordered"] = str(count)
+    meta_data = [{"key": key, "value": value} for key, value in meta.items()]
+    return {**product.ids, "meta_data": meta_data} if meta_data else dict(product.ids)
 
 
 def _line(
@@ -127,6 +162,8 @@ def _line(
         discount=subtotal - total,
         tax=tax,
         stock=product.stock,
+        stock_sku=product.stock_sku,
+        requires_shipping=product.requires_shipping,
     )
 
 
@@ -167,11 +204,26 @@ def _shipping_options(store_cart: StoreCart, price: _Prices) -> tuple[ShippingRa
             id=rate_id,
             name=plain_text(rate["name"], most=200),
             amount=sum(price(package[rate_id]["price"]) for package in packages),
-            description=plain_text(rate.get("description") or rate.get("delivery_time")),
+            description=plain_text(rate.get("description") or rate.get("delivery_time"))
+            or _pickup_address(rate),
+            is_pickup=is_pickup(rate),
         )
         for rate_id, rate in packages[0].items()
         if all(rate_id in package for package in packages)
     )
+
+
+def _rate_meta(rate: Mapping[str, Any]) -> dict[str, str]:
+    """Return the rate's text details, such as a pickup's location. They may contain entities."""
+    return {
+        storable.text(str(entry["key"]), most=255): storable.text(str(entry["value"]), most=2000)
+        for entry in rate.get("meta_data") or ()
+        if isinstance(entry["value"], str | int | float)
+    }
+
+
+def _pickup_address(rate: Mapping[str, Any]) -> str:
+    return plain_text(_rate_meta(rate).get("pickup_address"))
 
 
 def _shipping_reference(rate: Mapping[str, Any], price: _Prices) -> dict[str, Any]:
@@ -181,65 +233,18 @@ def _shipping_reference(rate: Mapping[str, Any], price: _Prices) -> dict[str, An
         "name": plain_text(rate["name"], most=200),
         "amount": price(rate["price"]),
         "tax": price(rate["taxes"]),
+        "meta_data": [{"key": key, "value": value} for key, value in _rate_meta(rate).items()],
     }
 
 
-def _discounts(
-    cart: Cart, contents: Mapping[str, Any], price: _Prices
-) -> tuple[AppliedDiscount, ...]:
+def _discounts(cart: Cart, store_cart: StoreCart, price: _Prices) -> tuple[AppliedDiscount, ...]:
     """The store ignores a code's case, so each keeps the buyer's spelling."""
-    spellings = {_code_key(code): code for code in reversed(cart.discount_codes)}
+    spellings = {code_key(code): code for code in reversed(cart.discount_codes)}
     return tuple(
         AppliedDiscount(
-            code=spellings.get(_code_key(coupon["code"])) or plain_name(coupon["code"]),
+            code=spellings.get(code_key(coupon["code"])) or plain_name(coupon["code"]),
             amount=price(coupon["totals"]["total_discount"]),
+            **asdict(store_cart.limits_of(coupon["code"])),
         )
-        for coupon in contents["coupons"]
+        for coupon in store_cart.contents["coupons"]
     )
-
-
-def _code_key(code: object) -> str:
-    return plain_name(code).casefold()
-
-
-def _item_messages(
-    lines: tuple[QuotedLine, ...], taken: Mapping[str, Any], store_cart: StoreCart
-) -> Iterator[Message]:
-    for line in lines:
-        quantity = taken[line.sku]["quantity"] if line.sku in taken else 0
-        is_short = line.stock is not None and line.stock < line.quantity
-        if quantity != line.quantity and not is_short:
-            error = store_cart.errors.get((ITEM, line.sku))
-            reason = error.message if error else f"The store allows a quantity of {quantity}."
-            yield quotes.item_unavailable(f"{line.sku}: {reason}")
-    for problem in store_cart.contents["errors"]:
-        if "coupon" not in str(problem["code"]):
-            yield quotes.item_unavailable(plain_text(problem["message"]))
-
-
-def _shipping_messages(cart: Cart, store_cart: StoreCart, option: str) -> Iterator[Message]:
-    packages = store_cart.packages
-    if error := store_cart.errors.get((ADDRESS, "")):
-        yield quotes.address_undeliverable(f"The store rejected the address. {error.message}")
-    elif not store_cart.contents["needs_shipping"]:
-        return
-    elif not cart.address:
-        yield quotes.address_required()
-    elif not packages:
-        message = "The store needs the city, state and postal code to calculate shipping."
-        yield quotes.address_undeliverable(message)
-    elif not all(any(rate["selected"] for rate in pack["shipping_rates"]) for pack in packages):
-        yield quotes.address_undeliverable()
-    elif cart.shipping_option and cart.shipping_option != option:
-        yield quotes.shipping_option_unavailable(cart.shipping_option)
-
-
-def _coupon_messages(
-    cart: Cart, store_cart: StoreCart, discounts: tuple[AppliedDiscount, ...]
-) -> Iterator[Message]:
-    applied = {_code_key(discount.code) for discount in discounts}
-    for code in cart.discount_codes:
-        if _code_key(code) not in applied:
-            error = store_cart.errors.get((COUPON, code))
-            reason = error.message if error else "It cannot be combined with the other codes."
-            yield quotes.discount_code_invalid(code, reason)

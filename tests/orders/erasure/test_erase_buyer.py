@@ -258,6 +258,7 @@ class TestRefusing:
             assert "being synced" in refusal(acme, "--email", email, "--yes", "--force")
             row.update(lease_until=None)
             sync_due()
+            assert acme.ask(order_id, "ship").status == 200
 
             erase(acme.id, "--email", email, "--yes")
             assert acme.ask(order_id, "refund", {"amount": 100}).status == 200

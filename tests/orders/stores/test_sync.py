@@ -15,6 +15,7 @@ from orders.stores.connect import set_store
 from orders.stores.retry import retry_store_order
 from orders.stores.sender import StoreSender, sync_due
 from orders.stores.sync import sync_order
+from tests.orders.stores.woocommerce.samples import ADDRESS
 from tests.patience import PATIENCE, eventually
 from tests.shop import new_key, open_shop
 from tests.stores import items, open_cart, stop_calling
@@ -49,7 +50,9 @@ def gate():
 
 def buy(shop, **fields):
     role = "merchant" if "capture" in fields else "agent"
-    response = shop.complete(open_cart(shop, role=role, **fields), new_key())
+    response = shop.complete(
+        open_cart(shop, role=role, **{"shipping_address": ADDRESS} | fields), new_key()
+    )
     assert response.status == 200, response.content
     return response.json()["order_id"]
 

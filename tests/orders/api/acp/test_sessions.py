@@ -187,7 +187,8 @@ class TestSession:
 
         assert state(created) == ["not_ready_for_payment", NO_ADDRESS]
         assert (paid["status"], totals(paid)["total"]) == ("completed", 3500)
-        assert state(acp.create(line_items=[{"id": "PDF"}])) == ["ready_for_payment"]
+        download = acp.create(line_items=[{"id": "PDF"}], buyer={"email": "ada@example.com"})
+        assert state(download) == ["ready_for_payment"]
 
 
 class TestEndedSession:

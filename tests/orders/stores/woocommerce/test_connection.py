@@ -101,7 +101,12 @@ class TestHttps:
         assert [
             (exchange.route, "Authorization" in exchange.request_headers, exchange.status)
             for exchange in tls.exchanges
-        ] == [("orders", True, 200), ("orders/0", True, 400), ("v1/cart", False, 200)]
+        ] == [
+            ("orders", True, 200),
+            ("orders/0", True, 400),
+            ("v1/cart", False, 200),
+            ("", True, 200),
+        ]
 
     def test_signs_instead_if_the_host_strips_the_header(self, woo, tls):
         tls.before(lambda exchange: exchange.request_headers.pop("Authorization", None))

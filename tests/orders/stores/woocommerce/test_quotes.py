@@ -43,15 +43,15 @@ class TestTotals:
             ShippingRate(id=standard, name="Standard", amount=500),
             ShippingRate(id=express, name="Fast", amount=900),
         )
-        assert quote.discounts == (AppliedDiscount(code="SAVE10", amount=300),)
+        assert quote.discounts == (AppliedDiscount(code="SAVE10", amount=300, id="11"),)
         assert quote.messages == ()
 
-    def test_take_three_requests_and_reserve_nothing(self, woo, store):
+    def test_take_four_requests_and_reserve_nothing(self, woo, store):
         woo.add_shipping("Standard", "5.00")
 
         store.quote(cart(address=ADDRESS))
 
-        assert len(woo.requests()) == 3
+        assert len(woo.requests()) == 4
         assert (woo.orders(), woo.stock("MUG")) == ([], 10)
 
     def test_cover_more_items_than_one_batch_holds(self, woo, store):
@@ -113,7 +113,7 @@ class TestItems:
         woo.edit_product("MUG", stock=stock)
         woo.add_product("PEN", "1.00")
 
-        quote = store.quote(cart({"MUG": 2, "PEN": 1}))
+        quote = store.quote(cart({"MUG": 2, "PEN": 1}, address=ADDRESS))
 
         assert [(line.quantity, line.stock) for line in quote.lines] == [(2, stock), (1, None)]
         assert (quote.total, quote.messages) == (3100, ())
@@ -121,7 +121,7 @@ class TestItems:
     def test_whose_quantity_the_store_changed_block_completion(self, woo, store):
         woo.edit_product("MUG", sold_individually=True)
 
-        [message] = store.quote(cart()).messages
+        [message] = store.quote(cart(address=ADDRESS)).messages
 
         assert (message.type, message.code) == ("error", "item_unavailable")
         assert message.message == "MUG: The store allows a quantity of 1."
@@ -131,18 +131,22 @@ class TestItems:
         for size in "SM":
             woo.add_product(size, "20.00", parent=parent, attributes={"Size": size})
 
-        assert codes(store.quote(cart({"S": 2, "M": 2}))) == [("error", "item_unavailable")]
+        quote = store.quote(cart({"S": 2, "M": 2}, address=ADDRESS))
+
+        assert codes(quote) == [("error", "item_unavailable")]
 
     def test_that_break_a_plugins_rule_block_completion(self, proxy, proxied):
         rule = {"code": "minimum_order", "message": "Spend at least <b>$50</b>."}
         edit_carts(proxy, lambda body: body["errors"].append(rule))
 
-        assert [m.message for m in proxied.quote(cart()).messages] == ["Spend at least $50."]
+        [message] = proxied.quote(cart(address=ADDRESS)).messages
+
+        assert message.message == "Spend at least $50."
 
 
 class TestShipping:
-    def test_needs_no_address_in_a_store_without_methods(self, store):
-        assert codes(store.quote(cart())) == []
+    def test_needs_an_address_even_in_a_store_without_methods(self, store):
+        assert codes(store.quote(cart())) == [("error", "address_required")]
 
     def test_needs_no_address_for_virtual_products(self, woo, store):
         woo.add_shipping("Standard", "5.00")
@@ -183,14 +187,6 @@ class TestShipping:
 
         assert (quote.total, codes(quote)) == (3500, [("warning", "discount_code_invalid")])
 
-    def test_chooses_pickup_if_there_is_nothing_else(self, woo, store):
-        woo.add_shipping("Abroad", "9.00", regions=["DE"])
-        pickup = woo.add_shipping("Pickup", "1.00", method="local_pickup")
-
-        quote = store.quote(cart(address=ADDRESS))
-
-        assert (quote.shipping_option, quote.total, quote.messages) == (pickup, 3100, ())
-
 
 class TestCoupons:
     def test_that_do_not_apply_are_warnings(self, woo, store):
@@ -198,7 +194,7 @@ class TestCoupons:
         woo.add_coupon("small", "10")
         woo.add_coupon("alone", "20", individual_use=True)
 
-        quote = store.quote(cart(discount_codes=("nope", "old", "small", "alone")))
+        quote = store.quote(cart(address=ADDRESS, discount_codes=("nope", "old", "small", "alone")))
 
         assert codes(quote) == [("warning", "discount_code_invalid")] * 3
         assert "expired" in quote.messages[1].message

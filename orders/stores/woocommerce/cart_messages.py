@@ -1,0 +1,78 @@
+"""What the buyer needs to know about the store's cart. Pure functions.
+
+`taken` has the cart's entry for each SKU that the store accepted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from orders.stores import quotes
+from orders.stores.quotes import AppliedDiscount, Cart, Message, QuotedLine
+from orders.stores.woocommerce.carts import ADDRESS, COUPON, ITEM, StoreCart, is_pickup
+from orders.stores.woocommerce.coupons import code_key
+from orders.stores.woocommerce.products import Product
+from orders.stores.woocommerce.values import plain_text
+
+
+def backordered(product: Product, entry: Mapping[str, Any]) -> int:
+    """Count the units that the store tells buyers are on backorder. It can choose not to tell."""
+    if entry.get("show_backorder_badge") or (product.on_hand is None and product.is_on_backorder):
+        return max(int(entry["quantity"]) - (product.on_hand or 0), 0)
+    return 0
+
+
+def item_messages(
+    lines: tuple[QuotedLine, ...], taken: Mapping[str, Any], store_cart: StoreCart
+) -> Iterator[Message]:
+    for line in lines:
+        quantity = taken[line.sku]["quantity"] if line.sku in taken else 0
+        is_short = line.stock is not None and line.stock < line.quantity
+        if quantity != line.quantity and not is_short:
+            error = store_cart.errors.get((ITEM, line.sku))
+            reason = error.message if error else f"The store allows a quantity of {quantity}."
+            yield quotes.item_unavailable(f"{line.sku}: {reason}")
+    for problem in store_cart.contents["errors"]:
+        if "coupon" not in str(problem["code"]):
+            yield quotes.item_unavailable(plain_text(problem["message"]))
+
+
+def backorder_messages(
+    products: Mapping[str, Product], taken: Mapping[str, Any]
+) -> Iterator[Message]:
+    for sku, entry in taken.items():
+        if count := backordered(products[sku], entry):
+            text = f"{sku}: {count} of {entry['quantity']} on backorder, so delivery takes longer."
+            yield Message(type="warning", code="item_backordered", field="line_items", message=text)
+
+
+def shipping_messages(
+    cart: Cart, store_cart: StoreCart, chosen: list[dict[str, Any]], option: str
+) -> Iterator[Message]:
+    packages = store_cart.packages
+    if error := store_cart.errors.get((ADDRESS, "")):
+        yield quotes.address_undeliverable(f"The store rejected the address. {error.message}")
+    elif store_cart.lacks_address:
+        yield quotes.address_required()
+    elif not store_cart.contents["needs_shipping"]:
+        return
+    elif not packages:
+        message = "The store needs the city, state and postal code to calculate shipping."
+        yield quotes.address_undeliverable(message)
+    elif len(chosen) < len(packages):
+        can_collect = all(any(map(is_pickup, pack["shipping_rates"])) for pack in packages)
+        yield quotes.pickup_only() if can_collect else quotes.address_undeliverable()
+    elif cart.shipping_option and cart.shipping_option != option:
+        yield quotes.shipping_option_unavailable(cart.shipping_option)
+
+
+def coupon_messages(
+    cart: Cart, store_cart: StoreCart, discounts: tuple[AppliedDiscount, ...]
+) -> Iterator[Message]:
+    applied = {code_key(discount.code) for discount in discounts}
+    for code in cart.discount_codes:
+        if code_key(code) not in applied:
+            error = store_cart.errors.get((COUPON, code))
+            reason = error.message if error else "It cannot be combined with the other codes."
+            yield quotes.discount_code_invalid(code, reason)
