@@ -36,7 +36,7 @@ _OTHER_NAMES = """
 AE ARE,United Arab Emirates; AR ARG,Argentina; AT AUT,Austria; AU AUS,Australia; BE BEL,Belgium;
 BR BRA,Brazil; CA CAN,Canada; CH CHE,Switzerland; CN CHN,China; CZ CZE,Czechia,Czech Republic;
 DE DEU,Germany; DK DNK,Denmark; ES ESP,Spain; FI FIN,Finland; FR FRA,France;
-GB GBR,UK,United Kingdom,Great Britain; GR GRC,Greece; HK HKG,Hong Kong; IE IRL,Ireland;
+GB GBR,UK,United Kingdom,Great Britain; GR GRC,EL,Greece; HK HKG,Hong Kong; IE IRL,Ireland;
 IL ISR,Israel; IN IND,India; IT ITA,Italy; JP JPN,Japan; KR KOR,South Korea; LU LUX,Luxembourg;
 MX MEX,Mexico; NL NLD,Netherlands; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
 PT PRT,Portugal; SE SWE,Sweden; SG SGP,Singapore; US USA,United States,United States of America;

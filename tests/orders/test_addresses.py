@@ -65,6 +65,7 @@ def test_normalizes_codes_and_drops_blanks():
         ("Bayern|D-80331|Germany", "Bayern|80331|DE"),
         ("Tokyo|〒1000001|JP", "Tokyo|100-0001|JP"),
         ("Utrecht|3511ab|NL", "Utrecht|3511 AB|NL"),
+        ("Attica|10557|EL", "Attica|105 57|GR"),
         ("CY|6103|US", "CY|6103|US"),
         ("Doha|n/a|qatar", "Doha|n/a|QA"),
     ],

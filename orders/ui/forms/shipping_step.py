@@ -49,9 +49,9 @@ class ShippingForm(ParcelForm):
         return str(self.cleaned_data["country"]).upper()
 
     def clean(self) -> dict[str, Any]:
-        """An address can be added or changed, but not removed."""
+        """An address can be added or changed, but not removed. A download's may have no street."""
         values = super().clean()
-        if self.step.row.shipping_address or any(values.get(name) for name in ADDRESS_FIELDS):
+        if _changes_address(self.step.row, values):
             for name in ("line1", "country"):
                 if values.get(name) == "":
                     self.add_error(name, "This field is required.")
@@ -85,14 +85,21 @@ class EditShipping(OrderStep):
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         changes = {name: form_data[name] for name in PARCEL_FIELDS}
-        address = {name: form_data[name] for name in ADDRESS_FIELDS if form_data[name]}
-        # The form trims its fields, which is no change to the address.
-        stored = (self.row.shipping_address or {}).items()
-        if address != {name: value.strip() for name, value in stored if value.strip()}:
-            changes["shipping_address"] = address
+        if _changes_address(self.row, form_data):
+            changes["shipping_address"] = _address(form_data)
         return update_shipping(
             claim=claim, changes=changes, expected_version=form_data["version"], now=timezone.now()
         )
 
     def done(self, form_data: dict[str, Any]) -> str:
         return f"Shipping details saved. {self.notice()}".strip()
+
+
+def _address(values: dict[str, Any]) -> dict[str, str]:
+    return {name: values[name] for name in ADDRESS_FIELDS if values.get(name)}
+
+
+def _changes_address(order: Order, values: dict[str, Any]) -> bool:
+    """The form trims its fields, which is no change to the address."""
+    stored = (order.shipping_address or {}).items()
+    return _address(values) != {name: value.strip() for name, value in stored if value.strip()}

@@ -10,6 +10,7 @@ from orders.reports.purchase_evidence import purchase_evidence
 from tests.orders.pages.store.rows import connect_store, forget_stores, store_order
 from tests.people import member_of, staff_of
 from tests.shop import Shop
+from tests.stores import add_download, items, open_cart
 
 ADDRESS = {"line1": "1 Wrongway Street", "city": "Leeds", "country": "GB"}
 
@@ -50,6 +51,18 @@ class TestEditShipping:
             order.shipping_address,
         )
         assert delivery["corrections"][0]["previous"]["shipping_address"] == ADDRESS
+
+    def test_keeps_a_downloads_address_without_a_street(self, acme: Shop) -> None:
+        add_download(acme)
+        details = {"buyer": {"email": "ada@example.com"}, "shipping_address": {"country": "DE"}}
+        cart = open_cart(acme, items(EBOOK=1), **details)
+        order_id = acme.complete(cart, "download").json()["order_id"]
+        acme.ask(order_id, "ship", {})
+        manager = member_of(acme, "manager")
+
+        manager.do(f"/orders/{order_id}/shipping", carrier="Email")
+
+        assert acme.order(order_id)["shipping"]["carrier"] == "Email"
 
     def test_does_not_undo_a_change_made_while_it_was_open(self, acme: Shop) -> None:
         order_id = acme.bought(shipping_address=ADDRESS)
