@@ -7,7 +7,7 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Any
 
-from . import products, taxes
+from . import attributes, products, taxes
 from .shop import Record, Shop
 from .wire import ApiError, Params, invalid_param
 
@@ -101,9 +101,13 @@ def _new_item(shop: Shop, posted: Record) -> Record:
     if strict and product is None and not is_custom:
         raise ApiError(400, "woocommerce_rest_invalid_product_id", "Invalid product ID.")
     item = {"name": "", "product_id": 0, "variation_id": 0, "quantity": 1, "tax_class": ""}
+    item["meta_data"] = []
     if product is None:
         return item | {"subtotal": "0", "total": "0"}
     amount = taxes.net_price(shop, product, products.price(product) * posted.get("quantity", 1))
+    for name, value in product["attributes"].items() if product["parent_id"] else ():
+        key = attributes.meta_key(shop, name)
+        set_meta(shop, item, key, attributes.posted_value(shop, name, value), "item_meta")
     return item | {
         "name": product["name"],
         "product_id": product["parent_id"] or product["id"],

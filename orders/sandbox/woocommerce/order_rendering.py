@@ -49,12 +49,13 @@ def render_order(shop: Shop, order: Record, places: int) -> Record:
         "cart_hash": "",
         "line_items": [_item(shop, item, places) for item in order["line_items"]],
         "tax_lines": [_tax_line(shop, line, places) for line in order["tax_lines"]],
-        "shipping_lines": [_line(shop, line, places) for line in order["shipping_lines"]],
-        "fee_lines": [_line(shop, line, places) for line in order["fee_lines"]],
-        "coupon_lines": [
-            line | {name: _text(line[name], places) for name in ("discount", "discount_tax")}
-            for line in order["coupon_lines"]
+        # WooCommerce shows this status even for a method that it does not tax.
+        "shipping_lines": [
+            _line(shop, line, places) | {"tax_status": "taxable"}
+            for line in order["shipping_lines"]
         ],
+        "fee_lines": [_line(shop, line, places) for line in order["fee_lines"]],
+        "coupon_lines": order["coupon_lines"],
         "refunds": [
             {
                 "id": item["id"],

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from collections import defaultdict
 from decimal import Decimal
 
 from . import coupons, taxes
+from .order_lines import set_meta
 from .shop import ZERO, Record, Shop, total_of
 
 NO_PRODUCT = {"id": 0, "parent_id": 0}
@@ -181,15 +183,30 @@ def replace_coupons(shop: Shop, order: Record, codes: list[str]) -> None:
             amount = line.discounts.get(coupon["code"], ZERO)
             calculate_tax = taxes.included_in if gross else taxes.added_to
             tax = total_of(calculate_tax(amount, _item_rates(shop, order, item)).values())
-            amount -= tax if gross else 0
-            item["total"] = str(max(ZERO, Decimal(item["total"]) - amount))
-            discount, discount_tax = discount + amount, discount_tax + tax
-        order["coupon_lines"].append(
-            {
-                "id": shop.next_id("item"),
-                "code": coupon["code"],
-                **_stored({"discount": discount, "discount_tax": discount_tax}),
-                "meta_data": [],
-            }
-        )
+            net = amount - tax if gross else amount
+            item["total"] = str(max(ZERO, Decimal(item["total"]) - net))
+            tax = shop.line_tax([tax])
+            discount += amount - tax if gross else amount
+            discount_tax += tax
+        order["coupon_lines"].append(_coupon_line(shop, coupon, discount, discount_tax))
     calculate(shop, order)
+
+
+def _coupon_line(shop: Shop, coupon: Record, discount: Decimal, tax: Decimal) -> Record:
+    """Its amounts have no trailing zeros, whatever `dp` a request has."""
+    kind, amount = coupon["discount_type"], Decimal(coupon["amount"])
+    nominal = int(amount) if amount == int(amount) else float(amount)
+    info = [coupon["id"], coupon["code"], None if kind == "fixed_cart" else kind, nominal]
+    info += [True] if coupon["free_shipping"] else []
+    line = {
+        "id": shop.next_id("item"),
+        "code": coupon["code"],
+        "discount": f"{discount.normalize():f}",
+        "discount_tax": f"{tax.normalize():f}",
+        "meta_data": [],
+        "discount_type": kind,
+        "nominal_amount": nominal,
+        "free_shipping": coupon["free_shipping"],
+    }
+    set_meta(shop, line, "coupon_info", json.dumps(info, separators=(",", ":")), "item_meta")
+    return line
