@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import timedelta
-from typing import ClassVar, Protocol
+from typing import ClassVar, Protocol, runtime_checkable
 
 from orders.stores.quotes import Cart, ProductPage, Quote
-from orders.stores.records import Changes, OrderSnapshot, Refund, StoredOrder
+from orders.stores.records import Changes, Note, OrderSnapshot, Refund, StoredOrder
 
 
 class StoreError(Exception):
@@ -121,4 +121,17 @@ class Connector(Storefront, Protocol):
 
         Older ones may be among them. Ending without an error means that the list was complete.
         """
+        ...
+
+
+@runtime_checkable
+class OrderNotes(Protocol):
+    """Optional methods of a `Connector` whose store shows private notes on an order."""
+
+    def has_note(self, stored: StoredOrder, note: Note) -> bool:
+        """Return whether the copy has a note with that reference."""
+        ...
+
+    def add_note(self, stored: StoredOrder, note: Note) -> None:
+        """Add the note under its reference. The buyer must not see it."""
         ...

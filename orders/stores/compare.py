@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from hashlib import sha256
 
-from orders.currencies import format_amount, is_currency
+from orders.currencies import format_amount, is_currency, row_of
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
 
 
@@ -19,7 +19,10 @@ def differences(order: OrderSnapshot, stored: StoredOrder | None) -> list[str]:
     if stored is None or stored.status == StoredStatus.DELETED:
         where = "is in the store's trash" if stored else "was deleted in the store"
         return [] if is_closed(order) else [f"The order {where}."]
-    return [*_amount_differences(order, stored), *filter(None, [_status_difference(order, stored)])]
+    sentences = [*_amount_differences(order, stored), _status_difference(order, stored)]
+    if not is_closed(order):
+        sentences += [_tax_difference(order, stored), *stored.problems]
+    return list(filter(None, sentences))
 
 
 def unrecorded_refunds(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
@@ -51,7 +54,10 @@ def digest(stored: StoredOrder) -> str:
     """Return a value that changes whenever a sync could come to another result."""
     facts = (stored.number, stored.status.value, stored.is_paid, stored.currency, stored.total)
     parcel = (stored.carrier, stored.tracking_number)
-    return sha256(repr((*facts, stored.refunded, *parcel)).encode()).hexdigest()[:32]
+    # A copy without these keeps the digest that release 0.3.0 stored, and is not synced again.
+    tax = [stored.tax] if stored.is_tax_exact and stored.tax is not None else []
+    details = (stored.refunded, *parcel, *tax, *stored.problems)
+    return sha256(repr((*facts, *details)).encode()).hexdigest()[:32]
 
 
 def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
@@ -71,6 +77,20 @@ def _amount_differences(order: OrderSnapshot, stored: StoredOrder) -> list[str]:
             f" {money(order.refunded)}."
         )
     return sentences
+
+
+def _tax_difference(order: OrderSnapshot, stored: StoredOrder) -> str:
+    """Only a tax that the store itself quoted has to be a tax in its copy."""
+    if order.quote is None or stored.tax is None or stored.currency != order.currency:
+        return ""
+    # The share covers stores that round to fewer decimals than their currency has.
+    rounding = max(row_of(order.currency).step * (len(order.quote.lines) + 2), stored.tax // 200)
+    if abs(stored.tax - order.tax_amount) <= (0 if stored.is_tax_exact else rounding):
+        return ""
+    return (
+        f"The store's tax is {format_amount(stored.tax, order.currency)}, but the buyer was"
+        f" charged {format_amount(order.tax_amount, order.currency)} in tax."
+    )
 
 
 def _status_difference(order: OrderSnapshot, stored: StoredOrder) -> str:

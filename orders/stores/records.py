@@ -62,7 +62,10 @@ class StoredOrder:
     """A store's copy of the Sarvex order `order_id`.
 
     `id` is the store's key, and `number` is what its staff and buyers see. `total` is before
-    refunds, and None if it is not a whole number of minor units.
+    refunds, and None if it is not a whole number of minor units. `tax` is the part of the total
+    that the store records as tax, or None if it does not say. Unless `is_tax_exact`, a rounding
+    difference in it is not reported. Each of `problems` is a sentence for the merchant about
+    something else that is wrong with the copy, and how to end it.
     """
 
     id: str
@@ -75,10 +78,21 @@ class StoredOrder:
     refunds: tuple[Refund, ...] = ()
     carrier: str | None = None
     tracking_number: str | None = None
+    tax: int | None = None
+    is_tax_exact: bool = field(default=True, compare=False)
+    problems: tuple[str, ...] = ()
 
     @property
     def refunded(self) -> int:
         return sum(refund.amount for refund in self.refunds)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Note:
+    """Plain text for a store's staff. A copy gets at most one note with each `reference`."""
+
+    reference: str
+    text: str
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
+
 from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Coalesce, Least, Now
@@ -25,12 +27,18 @@ State = StoreOrder.State
 
 ACTOR = "system:store"
 MAX_DETAIL = 1000
+QUICK_NOTE_ATTEMPTS = 10
 WAITING = "The store did not confirm a write. Sarvex is checking for it before it tries again."
 
 
 @transaction.atomic(durable=True)
-def record_copy(lease: Lease, snapshot: OrderSnapshot, stored: StoredOrder | None) -> None:
-    """End a sync that wrote everything. If the order changed meanwhile, it stays due."""
+def record_copy(
+    lease: Lease, snapshot: OrderSnapshot, stored: StoredOrder | None, *, lacks_note: bool = False
+) -> None:
+    """End a sync that wrote everything, except perhaps a note for the store's staff.
+
+    The order stays due if it changed meanwhile, or `lacks_note`.
+    """
     order = locks.order(lease.row.order_id)
     row = lease.own_row.select_for_update(no_key=True).first()
     if row is None:
@@ -50,12 +58,16 @@ def record_copy(lease: Lease, snapshot: OrderSnapshot, stored: StoredOrder | Non
     elif row.state in (State.SYNCED, State.PENDING):
         row.state, row.detail, row.pending_since = State.PENDING, "", now
     if is_current and row.wakeups == lease.row.wakeups:
-        row.due_at = None
-    row.lease_until, row.failures = None, 0
-    if not lease.row.unconfirmed_write:  # this sync's own writes were all confirmed
+        row.due_at = now + _note_delay(row.failures) if lacks_note else None
+    row.lease_until, row.failures = None, row.failures + 1 if lacks_note else 0
+    if not (lease.row.unconfirmed_write or lacks_note):  # this sync's writes were all confirmed
         row.unconfirmed_write, row.unconfirmed_until = "", None
     row.save()
     health.record_success(lease.row.store)
+
+
+def _note_delay(failures: int) -> timedelta:
+    return backoff(failures) if failures < QUICK_NOTE_ATTEMPTS else AFTER_REJECTION
 
 
 def record_failure(lease: Lease, error: str) -> None:

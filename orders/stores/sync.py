@@ -1,8 +1,9 @@
 """Bring a store's copy of one order up to date, writing nothing twice.
 
 A sync reads the copy and writes only what it lacks: the order, then its payment or cancellation,
-then its refunds. Each write is announced in the database first. If its outcome stays unknown, the
-next sync looks for it, and does not take its absence as proof while it could still be running.
+then its refunds and any note. Each write is announced in the database first. If its outcome stays
+unknown, the next sync looks for it, and does not take its absence as proof while it could still be
+running.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from audit.masking import error_line
 from orders.stores import results, writes
 from orders.stores.base import (
     Connector,
+    OrderNotes,
     StoreError,
     StoreUnavailable,
     WriteRejected,
@@ -25,6 +27,7 @@ from orders.stores.base import (
 )
 from orders.stores.compare import unrecorded_refunds
 from orders.stores.leases import Lease
+from orders.stores.notes import note_for
 from orders.stores.records import StoredOrder, StoredStatus
 from orders.stores.registry import connector_for
 from orders.stores.transport import time_limit
@@ -49,7 +52,8 @@ def sync_order(lease: Lease, database: Database) -> None:
     sync = _Sync(lease, database)
     try:
         stored = sync.run(connector_for(lease.row.store))
-        database(partial(results.record_copy, lease, sync.order, stored))
+        lacks_note = stored is not None and not sync.leave_note(stored)
+        database(partial(results.record_copy, lease, sync.order, stored, lacks_note=lacks_note))
     except writes.LeaseLost:
         log.warning("store_lease_lost", order=lease.row.order_id)
     except WriteMayBeRunning:
@@ -87,6 +91,22 @@ class _Sync:
             self._write(name, partial(connector.record_refund, order, stored, refund))
             stored = self.stored = replace(stored, refunds=(*stored.refunds, refund))
         return connector.read_order(order.order_id, stored.id) if refunds else stored
+
+    def leave_note(self, stored: StoredOrder) -> bool:
+        """Return False if a note is still to be written. Its failure must not hide the finding."""
+        connector, row, note = self._connector, self._lease.row, note_for(self.order, stored)
+        if note is None or not isinstance(connector, OrderNotes):
+            return True
+        name = f"note {note.reference}"
+        try:
+            if not connector.has_note(stored, note):
+                self._write(name, partial(connector.add_note, stored, note))
+            elif row.unconfirmed_write == name:
+                row.unconfirmed_write = ""
+        except (StoreError, WriteMayBeRunning) as error:
+            log.warning("store_note_not_written", order=row.order_id, error=str(error))
+            return False
+        return True
 
     def _find_or_create(self) -> StoredOrder | None:
         row, connector, order_id = self._lease.row, self._connector, self.order.order_id

@@ -5,13 +5,17 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from orders.stores.records import Refund, StoredOrder, StoredStatus
+from orders.stores.records import Note, Refund, StoredOrder, StoredStatus
 from orders.stores.woocommerce.values import exact_minor, minor, plain_name
 
 CREATED_VIA = "sarvex"
 ORDER_KEY = "_sarvex_order"
 # For orders that are marked as paid by their status, which may leave them without a payment date.
 PAID_KEY = "_sarvex_paid"
+# Release 0.3.0 wrote orders without it, and their tax can be a cent off.
+EXACT_TAX_KEY = "_sarvex_exact_tax"
+# A custom field with the codes that the store should count, and its reasons for rejecting any.
+CODES_KEY, REJECTION_KEY = "Discount codes", "_sarvex_coupon_error"
 TRACKING_KEY = "_wc_shipment_tracking_items"
 # What a rejected request leaves behind.
 DRAFTS = ("checkout-draft", "auto-draft")
@@ -24,8 +28,11 @@ STATUSES = {
 }
 REFUND_REASON = re.compile(r"\[Sarvex (.+?)\] ?(.*)", re.DOTALL)
 
-FIELDS = "id,number,status,currency,total,date_created_gmt,date_paid_gmt,meta_data,refunds"
-LINE_FIELDS = "total_tax,needs_processing,line_items,shipping_lines,fee_lines,coupon_lines"
+FIELDS = (
+    "id,number,status,currency,total,total_tax,date_created_gmt,date_paid_gmt,meta_data,refunds,"
+    "coupon_lines"
+)
+LINE_FIELDS = "prices_include_tax,needs_processing,line_items,shipping_lines,fee_lines"
 # Without `dp`, amounts are rounded to the store's current number of decimals.
 SUMMARY = {"dp": "6", "_fields": FIELDS}
 DETAIL = {"dp": "6", "_fields": f"{FIELDS},{LINE_FIELDS}"}
@@ -33,7 +40,7 @@ DETAIL = {"dp": "6", "_fields": f"{FIELDS},{LINE_FIELDS}"}
 
 def copy_of(record: dict[str, Any]) -> StoredOrder | None:
     """Return None for a draft, and for an order that is not Sarvex's."""
-    order_id, status = _meta(record, ORDER_KEY), record["status"]
+    order_id, status = meta_value(record, ORDER_KEY), record["status"]
     if not (order_id and isinstance(order_id, str)) or status in DRAFTS:
         return None
     currency = record["currency"].lower()
@@ -43,7 +50,7 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         number=plain_name(record["number"]) or str(record["id"]),
         order_id=order_id,
         status=STATUSES.get(status, StoredStatus.OPEN),
-        is_paid=bool(status in PAID or record["date_paid_gmt"] or _meta(record, PAID_KEY)),
+        is_paid=bool(status in PAID or record["date_paid_gmt"] or meta_value(record, PAID_KEY)),
         currency=currency,
         total=exact_minor(record["total"], currency),
         refunds=tuple(
@@ -52,12 +59,41 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         ),
         carrier=carrier,
         tracking_number=tracking_number,
+        tax=minor(record["total_tax"], currency) if record.get("total_tax") else None,
+        is_tax_exact=bool(meta_value(record, EXACT_TAX_KEY)),
+        problems=_coupon_problems(record),
     )
+
+
+def counted_codes(record: dict[str, Any]) -> list[str]:
+    return [plain_name(line["code"]) for line in record["coupon_lines"]]
+
+
+def note_marker(note: Note) -> str:
+    return f"[Sarvex: {note.reference}]"
 
 
 def refund_reason(refund: Refund) -> str:
     """The reason is the only text that WooCommerce saves in the same step as the refund."""
     return f"[Sarvex {refund.reference}] {refund.reason}".strip()
+
+
+def _coupon_problems(record: dict[str, Any]) -> tuple[str, ...]:
+    listed = plain_name(meta_value(record, CODES_KEY), most=5000)
+    if not listed or "coupon_lines" not in record:
+        return ()
+    counted = ", ".join(counted_codes(record)).casefold().split(", ")
+    missing = ", ".join(code for code in listed.split(", ") if code.casefold() not in counted)
+    reason = plain_name(meta_value(record, REJECTION_KEY), most=500)
+    # The payment of a pending order applies any code that has not been tried.
+    if not missing or (record["status"] == "pending" and not reason):
+        return ()
+    sentences = (
+        f"The buyer got the discount, but the store has not counted the discount code {missing}.",
+        reason,
+        f'To accept the order, delete the custom field "{CODES_KEY}" from it in the store.',
+    )
+    return (" ".join(filter(None, sentences)),)
 
 
 def _refund(record: dict[str, Any], currency: str) -> Refund:
@@ -70,7 +106,7 @@ def _refund(record: dict[str, Any], currency: str) -> Refund:
     )
 
 
-def _meta(record: dict[str, Any], key: str) -> object:
+def meta_value(record: dict[str, Any], key: str) -> object:
     entries = record["meta_data"]
     # PHP encodes a list with gaps, which a plugin's filter can leave, as an object.
     entries = entries.values() if isinstance(entries, dict) else entries
@@ -79,7 +115,7 @@ def _meta(record: dict[str, Any], key: str) -> object:
 
 def _tracking(record: dict[str, Any]) -> tuple[str | None, str | None]:
     """Return the latest carrier and number from the Shipment Tracking plugins."""
-    shipments = _meta(record, TRACKING_KEY)
+    shipments = meta_value(record, TRACKING_KEY)
     if isinstance(shipments, dict):
         shipments = list(shipments.values())
     for shipment in reversed(shipments) if isinstance(shipments, list) else ():

@@ -1,27 +1,26 @@
-"""Bring a pending order's total to the charge. Pure functions.
+"""Bring a pending order's lines, tax and total to what was charged. Pure functions.
 
-WooCommerce ignores a given total and recalculates it from the lines. Each correction is the body
-of a PUT that names existing lines by id and sets absolute values, so it can be repeated.
+WooCommerce ignores a given total or tax and recalculates both from the lines. Each correction is
+the body of a PUT, and is empty once the order has that change.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from decimal import Decimal
-from functools import partial
 from typing import Any
 
-from orders.currencies import row_of
+from orders.currencies import decimal_text, row_of
 from orders.stores.records import OrderSnapshot
-from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, Line, lines_of
-from orders.stores.woocommerce.values import decimal, major
+from orders.stores.woocommerce import copies
+from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, Line, lines_of, tax_fee
+from orders.stores.woocommerce.rounding import Rounding, Target, rates_of
+from orders.stores.woocommerce.values import decimal, major, minor
 
 TAX_EXEMPT = {"key": "is_vat_exempt", "value": "yes"}
-PRECISION = Decimal("0.0001")
 
 Record = dict[str, Any]
 Pair = tuple[Line, Record]
-# Returns the request body, or an empty one if it has nothing to offer.
 Correction = Callable[[OrderSnapshot, Record], Record]
 
 
@@ -31,84 +30,101 @@ def shortfall(order: OrderSnapshot, record: Record) -> Decimal:
 
 
 def corrections_for(order: OrderSnapshot) -> Sequence[Correction]:
-    """Return the corrections to try in turn, until the total is right."""
+    """Return the corrections to apply in turn."""
     if order.quote is None:
         return (_drop_tax_fee, _exempt)
-    if not order.tax_amount:
-        return (_restore_amounts, _exempt)
-    absorb = [partial(_absorb_rounding, rank=rank) for rank in range(2)]
-    return (_restore_amounts, _match_gross_amounts, *absorb, _restore_amounts)
+    # The store's response to one attempt can show a rate or a rounding rule for the first time.
+    return (_recalculate, _match_quote, _match_quote, _exempt)
+
+
+def restore_subtotals(order: OrderSnapshot, record: Record) -> Record:
+    """A coupon discounts the subtotals, which the store took from its present prices."""
+    pairs = _pairs(order, record)
+    return _changes(order, record, pairs, [decimal(stored["total"]) for _, stored in pairs])
+
+
+def can_match_tax(order: OrderSnapshot, record: Record) -> bool:
+    """Whether the store's tax should be the quoted tax to the cent.
+
+    If the store rounds only the sums, a quote's tax also holds the rounding of its net amounts.
+    """
+    return order.quote is not None and (
+        _has_quoted_tax(order, record) or not _rounding(order, record).at_subtotal
+    )
 
 
 def _drop_tax_fee(order: OrderSnapshot, record: Record) -> Record:
     """If the store calculates the same tax as the merchant, keep the store's tax lines."""
     is_doubled = shortfall(order, record) == -major(order.tax_amount, order.currency)
-    if is_doubled and [fee["name"] for fee in record[FEES]] == [TAX_FEE]:
+    if order.tax_amount and is_doubled and [fee["name"] for fee in record[FEES]] == [TAX_FEE]:
         return {FEES: [{"id": record[FEES][0]["id"], "name": None}]}
     return {}
 
 
 def _exempt(order: OrderSnapshot, record: Record) -> Record:
-    """Remove the store's tax. Sending the lines makes it recalculate."""
+    """Replace the store's tax with a fee for the tax that was charged."""
     pairs = _pairs(order, record)
-    if not pairs or not (decimal(record["total_tax"]) or _is_uncalculated(record)):
+    if not pairs or not shortfall(order, record):
         return {}
-    return {"meta_data": [TAX_EXEMPT], **_body(order, pairs, _quoted_amounts(order, pairs))}
+    if order.quote is None:
+        is_needed = bool(decimal(record["total_tax"])) or _is_uncalculated(order, record)
+    else:
+        is_needed = not (_has_quoted_tax(order, record) or _is_exempt(record))
+    if not is_needed:
+        return {}
+    body: Record = {"meta_data": [TAX_EXEMPT], **_quoted_lines(order, pairs)}
+    if order.quote and order.tax_amount:
+        fee = tax_fee(order)
+        total = decimal_text(fee.amount, order.currency)
+        body.setdefault(FEES, []).append({**fee.fields, "name": fee.name, "total": total})
+    return body
 
 
-def _restore_amounts(order: OrderSnapshot, record: Record) -> Record:
-    """Undo what a coupon or an unsuccessful correction did to the lines."""
-    pairs = _pairs(order, record)
-    amounts = _quoted_amounts(order, pairs)
-    is_changed = amounts != [decimal(stored["total"]) for _, stored in pairs]
-    return _body(order, pairs, amounts) if is_changed or _is_uncalculated(record) else {}
+def _recalculate(order: OrderSnapshot, record: Record) -> Record:
+    return _quoted_lines(order, _pairs(order, record)) if _is_uncalculated(order, record) else {}
 
 
-def _match_gross_amounts(order: OrderSnapshot, record: Record) -> Record:
-    """Give each line the net amount that the store's tax turns into the quoted gross amount.
-
-    Where prices include tax, that is a fraction of a minor unit which the cart does not show:
-    9.99 at 20% is 8.325 net, and neither 8.32 nor 8.33 leads back to it.
-    """
-    pairs = _pairs(order, record)
-    amounts = [
-        _net(major(line.amount + line.tax, order.currency), stored) for line, stored in pairs
+def _match_quote(order: OrderSnapshot, record: Record) -> Record:
+    pairs, currency = _pairs(order, record), order.currency
+    targets = [
+        Target(
+            kind=line.kind,
+            amount=major(line.amount, currency),
+            tax=major(line.tax, currency),
+            stored_amount=decimal(stored["total"]),
+            rates=rates_of(stored),
+        )
+        for line, stored in pairs
     ]
-    return _body(order, pairs, amounts)
+    amounts = [target.amount for target in targets]
+    if order.tax_amount and not _is_exempt(record):
+        total, tax = major(order.total, currency), major(order.tax_amount, currency)
+        amounts = _rounding(order, record).fit(targets, total=total, tax=tax)
+    return _changes(order, record, pairs, amounts)
 
 
-def _absorb_rounding(order: OrderSnapshot, record: Record, *, rank: int) -> Record:
-    """Move what is left of the rounding into one of the largest items."""
-    pairs, rest = _pairs(order, record), shortfall(order, record)
-    row = row_of(order.currency)
-    items = sorted((pair for pair in pairs if pair[0].kind == ITEMS), key=lambda p: -p[0].amount)
-    if not items or abs(rest) > major(row.step * (len(pairs) + 2), order.currency):
-        return {}
-    line, stored = items[rank % len(items)]
-    amount = decimal(stored["total"]) + _net(rest, stored)
-    return _body(order, [(line, stored)], [amount]) if amount >= 0 else {}
+def _rounding(order: OrderSnapshot, record: Record) -> Rounding:
+    return Rounding.of(record, unit=major(row_of(order.currency).step, order.currency))
 
 
-def _net(gross: Decimal, stored: Record) -> Decimal:
-    """Take out tax at the rate that the store applied to this line."""
-    net = decimal(stored["total"])
-    tax = sum(decimal(part["total"] or 0) for part in stored["taxes"])
-    rate = tax / net if net else 0
-    return (gross / (1 + rate)).quantize(PRECISION)
+def _has_quoted_tax(order: OrderSnapshot, record: Record) -> bool:
+    return minor(record["total_tax"], order.currency) == order.tax_amount
 
 
-def _is_uncalculated(record: Record) -> bool:
+def _is_exempt(record: Record) -> bool:
+    return copies.meta_value(record, TAX_EXEMPT["key"]) == TAX_EXEMPT["value"]
+
+
+def _is_uncalculated(order: OrderSnapshot, record: Record) -> bool:
     """PHP may have stopped between saving the order and adding it up."""
-    return not decimal(record["total"])
-
-
-def _quoted_amounts(order: OrderSnapshot, pairs: list[Pair]) -> list[Decimal]:
-    return [major(line.amount, order.currency) for line, _ in pairs]
+    return bool(order.total) and not decimal(record["total"])
 
 
 def _pairs(order: OrderSnapshot, record: Record) -> list[Pair]:
     """Match our lines with the store's. Empty if someone has changed which lines there are."""
     lines, pairs = lines_of(order), list[Pair]()
+    if order.quote and order.tax_amount and _is_exempt(record):
+        lines.append(tax_fee(order))
     for kind in (ITEMS, SHIPPING, FEES):
         ours = [line for line in lines if line.kind == kind]
         theirs = sorted(record[kind], key=lambda stored: stored["id"])
@@ -119,11 +135,34 @@ def _pairs(order: OrderSnapshot, record: Record) -> list[Pair]:
     return pairs
 
 
-def _body(order: OrderSnapshot, pairs: list[Pair], amounts: list[Decimal]) -> Record:
+def _quoted_lines(order: OrderSnapshot, pairs: list[Pair]) -> Record:
+    """Sending the lines makes the store recalculate, even if none has changed."""
     body: Record = {}
-    for (line, stored), amount in zip(pairs, amounts, strict=True):
-        change = {"id": stored["id"], "total": f"{amount:f}"}
+    for line, stored in pairs:
+        change = {"id": stored["id"], "total": decimal_text(line.amount, order.currency)}
         if line.kind == ITEMS:
-            change["subtotal"] = f"{amount + major(line.discount, order.currency):f}"
+            change["subtotal"] = decimal_text(line.amount + line.discount, order.currency)
         body.setdefault(line.kind, []).append(change)
+    return body
+
+
+def _changes(
+    order: OrderSnapshot, record: Record, pairs: list[Pair], amounts: list[Decimal]
+) -> Record:
+    """Return the lines that lack these amounts. A right subtotal keeps its fractions of a cent."""
+    body: Record = {}
+    rounding = _rounding(order, record)
+    for (line, stored), amount in zip(pairs, amounts, strict=True):
+        values = {"total": amount}
+        if line.kind == ITEMS:
+            subtotal = decimal(stored["subtotal"])
+            quoted = major(line.amount + line.discount, order.currency)
+            if not line.discount:
+                subtotal = amount
+            elif rounding.round(subtotal) != quoted:
+                subtotal = quoted
+            values["subtotal"] = subtotal
+        if any(decimal(stored[name]) != value for name, value in values.items()):
+            change = {name: f"{value:f}" for name, value in values.items()}
+            body.setdefault(line.kind, []).append({"id": stored["id"], **change})
     return body

@@ -32,6 +32,10 @@ def lines_of(order: OrderSnapshot) -> list[Line]:
     return _quoted_lines(order.quote) if order.quote else _merchant_lines(order)
 
 
+def tax_fee(order: OrderSnapshot) -> Line:
+    return _fee(TAX_FEE, order.tax_amount)
+
+
 def _quoted_lines(quote: Quote) -> list[Line]:
     items = [
         Line(
@@ -52,7 +56,11 @@ def _quoted_lines(quote: Quote) -> list[Line]:
             amount=rate["amount"],
             tax=rate["tax"],
             # The instance decides whether the method is taxable.
-            fields={"method_id": rate["method_id"], "instance_id": rate["instance_id"]},
+            fields={
+                "method_id": rate["method_id"],
+                "instance_id": rate["instance_id"],
+                "meta_data": rate.get("meta_data", []),
+            },
         )
         for rate in quote.reference["shipping"]
     ]
@@ -79,7 +87,7 @@ def _merchant_lines(order: OrderSnapshot) -> list[Line]:
         method = {"method_id": "other"}
         lines.append(Line(kind=SHIPPING, name="Shipping", amount=amount, fields=method))
     if order.tax_amount:
-        lines.append(_fee(TAX_FEE, order.tax_amount))
+        lines.append(tax_fee(order))
     if order.discount_amount > discount:
         lines.append(_fee("Discount", discount - order.discount_amount))
     return lines

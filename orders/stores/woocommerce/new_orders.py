@@ -7,7 +7,7 @@ from typing import Any
 
 from orders.currencies import decimal_text
 from orders.stores.records import OrderSnapshot
-from orders.stores.woocommerce import copies, products
+from orders.stores.woocommerce import copies, pickup, products
 from orders.stores.woocommerce.addresses import address_fields, contact_fields
 from orders.stores.woocommerce.client import Client, Rejected
 from orders.stores.woocommerce.corrections import TAX_EXEMPT
@@ -29,6 +29,9 @@ def create(client: Client, order: OrderSnapshot) -> Any:
     quote = order.quote
     links = quote.reference["products"] if quote else _find_links(client, items, NO_PRODUCT)
     body = _body(order, lines, links)
+    for rate in body[SHIPPING] if quote else ():
+        with expected_shape():
+            rate["meta_data"] = pickup.with_address(client, rate["meta_data"])
     has_checked_links = False
     while True:
         try:
@@ -99,23 +102,27 @@ def _body(order: OrderSnapshot, lines: list[Line], links: list[dict[str, Any]]) 
 def _items(
     order: OrderSnapshot, items: list[Line], links: list[dict[str, Any]]
 ) -> list[dict[str, Any]]:
-    return [
-        {
-            **link,
-            **line.fields,
-            "name": line.name.strip() or link.get("name"),
-            "subtotal": decimal_text(line.amount + line.discount, order.currency),
-            "total": decimal_text(line.amount, order.currency),
-        }
-        for line, link in zip(items, links, strict=True)
-    ]
+    return [_item(order, line, link) for line, link in zip(items, links, strict=True)]
+
+
+def _item(order: OrderSnapshot, line: Line, link: dict[str, Any]) -> dict[str, Any]:
+    item = {
+        **link,
+        **line.fields,
+        "name": line.name.strip() or link.get("name"),
+        "total": decimal_text(line.amount, order.currency),
+    }
+    # Only the store knows a discounted price's fractions of a cent, so it fills in that subtotal.
+    if not (order.quote and line.discount and "product_id" in link):
+        item["subtotal"] = decimal_text(line.amount + line.discount, order.currency)
+    return item
 
 
 def _meta(order: OrderSnapshot) -> list[dict[str, str]]:
     meta = [{"key": copies.ORDER_KEY, "value": order.order_id}]
     if order.quote and order.quote.discounts:
         codes = ", ".join(discount.code for discount in order.quote.discounts)
-        meta.append({"key": "Discount codes", "value": codes})
+        meta.append({"key": copies.CODES_KEY, "value": codes})
     # The store's own tax gets a trial only if the payment, and so a correction, follows at once.
     if not order.quote and not (order.tax_amount and order.is_paid):
         meta.append(TAX_EXEMPT)

@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from html import escape
 from typing import Any
 
 from orders.currencies import decimal_text
 from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, WriteUnconfirmed
-from orders.stores.records import OrderSnapshot, Refund, StoredOrder
+from orders.stores.records import Note, OrderSnapshot, Refund, StoredOrder
 from orders.stores.woocommerce import copies, new_orders
-from orders.stores.woocommerce.client import UNKNOWN_ORDER, Client
-from orders.stores.woocommerce.corrections import corrections_for, shortfall
+from orders.stores.woocommerce.client import UNKNOWN_ORDER, Client, Rejected
+from orders.stores.woocommerce.corrections import (
+    Correction,
+    can_match_tax,
+    corrections_for,
+    restore_subtotals,
+)
 from orders.stores.woocommerce.responses import expected_shape
+from orders.stores.woocommerce.values import plain_name
 
 # Any other unpaid status, such as on-hold, is a decision of the store's staff or of a plugin.
 PAYABLE = ("pending", "failed")
@@ -65,6 +72,18 @@ class OrderWriter:
         if not (isinstance(result, dict) and result.get("id")):
             raise WriteUnconfirmed("The store's response does not show the refund.")
 
+    def has_note(self, stored: StoredOrder, note: Note) -> bool:
+        notes = self._client.get_list(f"orders/{stored.id}/notes", {"_fields": "note"})
+        with expected_shape():
+            return any(copies.note_marker(note) in entry["note"] for entry in notes)
+
+    def add_note(self, stored: StoredOrder, note: Note) -> None:
+        text = f"{escape(note.text, quote=False)} {copies.note_marker(note)}"
+        body = {"note": text, "customer_note": False}
+        result = self._client.write("POST", f"orders/{stored.id}/notes", {}, body)
+        if not (isinstance(result, dict) and result.get("id")):
+            raise WriteUnconfirmed("The store's response does not show the note.")
+
     def _read(self, order_id: str, stored_id: str, fields: Mapping[str, str]) -> Record | None:
         """A restored or replaced store may have given the id to another order."""
         reply = self._client.get(f"orders/{stored_id}", fields, allow=UNKNOWN_ORDER)
@@ -84,20 +103,37 @@ class OrderWriter:
 
     def _apply_coupons(self, order: OrderSnapshot, record: Record) -> Record:
         """Let the store count the coupons' use. The lines have the discount either way."""
-        if not (order.quote and order.quote.discounts) or record["coupon_lines"]:
+        if not (order.quote and copies.meta_value(record, copies.CODES_KEY)):
             return record
-        codes = [{"code": discount.code} for discount in order.quote.discounts]
-        try:
-            return self._update(order, record, {"coupon_lines": codes})
-        except WriteRejected:
-            # It may have applied an earlier coupon before it rejected one.
-            return self._read_again(order, _copy(record))
+        counted = {code.casefold() for code in copies.counted_codes(record)}
+        codes = [discount.code for discount in order.quote.discounts]
+        codes = [code for code in codes if plain_name(code).casefold() not in counted]
+        if not codes:
+            return record
+        record = self._apply(order, record, [restore_subtotals])
+        reasons = []
+        # One at a time, because the store rejects a whole list for one invalid code.
+        for code in codes:
+            coupons = [{"code": name} for name in (*copies.counted_codes(record), code)]
+            try:
+                record = self._update(order, record, {"coupon_lines": coupons})
+            except Rejected as rejection:
+                reasons.append(rejection.error.message)
+                record = self._read_again(order, _copy(record))
+        if reasons:
+            meta = [{"key": copies.REJECTION_KEY, "value": " ".join(reasons)}]
+            with suppress(WriteRejected):
+                record = self._update(order, record, {"meta_data": meta})
+        return record
 
     def _correct(self, order: OrderSnapshot, record: Record) -> Record:
-        for correction in corrections_for(order):
-            if record["status"] not in PAYABLE or not shortfall(order, record):
-                break
-            if body := correction(order, record):
+        return self._apply(order, record, corrections_for(order))
+
+    def _apply(
+        self, order: OrderSnapshot, record: Record, corrections: Sequence[Correction]
+    ) -> Record:
+        for correction in corrections:
+            if record["status"] in PAYABLE and (body := correction(order, record)):
                 with suppress(WriteRejected):
                     record = self._update(order, record, body)
         return record
@@ -109,13 +145,15 @@ def _payment(order: OrderSnapshot, record: Record) -> Record:
     `set_paid` ignores a free order. It completes an order in which no known product needs packing,
     and Sarvex would take that for a shipment.
     """
-    body: Record = {"transaction_id": order.payment_reference}
+    meta = [{"key": copies.EXACT_TAX_KEY, "value": "yes"}] if can_match_tax(order, record) else []
+    body: Record = {"transaction_id": order.payment_reference, "meta_data": meta}
     has_unknown_products = not all(line["product_id"] for line in record["line_items"])
     is_free = _copy(record).total == 0
     if not is_free and (record["needs_processing"] or not has_unknown_products):
         return body | {"set_paid": True}
     status = "processing" if record["needs_processing"] or has_unknown_products else "completed"
-    return body | {"status": status, "meta_data": [{"key": copies.PAID_KEY, "value": "yes"}]}
+    meta.append({"key": copies.PAID_KEY, "value": "yes"})
+    return body | {"status": status}
 
 
 def _confirmed(order: OrderSnapshot, record: Any) -> Record:

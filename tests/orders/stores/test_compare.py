@@ -5,6 +5,7 @@ from datetime import UTC, datetime
 import pytest
 
 from orders.stores.compare import differences, unrecorded_refunds
+from orders.stores.quotes import Quote
 from orders.stores.records import OrderSnapshot, Refund, StoredOrder, StoredStatus
 
 A, B, BY_HAND = (Refund(reference=name, amount=500) for name in ("op_a", "op_b", ""))
@@ -13,6 +14,7 @@ AUTHORISED = {"is_paid": False, "kept": 0}
 VOIDED = {**AUTHORISED, "is_cancelled": True}
 REFUNDED = {"kept": 0, "refunded": 3000}
 CANCELLED, DELETED = {"status": StoredStatus.CANCELLED}, {"status": StoredStatus.DELETED}
+TAXED = {"quote": Quote(currency="usd", lines=()), "tax_amount": 300}
 
 
 def an_order(**changes):
@@ -45,6 +47,14 @@ def a_copy(**changes):
         (VOIDED, {"status": StoredStatus.SHIPPED}, "voided, but the order is shipped"),
         (VOIDED, CANCELLED, ""),
         (REFUNDED, DELETED, ""),
+        (TAXED, {"tax": 300}, ""),
+        (TAXED, {"tax": 299}, "tax is 2.99 USD, but the buyer was charged 3.00 USD"),
+        (TAXED, {}, ""),  # the connector reports no tax
+        (TAXED, {"tax": 299, "is_tax_exact": False}, ""),
+        (TAXED, {"tax": 282, "is_tax_exact": False}, "tax is 2.82 USD"),
+        ({"tax_amount": 300}, {"tax": 0}, ""),  # the merchant's tax may be a fee in the store
+        (TAXED | VOIDED, CANCELLED | {"tax": 0, "problems": ("Uncounted.",)}, ""),
+        ({}, {"problems": ("Uncounted.",)}, "Uncounted."),
     ],
 )
 def test_differences(order, copy, words):

@@ -103,7 +103,9 @@ class TestCreate:
         order = quoted_order(store, discount_codes=("save10",), is_paid=False)
         woo.fault("error_before", route="orders/*", status=429, html=True)
 
-        assert store.create_order(order).total == 2700
+        stored = store.create_order(order)
+
+        assert (stored.total, stored.problems) == (2700, ())
 
 
 class TestPayment:

@@ -7,6 +7,7 @@ from decimal import Decimal
 import pytest
 
 from orders.stores.base import WriteUnconfirmed
+from orders.stores.compare import differences
 from orders.stores.quotes import AppliedDiscount
 from tests.orders.stores.woocommerce.samples import (
     merchant_order,
@@ -18,6 +19,10 @@ from tests.orders.stores.woocommerce.samples import (
 
 def fees(record):
     return [(fee["name"], fee["total"]) for fee in record["fee_lines"]]
+
+
+def amounts(record, *names):
+    return [tuple(Decimal(line[name]) * 100 for name in names) for line in record["line_items"]]
 
 
 @pytest.fixture
@@ -55,7 +60,39 @@ class TestStorePriced:
             stored = write_paid(store, order)
 
             assert stored.total == order.total
-            assert abs(Decimal(woo.order(stored.id)["total_tax"]) * 100 - order.tax_amount) <= 2
+            record = woo.order(stored.id)
+            assert amounts(record, "subtotal", "total") == [
+                (line.subtotal, line.subtotal - line.discount) for line in order.quote.lines
+            ]
+            if not round_at_subtotal:
+                assert amounts(record, "total_tax") == [(line.tax,) for line in order.quote.lines]
+                assert Decimal(record["total_tax"]) * 100 == order.tax_amount
+            assert differences(replace(order, kept=order.total), stored) == []
+
+    @pytest.mark.parametrize(("decimals", "price"), [(2, "11.18"), (0, "1118")])
+    def test_a_cent_of_included_tax_on_each_line(self, woo, store, decimals, price):
+        woo.configure(prices_include_tax=True, decimals=decimals)
+        woo.add_tax_rate("19")
+        woo.edit_product("MUG", price=price)
+        woo.add_product("PEN", price)
+
+        for quantity in range(1, 4):
+            order = quoted_order(store, {"MUG": 1, "PEN": quantity})
+            record = woo.order(write_paid(store, order).id)
+
+            assert amounts(record, "total", "total_tax") == [
+                (line.subtotal, line.tax) for line in order.quote.lines
+            ]
+
+    def test_the_receipt_shows_the_listed_price_before_a_discount(self, woo, store):
+        woo.configure(prices_include_tax=True)
+        woo.add_tax_rate("19")
+        woo.edit_product("MUG", price="11.18")
+        woo.add_coupon("save", "15")
+
+        write_paid(store, quoted_order(store, {"MUG": 1}, discount_codes=("save",)))
+
+        assert amounts(woo.orders()[0], "subtotal", "subtotal_tax") == [(939, 179)]
 
     @pytest.mark.parametrize("is_paid", [True, False])
     def test_half_a_cent_of_included_tax(self, woo, store, inclusive, is_paid):
@@ -91,6 +128,27 @@ class TestStorePriced:
         assert [record["discount_total"] for record in records] == ["3.00", "3.00"]
         assert meta_of(records[1])["Discount codes"] == "once"
 
+    def test_a_rejected_coupon_does_not_keep_another_from_counting(self, woo, store):
+        woo.add_coupon("once", "10", usage_limit=1)
+        woo.add_coupon("other", "20")
+        order = quoted_order(store, discount_codes=("once", "OTHER"))
+        write_paid(store, quoted_order(store, discount_codes=("once",)))
+
+        stored = write_paid(store, order)
+
+        assert [line["code"] for line in woo.order(stored.id)["coupon_lines"]] == ["other"]
+        assert (stored.total, len(stored.problems)) == (2100, 1)
+
+    def test_a_coupon_is_reported_if_staff_completed_the_order_first(self, woo, store):
+        woo.add_coupon("save", "10")
+        order = quoted_order(store, discount_codes=("save",))
+        created = store.create_order(order)
+        woo.complete(created.id)
+
+        [problem] = store.record_payment(order, created).problems
+
+        assert "has not counted the discount code save" in problem
+
     def test_a_coupon_that_now_gives_another_discount(self, woo, store):
         woo.add_product("PEN", "10.00")
         woo.add_coupon("save", "10")
@@ -103,10 +161,14 @@ class TestStorePriced:
         assert [line["total"] for line in woo.orders()[0]["line_items"]] == ["13.50", "9.00"]
 
     def test_a_price_that_changed_after_the_payment(self, woo, store):
-        order = quoted_order(store)
+        woo.add_coupon("save", "10")
+        orders = [quoted_order(store, discount_codes=codes) for codes in ((), ("save",))]
         woo.edit_product("MUG", price="99.00")
 
-        assert write_paid(store, order).total == 3000
+        assert [write_paid(store, order).total for order in orders] == [3000, 2700]
+        record = woo.orders()[1]
+        assert amounts(record, "subtotal", "total") == [(3000, 2700)]
+        assert record["coupon_lines"][0]["discount"] == "3"
 
     def test_a_tax_that_began_after_the_payment(self, woo, store):
         order = quoted_order(store)
@@ -115,13 +177,20 @@ class TestStorePriced:
         assert write_paid(store, order).total == 3000
         assert woo.orders()[0]["total_tax"] == "0.00"
 
-    def test_a_tax_rate_that_rose_after_the_payment(self, woo, store):
+    @pytest.mark.parametrize("is_paid", [True, False])
+    def test_a_tax_rate_that_rose_after_the_payment(self, woo, store, is_paid):
         woo.add_tax_rate("10")
         woo.add_shipping("Standard", "4.99")
         order = quoted_order(store)
         woo.add_tax_rate("5", priority=2)
 
-        assert write_paid(store, order).total == order.total == 3849
+        stored = store.record_payment(order, store.create_order(replace(order, is_paid=is_paid)))
+
+        [record] = woo.orders()
+        assert stored.total == order.total == 3849
+        assert (amounts(record, "total"), fees(record)) == ([(3000,)], [("Tax", "3.50")])
+        [difference] = differences(replace(order, kept=order.total), stored)
+        assert "tax is 0.00 USD, but the buyer was charged 3.50 USD" in difference
 
     def test_lines_that_staff_added_are_left_as_a_difference(self, woo, store, inclusive):
         order = quoted_order(store)
