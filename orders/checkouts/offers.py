@@ -12,6 +12,7 @@ from django.db import transaction
 from idempotency.responses import Claim
 from idempotency.rows import Rows, write
 from orders.checkouts import pricing
+from orders.checkouts.delivery import check_delivery
 from orders.checkouts.limited_codes import quote_cart, use_counts, used_up_codes
 from orders.checkouts.quoter import DatedQuote, Quoter, StoreNotReached
 from orders.clock import database_now
@@ -85,7 +86,8 @@ def read_offer(
         is_recent = database_now() - quoted_at <= QUOTE_LIFETIME
         if checkout.pricing["is_withdrawn"] or not (is_same_store and is_recent):
             raise
-        dated = DatedQuote(quote=Quote.load(checkout.pricing["quote"]), quoted_at=quoted_at)
+        last = check_delivery(cart, Quote.load(checkout.pricing["quote"]))
+        dated = DatedQuote(quote=last, quoted_at=quoted_at)
         if email is not None and dated.quote.discounts:  # a code can be for certain buyers only
             raise
         if used_up_codes(checkout.merchant, dated, email=cart.email, lock=True):

@@ -104,6 +104,14 @@ class TestCompleting:
         monkeypatch.setattr(offers, "QUOTE_LIFETIME", timedelta(0))
         assert acme.complete(old, new_key()).json()["code"] == "store_unavailable"
 
+    def test_takes_a_downloads_email_while_the_store_is_down(self, acme, store):
+        store.edit("cart.quote", lambda body: body["line_items"][0].update(requires_shipping=False))
+        checkout = open_cart(acme, **HOME)
+        store.go_down()
+
+        assert list(acme.complete(checkout, new_key()).json()["errors"]) == ["buyer.email"]
+        assert acme.complete(checkout, new_key(), buyer={"email": "ada@example.com"}).status == 200
+
     def test_does_not_use_the_previous_stores_price(self, acme, http_store):  # noqa: F811
         add_product(acme)
         checkout = open_cart(acme, **HOME)
