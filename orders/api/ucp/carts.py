@@ -5,12 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
+from django.db.models import Exists
+
 from orders.api.ucp import addresses
 from orders.api.ucp.amounts import line_ids, remembered
 from orders.api.ucp.fields import Field
 from orders.api.ucp.fulfillment import Shipping, read_shipping, shipping_of
 from orders.api.validation.cart_inputs import MAX_ITEMS
-from orders.models import CheckoutSession
+from orders.models import CheckoutSession, Merchant, ShippingOption, TaxRate
 
 BUYER_LENGTHS = {"first_name": 99, "last_name": 100, "email": 254, "phone_number": 40}
 MAX_CODES, MAX_QUANTITY = 10, 1_000_000
@@ -32,6 +34,8 @@ def read_cart(body: Any, *, merchant_id: str, current: CheckoutSession | None) -
         root["fulfillment"], shipping_of(current) if current else Shipping()
     )
     address = None if shipping.problem else shipping.address or None
+    if address and "line1" not in address and _needs_no_address(merchant_id):
+        address = None  # there is nothing to estimate, and platforms pay without sending more
     codes = [code.text(100) for code in root["discounts"]["codes"].items(MAX_CODES)]
     fields = {
         "line_items": items,
@@ -42,6 +46,16 @@ def read_cart(body: Any, *, merchant_id: str, current: CheckoutSession | None) -
     }
     ucp = {"line_ids": ids, "buyer": buyer, **shipping.dump()}
     return CartRequest(fields=fields, client_data={"ucp": ucp}, shipping=shipping)
+
+
+def _needs_no_address(merchant_id: str) -> bool:
+    """Whether the merchant's store is a catalogue without shipping options and tax rates."""
+    return Merchant.objects.filter(
+        ~Exists(ShippingOption.objects.filter(merchant_id=merchant_id)),
+        ~Exists(TaxRate.objects.filter(merchant_id=merchant_id)),
+        id=merchant_id,
+        store=None,
+    ).exists()
 
 
 def _read_items(

@@ -77,8 +77,12 @@ def session_messages(
     else:
         others, messages = session.messages, []
     messages += [_store_message(message, session, shipping) for message in others]
-    if shipping.problem and not needs_address and session.status == Status.OPEN:
-        path, reason = shipping.problem
+    is_unsaved = shipping.destinations and not session.checkout.shipping_address
+    if is_unsaved and not needs_address and session.status == Status.OPEN:
+        path, reason = shipping.problem or (
+            f"{shipping.path}.street_address",
+            "Add the street address.",
+        )
         content = f"The checkout has no shipping address, and the store needs none. {reason}"
         messages.append(
             {"type": "warning", "code": "address_not_saved", "content": content, "path": path}

@@ -43,7 +43,7 @@ from tests.shop import BASKET, new_key
 pytestmark = pytest.mark.usefixtures("alone")
 
 EMAIL, NAME, PHONE = "zephyrine@quillfeather.example", "Zephyrine Quillfeather", "+15035550177123"
-STREET, CITY, POSTAL_CODE = "9 Wistfulbrook Row", "Yarrowmere", "ZQ97XJ-KWV"
+STREET, CITY, POSTAL_CODE = "9 Wistfulbrook Row", "Yarrowmere", "97299-8642"
 WORDS = ["zephyrine", "quillfeather", "5035550177123", "wistfulbrook", "yarrowmere", "zq97xj"]
 # Only in an address that was replaced, in metadata and in free texts.
 WORDS += ["oldenmoor", "greenhouse"]

@@ -44,6 +44,15 @@ class TestUcp:
         path = f"{METHOD}.destinations[0].address_region"
         assert problems(wrong) == [("address_undeliverable", path)]
 
+    def test_ignores_a_region_where_the_catalogue_needs_no_address(self, acme):
+        stock_shop(acme, ships=False)
+
+        created = Ucp.of(acme).create(cart(address={"address_country": "US"})).json()
+
+        assert created["status"] == "ready_for_complete"
+        path = f"{METHOD}.destinations[0].street_address"
+        assert problems(created) == [("address_not_saved", path)]
+
     def test_collects_only_from_a_location_that_the_platform_selects(self, shop):
         ucp, workshop = Ucp.of(shop), shop.options["Workshop"]
         created = ucp.create(cart(address=ADDRESS)).json()
