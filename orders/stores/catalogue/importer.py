@@ -14,7 +14,6 @@ from orders.base import storable
 from orders.clock import Stopwatch
 from orders.core import audit_lines
 from orders.models import Merchant, Product, ProductImport
-from orders.models.catalogue import product_words
 from orders.stores.catalogue.preview import (
     BATCH_SIZE,
     PRODUCT_FIELDS,
@@ -35,8 +34,8 @@ DEFAULTS = {
 _COLUMNS = [f'"{name}"' for name in PRODUCT_FIELDS]
 # One JSON parameter: building the same statement with `bulk_create` takes longer than running it.
 _INSERT = f"""
-    INSERT INTO orders_product (merchant_id, {", ".join(_COLUMNS)}, search)
-    SELECT %s, {", ".join(_COLUMNS)}, search
+    INSERT INTO orders_product (merchant_id, {", ".join(_COLUMNS)})
+    SELECT %s, {", ".join(_COLUMNS)}
     FROM json_populate_recordset(NULL::orders_product, %s::json)
     ON CONFLICT ON CONSTRAINT one_product_per_sku
 """  # noqa: S608 (the names are constants)
@@ -44,8 +43,7 @@ _CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
 _REPLACE = f"""{_INSERT} DO UPDATE SET
     {", ".join(f"{column} = excluded.{column}" for column in _COLUMNS if column != '"sku"')},
     test_sold = CASE excluded.stock WHEN orders_product.stock
-        THEN orders_product.test_sold ELSE 0 END,
-    search = coalesce(excluded.search, orders_product.search)
+        THEN orders_product.test_sold ELSE 0 END
     RETURNING sku
 """
 
@@ -141,7 +139,7 @@ def _apply_batch(
 ) -> None:
     """Lock the batch's products in SKU order, as purchases do, and write the given values only."""
     merchant_id, created, updated = product_import.merchant_id, 0, 0
-    pending = [_with_words(merchant_id, values) for values in batch]
+    pending = batch
     while pending:
         products = products_with(merchant_id, [values["sku"] for values in pending])
         locked = products.select_for_update(no_key=True).order_by("sku").values(*PRODUCT_FIELDS)
@@ -168,12 +166,6 @@ def _apply_batch(
     }
     noted = audit_lines.noted
     record([noted("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)])
-
-
-def _with_words(merchant_id: str, values: dict[str, Any]) -> dict[str, Any]:
-    if "name" not in values:
-        return values
-    return values | {"search": product_words(merchant_id, values["sku"], values["name"])}
 
 
 def _write(statement: str, merchant_id: str, products: list[dict[str, Any]]) -> set[str]:

@@ -22,7 +22,8 @@ Values = dict[str, Any]
 
 def save_with_batches(product_import: ProductImport, rows: Iterable[Values], *, size: int) -> None:
     """Insert the import, with `rows` in batches of at most `size` products."""
-    batches, done, offset = {}, 0, 0
+    batches: dict[str, tuple[int, int]] = {}
+    done = offset = 0
     # A large object collects the batches. Appending to the column would rewrite it each time.
     with transaction.atomic(), connection.cursor() as cursor:
         cursor.execute("SELECT lo_create(0)")
