@@ -42,7 +42,7 @@ def render(shop: Shop, product: Record) -> list[Record]:
 
     def entry(name: str, **fields: object) -> Record:
         attribute = shared(shop, name)
-        slug = meta_key(shop, name) if attribute else name
+        slug = meta_key(shop, name) if attribute or product["parent_id"] else name
         return {"id": attribute["id"] if attribute else 0, "name": name, "slug": slug, **fields}
 
     own = product["attributes"]

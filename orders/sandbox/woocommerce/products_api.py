@@ -12,6 +12,7 @@ from .wire import ApiError, Params, Reply, list_posts, paginate
 
 STATUSES = ("any", "future", "trash", "draft", "pending", "private", "publish")
 TYPES = ("simple", "grouped", "external", "variable")
+NOT_SOLD = ("grouped", "external")
 DESCRIPTIONS = ("description", "short_description")
 STOCK_STATUSES = ("instock", "outofstock", "onbackorder")
 PARENT_ONLY = (
@@ -135,7 +136,7 @@ def _render(shop: Shop, product: Record) -> Record:
         "regular_price": product["price"],
         "sale_price": product["sale_price"],
         "on_sale": bool(product["sale_price"]),
-        "purchasable": products.is_purchasable(shop, product),
+        "purchasable": products.is_purchasable(shop, product) and product["type"] not in NOT_SOLD,
         "virtual": product["virtual"],
         "downloadable": product["downloadable"],
         "tax_status": product["tax_status"],
