@@ -13,11 +13,12 @@ from urllib.parse import quote as percent_encode
 
 from orders.errors import Invalid
 from orders.stores.base import StoreUnavailable, UnknownProducts
-from orders.stores.http import copies, pricing
+from orders.stores.http import copies, pricing, product_search
 from orders.stores.http.client import Client, ReadRejected, signing_key
 from orders.stores.http.fields import Fields, Malformed
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import Changes, OrderSnapshot, Refund, StoredOrder
+from orders.stores.search_terms import Query
 
 VERSION = 1
 PAGE_SIZE = 100
@@ -56,6 +57,14 @@ class HttpStore:
     def find_products(
         self, *, query: str = "", sku: str = "", cursor: str = "", limit: int = 20
     ) -> ProductPage:
+        if not cursor.startswith(product_search.CURSOR_PREFIX):
+            page = self._list_products(query, cursor, sku=sku, limit=limit)
+            if page.products or page.next_cursor or cursor or sku or not query.strip():
+                return page
+        read_batch = partial(self._list_products, sku="", limit=PAGE_SIZE)
+        return product_search.search(read_batch, Query.of(query), cursor=cursor, limit=limit)
+
+    def _list_products(self, query: str, cursor: str, *, sku: str, limit: int) -> ProductPage:
         parameters = {
             "query": query or None,
             "sku": sku or None,

@@ -1,44 +1,70 @@
-"""List simple products and variations."""
+"""List simple products and variations.
+
+A cursor is `place.variation` or `place.variation.choice`. The place is a product's offset in the
+store's list, a place in a `Search`, or `sku` among the choices of one variation.
+"""
 
 from __future__ import annotations
 
+import html
 import re
-from collections.abc import Iterator, Mapping
-from itertools import count
+from collections.abc import Iterator
+from itertools import count, islice
 from typing import Any
 
 from orders.core.paging import own_cursors_only
 from orders.stores.base import StoreUnavailable
 from orders.stores.quotes import ListedProduct, ProductPage
+from orders.stores.search_terms import Query
+from orders.stores.woocommerce import skus
 from orders.stores.woocommerce.client import Client
+from orders.stores.woocommerce.listed_products import LIST_FIELDS as LIST_FIELDS
+from orders.stores.woocommerce.listed_products import listed_product, listed_variants, page_of
+from orders.stores.woocommerce.product_search import Search
 from orders.stores.woocommerce.products import (
     CONTAINERS,
-    FIELDS,
     PAGE_SIZE,
     Product,
     is_published,
+    record_by_id,
     records_by_sku,
-    stock_of,
 )
-from orders.stores.woocommerce.values import minor, plain_name, plain_text
 
-LIST_FIELDS = f"{FIELDS},catalog_visibility,short_description,images,image,attributes"
+Record = dict[str, Any]
+# Each entry comes with the cursor or place that starts at it. None asks to end the page there.
+Parents = Iterator[tuple[str, Record | None]]
+Products = Iterator[tuple[str, ListedProduct | None]]
+
 # A page of results ends early rather than keep its caller waiting.
 MAX_VARIABLE_PRODUCTS = 8
+NUMBER = "[0-9]{1,9}"
+CURSOR = re.compile(rf"(sku|{NUMBER}|s{NUMBER}(?:-{NUMBER})*)\.({NUMBER})(?:\.({NUMBER}))?")
 
 
 def find(client: Client, *, query: str, sku: str, cursor: str, limit: int) -> ProductPage:
     """Return a page of products. A query that is exactly a SKU finds that product alone."""
     with own_cursors_only():
-        position = _read_cursor(cursor)
+        place, number, choice = _read_cursor(cursor)
     currency = client.get("data/currencies/current", {"_fields": "code"}).body["code"].lower()
-    exact = _find_exact(client, sku or query.strip(), currency) if sku or not cursor else None
-    if sku or exact:
-        return ProductPage(products=(exact,) if exact else ())
+    if sku or place in ("", "sku"):
+        exact = _find_exact(client, sku or query.strip(), currency)
+        if sku or exact or place:
+            return _page(((f"sku.0.{n}", p) for n, p in enumerate(exact) if n >= choice), limit)
+    # Release 0.3.0 paged through the store's own search by offset.
+    search = Search(client, Query.of(query)) if query.strip() and not place.isdecimal() else None
+    if search:
+        parents = search.parents(place)
+    else:
+        with own_cursors_only():
+            parents = _parents(client, query.strip(), int(place or 0), limit)
+    return _page(_walk(client, parents, search, currency, (number, choice)), limit)
+
+
+def _page(entries: Products, limit: int) -> ProductPage:
     products: list[ListedProduct] = []
-    resume_at = cursor
+    resume_at = ""
     try:
-        for resume_at, product in _walk(client, query, currency, position, limit):
+        for resume_at, product in entries:
             if product is None or len(products) == limit:
                 return ProductPage(products=tuple(products), next_cursor=resume_at)
             products.append(product)
@@ -50,88 +76,80 @@ def find(client: Client, *, query: str, sku: str, cursor: str, limit: int) -> Pr
     return ProductPage(products=tuple(products))
 
 
-def _find_exact(client: Client, sku: str, currency: str) -> ListedProduct | None:
-    record = records_by_sku(client, [sku], LIST_FIELDS).get(sku) if sku else None
-    if record is None or not (product := Product.of(record)).is_for_sale:
-        return None
+def _find_exact(client: Client, sku: str, currency: str) -> list[ListedProduct]:
+    """Return the product with this SKU, or each choice of a variation that is set to "Any"."""
+    bases = [base for base, _ in skus.readings(sku)]
+    records = records_by_sku(client, bases, LIST_FIELDS)
+    for base in bases:
+        record = records.get(base)
+        if record is None and (product_id := skus.product_id(base)):
+            record = record_by_id(client, product_id, LIST_FIELDS)
+        if record and (products := _for_sale(client, record, currency)):
+            if base == sku and (base in records or products[0].sku.partition(":")[0] == base):
+                return products
+            if chosen := [p for p in products if sku in (p.sku, html.unescape(p.sku))]:
+                return chosen
+    return []
+
+
+def _for_sale(client: Client, record: Record, currency: str) -> list[ListedProduct]:
+    product = Product.of(record)
+    if record["type"] in CONTAINERS or not product.is_for_sale:
+        return []
     if not product.parent_id:
-        return _listed(record, record, product.name, currency)
+        return [listed_product(record, currency)]
     # For the key's user, a variation of an unpublished product is purchasable.
-    parent = client.get(f"products/{product.parent_id}", {"_fields": LIST_FIELDS}).body
-    return _listed_variation(record, parent, currency) if is_published(parent) else None
+    parent = record_by_id(client, product.parent_id, LIST_FIELDS)
+    if parent is None or not is_published(parent):
+        return []
+    return list(listed_variants(record, parent, currency))
+
+
+def _parents(client: Client, query: str, offset: int, limit: int) -> Parents:
+    size = min(limit + 10, PAGE_SIZE)  # A few will not be for sale.
+    filters = {"search": query} if query else {}
+    records = page_of(client, "products", filters, offset=offset, size=size)
+    for index, record in enumerate(records, offset):
+        yield str(index), record
+    if len(records) == size:
+        yield str(offset + size), None
 
 
 def _walk(
-    client: Client, query: str, currency: str, position: tuple[int, int], limit: int
-) -> Iterator[tuple[str, ListedProduct | None]]:
-    """Yield each product with the cursor that starts at it. None asks to end the page there."""
-    offset, skip = position
-    search = {"search": query} if query.strip() else {}
-    size = min(limit + 10, PAGE_SIZE)  # A few will not be for sale.
-    parents = _page(client, "products", {**search, "offset": offset, "per_page": size})
+    client: Client, parents: Parents, search: Search | None, currency: str, start: tuple[int, int]
+) -> Products:
+    """`start` is the variation and the choice to begin with in the first product."""
     expanded = 0
-    for index, parent in enumerate(parents, offset):
-        first, skip = skip, 0
-        if not is_published(parent) or parent.get("catalog_visibility") == "hidden":
+    for place, parent in parents:
+        (first, first_choice), start = start, (0, 0)
+        if parent is None:
+            yield f"{place}.0", None
+        elif not is_published(parent) or parent.get("catalog_visibility") == "hidden":
             continue
-        if parent["type"].startswith("variable"):
+        elif parent["type"].startswith("variable"):
             if (expanded := expanded + 1) > MAX_VARIABLE_PRODUCTS:
-                yield f"{index}.0", None
+                yield f"{place}.0", None
             for number, variation in _variations(client, parent, first):
-                yield f"{index}.{number}", _listed_variation(variation, parent, currency)
-        elif parent["type"] not in CONTAINERS and parent["sku"] and parent["purchasable"]:
-            yield f"{index}.0", _listed(parent, parent, plain_name(parent["name"]), currency)
-    if len(parents) == size:
-        yield f"{offset + size}.0", None
+                variants = enumerate(listed_variants(variation, parent, currency))
+                for choice, product in islice(variants, first_choice * (number == first), None):
+                    if search is None or search.accepts(parent, product.options):
+                        yield f"{place}.{number}" + (f".{choice}" if choice else ""), product
+        elif parent["type"] not in CONTAINERS and parent["purchasable"]:
+            yield f"{place}.0", listed_product(parent, currency)
 
 
-def _variations(
-    client: Client, parent: dict[str, Any], first: int
-) -> Iterator[tuple[int, dict[str, Any]]]:
-    choices = sum(bool(attribute.get("variation")) for attribute in parent.get("attributes") or ())
+def _variations(client: Client, parent: Record, first: int) -> Iterator[tuple[int, Record]]:
+    route = f"products/{int(parent['id'])}/variations"
     for offset in count(first, PAGE_SIZE):
-        route = f"products/{int(parent['id'])}/variations"
-        records = _page(client, route, {"offset": offset, "per_page": PAGE_SIZE})
-        for number, record in enumerate(records, offset):
-            if len(record.get("attributes") or ()) < choices:
-                continue  # An attribute is set to "Any", so the SKU does not say what to pack.
-            # A variation without a SKU of its own shows its parent's.
-            if record["purchasable"] and record["sku"] not in ("", parent["sku"]):
-                yield number, record
+        records = page_of(client, route, {}, offset=offset, size=PAGE_SIZE)
+        yield from (entry for entry in enumerate(records, offset) if entry[1]["purchasable"])
         if len(records) < PAGE_SIZE:
             return
 
 
-def _page(client: Client, route: str, filters: Mapping[str, object]) -> list[dict[str, Any]]:
-    query = {"status": "publish", "orderby": "id", "order": "asc", "_fields": LIST_FIELDS}
-    return client.get_list(route, {**query, **filters})
-
-
-def _read_cursor(cursor: str) -> tuple[int, int]:
-    match = re.fullmatch(r"([0-9]{1,9})\.([0-9]{1,9})", cursor or "0.0")
-    if match is None:
+def _read_cursor(cursor: str) -> tuple[str, int, int]:
+    if not cursor:
+        return "", 0, 0
+    if (match := CURSOR.fullmatch(cursor)) is None:
         raise ValueError("Not a product cursor.")
-    return int(match[1]), int(match[2])
-
-
-def _listed_variation(
-    record: dict[str, Any], parent: dict[str, Any], currency: str
-) -> ListedProduct:
-    options = ", ".join(attribute["option"] for attribute in record.get("attributes") or ())
-    name = plain_name(f"{parent['name']} - {options}" if options else parent["name"])
-    return _listed(record, parent, name, currency)
-
-
-def _listed(
-    record: dict[str, Any], parent: dict[str, Any], name: str, currency: str
-) -> ListedProduct:
-    images = [record.get("image"), *(record.get("images") or ()), *(parent.get("images") or ())]
-    return ListedProduct(
-        sku=record["sku"],
-        name=name,
-        currency=currency,
-        unit_amount=minor(record["price"] or 0, currency),
-        stock=stock_of(record),
-        description=plain_text(parent.get("short_description")),
-        image_url=next((image["src"] for image in images if image), ""),
-    )
+    return match[1], int(match[2]), int(match[3] or 0)

@@ -1,5 +1,7 @@
 """Looking up and listing products."""
 
+from dataclasses import replace
+
 import pytest
 
 from orders.errors import Invalid
@@ -55,10 +57,11 @@ class TestBySku:
         woo.configure(currency="JPY", decimals=0)
         woo.add_product("TEA", "1200", name="Tea &amp; cake &#8211; 2", sale_price="900", stock=3)
 
-        assert store.find_products(sku="TEA").products == (
-            ListedProduct(
-                sku="TEA", name="Tea & cake \u2013 2", currency="jpy", unit_amount=900, stock=3
-            ),
+        [tea] = store.find_products(sku="TEA").products
+
+        assert tea.url.startswith(f"{woo.url}/product/tea-")
+        assert replace(tea, url="") == ListedProduct(
+            sku="TEA", name="Tea & cake \u2013 2", currency="jpy", unit_amount=900, stock=3
         )
 
     def test_does_not_sell_what_a_visitor_cannot_buy(self, woo, store):
@@ -104,13 +107,14 @@ class TestListing:
     @pytest.mark.parametrize("limit", [1, 2, 20])
     def test_pages_through_products_and_variations(self, woo, store, monkeypatch, limit):
         monkeypatch.setattr(product_list, "PAGE_SIZE", 2)
-        woo.add_product("", "5.00", parent=add_shirt(woo), attributes={"Size": "XL"})
+        large = woo.add_product("", "5.00", parent=add_shirt(woo), attributes={"Size": "XL"})
         woo.add_product("HIDDEN", "1.00", catalog_visibility="hidden")
         woo.add_product("DRAFT", "1.00", status="draft")
-        woo.add_product("", "1.00", name="No SKU")
+        bare = woo.add_product("", "1.00", name="No SKU")
         woo.add_product("PEN", "1.00")
+        shirts = ["TEE-S", "TEE-M", "TEE-L", f"wc-{large}"]
 
-        assert skus(store, limit=limit) == ["MUG", "TEE-S", "TEE-M", "TEE-L", "PEN"]
+        assert skus(store, limit=limit) == ["MUG", *shirts, f"wc-{bare}", "PEN"]
 
     def test_ends_a_page_early_among_many_variable_products(self, woo, store, monkeypatch):
         monkeypatch.setattr(product_list, "MAX_VARIABLE_PRODUCTS", 1)
@@ -126,13 +130,10 @@ class TestListing:
 
         assert skus(store) == ["MUG", "TEE-S", "TEE-M", "TEE-L", "TOP-S", "TOP-M", "TOP-L"]
 
-    def test_omits_a_variation_with_an_open_choice(self, woo, proxy, proxied):
+    def test_lists_each_choice_of_an_open_variation(self, woo, store):
         woo.add_product("TEE-ANY", "20.00", parent=add_shirt(woo))
-        # The simulator does not list a parent's attributes.
-        size = {"attributes": [{"name": "Size", "variation": True, "options": list("SML")}]}
-        proxy.after(lambda e: e.respond([parent | size for parent in e.json()]), "products")
 
-        assert skus(proxied) == ["MUG", "TEE-S", "TEE-M", "TEE-L"]
+        assert skus(store)[4:] == ["TEE-ANY:s", "TEE-ANY:m", "TEE-ANY:l"]
 
     def test_searches_names_and_exact_skus(self, woo, store):
         add_shirt(woo)

@@ -1,0 +1,82 @@
+"""Read product records, and describe them as agents see them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from itertools import islice
+from typing import Any
+
+from orders.stores.quotes import ListedProduct
+from orders.stores.woocommerce import skus
+from orders.stores.woocommerce.client import Client
+from orders.stores.woocommerce.products import FIELDS, Product, stock_sku
+from orders.stores.woocommerce.values import minor, plain_name, plain_text
+
+Record = dict[str, Any]
+LIST_FIELDS = (
+    f"{FIELDS},catalog_visibility,short_description,description,images,image,permalink,"
+    "categories,brands,global_unique_id"
+)
+MAX_VARIANTS = 1000  # of one variation with attributes that are set to "Any"
+
+
+def page_of(
+    client: Client, route: str, filters: Mapping[str, str], *, offset: int, size: int
+) -> list[Record]:
+    """Return published products or variations in the order of their ids."""
+    query = {"status": "publish", "orderby": "id", "order": "asc", "_fields": LIST_FIELDS}
+    return client.get_list(route, {**query, **filters, "offset": offset, "per_page": size})
+
+
+def listed_product(record: Record, currency: str) -> ListedProduct:
+    """Describe a simple product. An attribute with one value counts as an option."""
+    options = {
+        plain_name(attribute["name"]): plain_name(attribute["options"][0])
+        for attribute in record.get("attributes") or ()
+        if attribute.get("visible") and len(attribute["options"]) == 1
+    }
+    return replace(_listed(record, record, currency), options=options)
+
+
+def listed_variants(record: Record, parent: Record, currency: str) -> Iterator[ListedProduct]:
+    """Describe a variation, once for each choice of the attributes that are set to "Any"."""
+    shared = _listed(record, parent, currency)
+    fixed = [(entry["name"], entry["option"]) for entry in record.get("attributes") or ()]
+    for sku, choices in islice(skus.variants(record, parent), MAX_VARIANTS):
+        chosen = [(choice.attribute["name"], choice.value) for choice in choices]
+        options = {plain_name(name): plain_name(value) for name, value in fixed + chosen if value}
+        values = ", ".join(options.values())
+        yield replace(
+            shared,
+            sku=sku,
+            name=plain_name(f"{parent['name']} - {values}" if values else parent["name"]),
+            stock_sku=stock_sku(record, parent),
+            group=skus.base_sku(parent),
+            options=options,
+        )
+
+
+def term_names(record: Record, taxonomy: str) -> list[str]:
+    return [plain_name(term["name"]) for term in record.get(taxonomy) or ()]
+
+
+def _listed(record: Record, parent: Record, currency: str) -> ListedProduct:
+    product = Product.of(record)
+    images = [record.get("image"), *(record.get("images") or ()), *(parent.get("images") or ())]
+    url = str(record.get("permalink") or "")
+    return ListedProduct(
+        sku=skus.base_sku(record),
+        name=product.name,
+        currency=currency,
+        unit_amount=minor(product.price, currency),
+        stock=product.stock,
+        description=plain_text(parent.get("short_description") or parent.get("description")),
+        image_url=next((image["src"] for image in images if image), ""),
+        requires_shipping=product.requires_shipping,
+        taxable=product.is_taxable,
+        category=plain_name(", ".join(term_names(parent, "categories")), most=500),
+        url=url if url.startswith(("https://", "http://")) else "",
+        brand=plain_name(", ".join(term_names(parent, "brands"))),
+        gtin=plain_name(record.get("global_unique_id")).replace("-", ""),
+    )

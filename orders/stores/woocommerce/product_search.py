@@ -1,0 +1,171 @@
+"""Find the products that may match a query, the best first.
+
+The store's own search wants every word as it was typed, in a name or description. So Sarvex also
+reads a wider selection, and matches it against attributes, categories and brands itself.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cache, partial
+from typing import Any
+
+from django.utils.functional import cached_property
+
+from orders.core.paging import own_cursors_only
+from orders.stores.search_terms import Query, Rank, Term
+from orders.stores.woocommerce.client import Client, as_list
+from orders.stores.woocommerce.listed_products import page_of, term_names
+from orders.stores.woocommerce.products import PAGE_SIZE
+from orders.stores.woocommerce.values import plain_name, plain_text
+
+Record = dict[str, Any]
+Source = tuple[tuple[str, str], ...]  # filters of the product list
+EVERYTHING: Source = ()
+# A page of results ends early rather than keep its caller waiting.
+MAX_BATCHES = 3
+MAX_TERM_PAGES = 5
+UNRANKED = len(Rank)  # Only the store's search knows why it matches.
+
+
+class Search:
+    """One request's search. A place is `s`, an index in a batch, and that batch's offsets."""
+
+    def __init__(self, client: Client, query: Query) -> None:
+        self._client, self._query = client, query
+        self._page = cache(self._read_page)
+        self._description = cache(partial(plain_text, most=5000))
+
+    def parents(self, place: str) -> Iterator[tuple[str, Record | None]]:
+        """Yield each product with its place, from `place` on. None asks to end the page there."""
+        typed: Source = (("search", self._query.text),)
+        found = self._page(typed, 0)
+        if len(found) == PAGE_SIZE:
+            sources, typed_ids = [typed], set()
+        else:
+            sources, typed_ids = self._sources(), {record["id"] for record in found}
+        first, *offsets = map(int, place.removeprefix("s").split("-")) if place else [0]
+        offsets = offsets or [0] * len(sources)
+        with own_cursors_only():
+            if len(offsets) != len(sources):
+                raise ValueError("Not a cursor of this query.")
+        for _ in range(MAX_BATCHES):
+            batch, following = self._batch(sources, offsets)
+            ranked = [
+                (UNRANKED if rank is None else rank, plain_name(record["name"]).count(" "), record)
+                for record in [
+                    *(found if typed_ids and not any(offsets) else ()),
+                    *(record for record in batch if record["id"] not in typed_ids),
+                ]
+                if (rank := self._rank(record)) is not None
+                or record["id"] in typed_ids
+                or sources == [typed]
+            ]
+            ranked.sort(key=lambda entry: (entry[0], entry[1], entry[2]["id"]))
+            for index, (_rank, _spaces, record) in enumerate(ranked[first:], first):
+                yield _place(index, offsets), record
+            if following is None:
+                return
+            first, offsets = 0, following
+        yield _place(0, offsets), None
+
+    def accepts(self, parent: Record, options: Mapping[str, str]) -> bool:
+        """Whether a variation matches as well as its parent does with all of its options."""
+        best, rank = self._rank(parent), self._rank(parent, options)
+        return best is None or (rank is not None and rank <= max(best, Rank.PREFIX))
+
+    def _rank(self, record: Record, options: Mapping[str, str] | None = None) -> Rank | None:
+        attributes = [
+            a for a in record.get("attributes") or () if a.get("visible") or a.get("variation")
+        ]
+        values = [
+            plain_name(value)
+            for attribute in attributes
+            if options is None or not attribute.get("variation")
+            for value in attribute["options"]
+        ]
+        return self._query.rank(
+            identifiers=(record["sku"], record.get("global_unique_id") or ""),
+            names=(plain_name(record["name"]), *values, *(options or {}).values()),
+            labels=(
+                *(plain_name(attribute["name"]) for attribute in attributes),
+                *term_names(record, "brands"),
+                *term_names(record, "categories"),
+                *self._ancestors(record),
+            ),
+            description=" ".join(
+                self._description(record.get(name)) for name in ("short_description", "description")
+            ),
+        )
+
+    def _sources(self) -> list[Source]:
+        """Return lists that together have every match: all of a small store, or those of a noun."""
+        if not self._query.terms:
+            return []
+        if not self._query.nouns or len(self._page(EVERYTHING, 0)) < PAGE_SIZE:
+            return [EVERYTHING]
+        for noun in self._query.nouns:
+            if sources := [source for source in self._sources_of(noun) if self._page(source, 0)]:
+                return sources
+        return []
+
+    def _sources_of(self, noun: Term) -> Iterator[Source]:
+        for fragment in noun.fragments:
+            yield (("search", fragment),)
+        if not noun.text.isalpha():
+            yield (("search_sku", noun.text),)
+        for parameter, terms in (("category", self._categories), ("brand", self._brands)):
+            ids = [str(pk) for pk, term in terms.items() if noun.is_in(plain_name(term["name"]))]
+            if ids:
+                yield ((parameter, ",".join(ids[:PAGE_SIZE])),)
+
+    def _batch(
+        self, sources: Sequence[Source], offsets: Sequence[int]
+    ) -> tuple[list[Record], list[int] | None]:
+        """Merge the sources by id, up to where all were read, so no product is in two batches."""
+        pages = list(map(self._page, sources, offsets))
+        end = min((page[-1]["id"] for page in pages if len(page) == PAGE_SIZE), default=math.inf)
+        taken = [[record for record in page if record["id"] <= end] for page in pages]
+        records = {record["id"]: record for page in taken for record in page}
+        following = [offset + len(page) for offset, page in zip(offsets, taken, strict=True)]
+        # A search by SKU also returns variations.
+        parents = [record for record in records.values() if record["type"] != "variation"]
+        return parents, None if end == math.inf else following
+
+    def _read_page(self, source: Source, offset: int) -> list[Record]:
+        return page_of(self._client, "products", dict(source), offset=offset, size=PAGE_SIZE)
+
+    def _ancestors(self, record: Record) -> set[str]:
+        """A product names only its own categories: "Hoodies", but not "Clothing" above it."""
+        found: dict[int, str] = {}
+        for category in record.get("categories") or ():
+            pk = category["id"]
+            while pk in self._categories and pk not in found:
+                found[pk] = plain_name(self._categories[pk]["name"])
+                pk = self._categories[pk]["parent"]
+        return set(found.values())
+
+    @cached_property
+    def _categories(self) -> dict[int, Record]:
+        return self._terms("products/categories")
+
+    @cached_property
+    def _brands(self) -> dict[int, Record]:
+        return self._terms("products/brands")
+
+    def _terms(self, route: str) -> dict[int, Record]:
+        """Older stores have no brands, and so no route for them."""
+        terms: dict[int, Record] = {}
+        for page in range(1, MAX_TERM_PAGES + 1):
+            query = {"page": page, "per_page": PAGE_SIZE, "_fields": "id,name,parent"}
+            reply = self._client.get(route, query, allow="rest_no_route")
+            records = [] if reply.error else as_list(reply)
+            terms |= {record["id"]: record for record in records}
+            if len(records) < PAGE_SIZE:
+                break
+        return terms
+
+
+def _place(index: int, offsets: Sequence[int]) -> str:
+    return "s" + "-".join(map(str, (index, *offsets)))

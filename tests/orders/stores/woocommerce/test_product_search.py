@@ -1,0 +1,86 @@
+"""Searching a store that is too large to read, and listing products under derived SKUs."""
+
+import pytest
+
+from orders.errors import Invalid
+from orders.stores.woocommerce import product_search
+from tests.orders.stores.woocommerce.samples import cart
+from tests.orders.stores.woocommerce.test_products import skus
+
+
+@pytest.fixture
+def large(woo, store, monkeypatch):
+    """Make the store larger than one request, with more hoodies than one request returns."""
+    monkeypatch.setattr(product_search, "PAGE_SIZE", 3)
+    monkeypatch.setattr(product_search, "MAX_BATCHES", 2)
+    for number in range(7):
+        woo.add_product(
+            f"H{number}",
+            "1.00",
+            name="Pullover" if number in (2, 5) else "Hoodie",
+            categories=["Clothing > Hoodies"] if number else [],
+            attributes={"Colour": "Blue" if number == 3 else "Red"},
+        )
+    woo.add_product("PEN-77", "1.00", name="Biro", brands=["Oakley"])
+    return store
+
+
+class TestSearch:
+    @pytest.mark.parametrize("limit", [1, 20])
+    def test_finds_each_match_once_in_a_large_store(self, large, limit):
+        red = ["H0", "H1", "H2", "H4", "H5", "H6"]
+        expected = {
+            "red hoodies": red,
+            "red": red,
+            "blue clothing": ["H3"],
+            "an oakley": ["PEN-77"],
+            "pen-7": ["PEN-77"],
+            "mugs": ["MUG"],
+            "oodi": ["H0", "H1", "H3", "H4", "H6"],
+            "submarine": [],
+        }
+
+        assert {text: sorted(skus(large, query=text, limit=limit)) for text in expected} == expected
+
+    def test_continues_from_a_cursor_of_the_previous_release(self, large):
+        page = large.find_products(query="hoodie", cursor="3.0")
+
+        assert [product.sku for product in page.products] == ["H4", "H6"]
+
+    def test_rejects_the_cursor_of_another_query(self, large):
+        with pytest.raises(Invalid):
+            large.find_products(query="mugs", cursor="s0-1-2-3.0")
+
+    def test_works_in_a_store_without_brands(self, large, proxy, proxied):
+        proxy.before(lambda e: e.fail(404, "rest_no_route"), "products/brands")
+
+        assert skus(proxied, query="mugs") == ["MUG"]
+
+
+class TestDerivedSkus:
+    @pytest.mark.parametrize("limit", [1, 20])
+    def test_lists_what_a_quote_sells_under_the_same_names(self, woo, store, limit):
+        bare = woo.add_product("", "5.00", name="Sticker", virtual=True, tax_status="none")
+        tee = woo.add_product("TEE", "", name="Tee", stock=4, options={"Size": ["S", "M"]})
+        woo.add_product("RED", "9.00", parent=tee, attributes={"Colour": "Red"}, stock=2)
+        blue = woo.add_product("", "9.00", parent=tee, attributes={"Colour": "Blue", "Size": "S"})
+        names = ["MUG", f"wc-{bare}", "RED:s", "RED:m", f"wc-{blue}"]
+
+        listed = store.find_products().products
+        quoted = store.quote(cart(dict.fromkeys(names, 1))).lines
+
+        assert skus(store, limit=limit) == names
+        assert [store.find_products(sku=sku).products for sku in names] == [(p,) for p in listed]
+        assert [(p.name, p.stock, p.held_as, p.requires_shipping) for p in listed] == [
+            (line.name, line.stock, line.held_as, line.requires_shipping) for line in quoted
+        ]
+        assert [p.held_as for p in listed[2:]] == ["RED", "RED", f"wc-{tee}"]
+        assert (listed[1].taxable, listed[3].options) == (False, {"Colour": "Red", "Size": "M"})
+        assert skus(store, query="red tee, medium", limit=limit) == ["RED:m"]
+        assert skus(store, query="RED", limit=limit) == ["RED:s", "RED:m"]
+
+    def test_finds_nothing_under_a_name_that_cannot_be_bought(self, woo, store):
+        pen = woo.add_product("wc-pen", "1.00")
+
+        for sku in (f"wc-{pen}", "wc-999", "MUG:large"):
+            assert skus(store, sku=sku) == []
