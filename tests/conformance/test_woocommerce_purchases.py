@@ -1,0 +1,98 @@
+"""Each recorded purchase, made through Sarvex's API, ends as it did in the shop's own checkout."""
+
+from copy import deepcopy
+from decimal import Decimal
+
+import pytest
+from django.utils import timezone
+
+from orders.currencies import row_of
+from orders.models import Store
+from orders.stores.connect import set_store
+from orders.stores.sender import sync_due
+from tests.conformance.woocommerce_cases import cases, set_up
+from tests.shop import new_key
+from tests.stores import change_cart, create_cart, stop_calling
+
+pytestmark = pytest.mark.usefixtures("alone")
+
+PORTLAND = {"city": "Portland", "state": "OR", "postal_code": "97201", "country": "US"}
+PARIS = {"city": "Paris", "postal_code": "75001", "country": "FR"}
+# Where the shop's own buyer gave more than the agent: Sarvex's error, and the agent's answer.
+FOLLOW_UPS = {
+    "variation_any_attribute": (
+        "item_unavailable",
+        {"line_items": [{"sku": "woo-vneck-tee-red:large", "quantity": 1}]},
+    ),
+    # The shop's cart lowers the quantity without an error.
+    "sold_individually_two": (
+        "item_unavailable",
+        {"line_items": [{"sku": "woo-polo", "quantity": 1}]},
+    ),
+    "virtual_no_address": ("address_required", {"shipping_address": PORTLAND}),
+    "virtual_no_address_eu": ("address_required", {"shipping_address": PARIS}),
+}
+# An error that each case has if the shop's own checkout refused it.
+REFUSALS = {
+    "virtual_no_buyer": "email_required",
+    "too_little_stock": "out_of_stock",
+    "city_left_out": "address_required",
+    "undeliverable": "address_undeliverable",
+    "pickup_only_for_far_address": "address_undeliverable",
+    "no_shipping_methods": "address_required",
+    "sells_to_us_only_virtual": "address_undeliverable",
+    "street_and_country_only": "address_required",
+}
+# The shop's own order is a cent below its own cart, whose total its buyer saw and Sarvex charges.
+ORDER_BELOW_CART = ("inclusive_999", "inclusive_fixed_coupon")
+
+
+def errors(checkout):
+    return [message["code"] for message in checkout["messages"] if message["type"] == "error"]
+
+
+@pytest.fixture
+def checkout(alone, acme, woo, name):
+    """Open the case's checkout, and give what Sarvex asks for."""
+    set_up(woo, cases()[name])
+    options, now = woo.credentials(), timezone.now()
+    set_store(merchant_id=acme.id, kind="woocommerce", options=options, actor="system:t", now=now)
+    fields = deepcopy(cases()[name]["checkout"])
+    if name == "no_sku":
+        fields["line_items"][0]["sku"] = "wc-21"
+    response = create_cart(acme, **fields)
+    assert response.status == 201, response.content
+    if name in FOLLOW_UPS:
+        code, changes = FOLLOW_UPS[name]
+        assert errors(response.json()) == [code]
+        response = change_cart(acme, response.json()["id"], **changes)
+        assert response.status == 200, response.content
+    yield response.json()
+    stop_calling(Store.objects.filter(merchant_id=acme.id))
+
+
+@pytest.mark.parametrize("name", [n for n, c in cases().items() if "refused" in c["own_checkout"]])
+def test_is_refused(acme, checkout, name):
+    assert REFUSALS[name] in errors(checkout)
+    assert acme.complete(checkout["id"], new_key()).status == 409
+    assert acme.orders() == []
+
+
+@pytest.mark.parametrize("name", [n for n, c in cases().items() if "total" in c["own_checkout"]])
+def test_is_sold_with_the_same_total_and_tax(acme, woo, checkout, name):
+    own, unit = cases()[name]["own_checkout"], 10 ** row_of(checkout["currency"]).exponent
+    excess = int(name in ORDER_BELOW_CART)
+    expected = [Decimal(str(own[key])) * unit + excess for key in ("total", "tax")]
+
+    response = acme.complete(checkout["id"], new_key())
+    sync_due()
+
+    assert response.status == 200, response.content
+    assert [checkout["amount_total"], checkout["tax_amount"]] == expected
+    [order] = woo.orders()
+    assert [Decimal(order[key]) * unit for key in ("total", "total_tax")] == expected
+    assert [line["code"] for line in order["coupon_lines"]] == list(own.get("coupons", ()))
+    for line, own_line in zip(order["line_items"], own.get("items", ()), strict=False):
+        meta = {entry["key"]: entry["value"] for entry in line["meta_data"]}
+        for key in {"pa_size", "Backordered"} & set(own_line["meta"]):
+            assert meta[key] == str(own_line["meta"][key])
