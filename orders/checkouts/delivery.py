@@ -89,9 +89,7 @@ def check_delivery(cart: Cart, quote: Quote) -> Quote:
     if is_imposed:
         quote = replace(quote, shipping_option="")
     if error := _address_error(cart.address, quote):
-        # What the store says about a wrong address follows from the wrong value.
-        replaced = {"address_required", error.code}
-        messages = [error, *(message for message in messages if message.code not in replaced)]
+        messages = [error, *(message for message in messages if not _repeats(message, error))]
     if is_imposed and has_goods(quote):
         messages += _pickup_errors(cart, quote, messages)
     is_ignored = has_goods(quote) and cart.shipping_option not in ("", quote.shipping_option)
@@ -118,6 +116,15 @@ def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message |
         text = f"Add the {_listed(missing, 'and')} to the shipping address."
         return replace(quotes.address_required(), message=text)
     return None
+
+
+def _repeats(message: Message, error: Message) -> bool:
+    """Whether a store's message follows from the error, unlike "does not ship to this country"."""
+    if message.code in ("address_required", error.code):
+        return True
+    names = (name.replace("_", " ") for name in _NAMED_FIELD.findall(error.message))
+    is_about_them = any(re.search(rf"\b{name}\b", message.message) for name in names)
+    return message.code == "address_undeliverable" and is_about_them
 
 
 def _pickup_errors(cart: Cart, quote: Quote, messages: Sequence[Message]) -> list[Message]:

@@ -114,6 +114,7 @@ UNAVAILABLE = "shipping_option_unavailable"
         ({"address": {"country": "GB", "postal_code": "SW1A"}}, BY_POST, [REQUIRED]),
         (REGION, {"messages": (address_required(),)}, [REQUIRED]),
         (REGION, {"messages": (address_undeliverable(),)}, [REQUIRED, UNDELIVERABLE]),
+        (REGION, {"messages": (address_undeliverable("Tax depends on the state."),)}, [REQUIRED]),
         ({"address": {"country": "ZZ"}}, {"messages": (address_undeliverable(),)}, [UNDELIVERABLE]),
         ({"shipping_option": "counter"}, COLLECTED, []),
         (REGION | {"shipping_option": "counter"}, COLLECTED, []),
