@@ -62,7 +62,8 @@ def _find_links(
     links: list[dict[str, Any]] = []
     for line in items:
         if product := found.get(line.sku):
-            links.append({**product.ids, "name": product.name})
+            meta = [{"key": entry.key, "value": entry.value} for entry in product.selections]
+            links.append({**product.ids, "name": product.name, "meta_data": meta})
         else:
             meta = [{"key": "SKU", "value": line.sku}] if line.sku else []
             links.append({**unknown, "name": line.sku or "Item", "meta_data": meta})

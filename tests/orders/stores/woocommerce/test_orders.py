@@ -57,6 +57,25 @@ class TestCreate:
         }
         assert woo.stock("M") == 2
 
+    def test_names_the_chosen_size_whoever_set_the_price(self, woo, store):
+        woo.add_attribute("Size", {"Small": "s", "Large": "l"})
+        parent = woo.add_product("TEE", "", options={"Size": ["Small", "Large"]})
+        woo.add_product("RED", "20.00", parent=parent, attributes={"Colour": "Red"})
+
+        write_paid(store, quoted_order(store, {"RED:large": 1}))
+        write_paid(store, merchant_order({"sku": "RED:large", "quantity": 1, "unit_amount": 100}))
+
+        assert [meta_of(order["line_items"][0]) for order in woo.orders()] == [
+            {"colour": "Red", "pa_size": "l"}
+        ] * 2
+
+    def test_takes_a_quote_that_release_0_3_0_stored(self, woo, store):
+        woo.add_shipping("Standard", "5.00")
+        order = quoted_order(store)
+        del order.quote.reference["shipping"][0]["meta_data"]
+
+        assert write_paid(store, order).total == 3500
+
     @pytest.mark.parametrize("rejects_unknown_products", [False, True])
     def test_keeps_items_that_the_store_does_not_have(self, woo, store, rejects_unknown_products):
         woo.configure(rejects_unknown_products=rejects_unknown_products)
