@@ -10,14 +10,15 @@ import pytest
 from django.core.management import CommandError, call_command
 from django.utils import timezone
 
-from orders.models import Merchant, Product, ShippingOption
+from orders.models import Merchant, Product, ShippingOption, Store
 from orders.platforms.agent_settings import set_agent_settings
+from orders.stores.connect import set_store
 from orders.stores.feeds import export
 from tests.http_store import http_store  # noqa: F401
 from tests.orders.ui.spending.pages import ASYNC, text
 from tests.people import member_of
 from tests.shop import new_key
-from tests.stores import open_cart
+from tests.stores import open_cart, stop_calling
 
 G = "{http://base.google.com/ns/1.0}"
 LINKS = {name: f"https://acme.example/{name}" for name in ("terms", "privacy", "returns")}
@@ -301,6 +302,33 @@ class TestConnectedStore:
         page = member_of(acme, "manager").send(PAGE, {"platform": "google", "download": "1"})
 
         assert (page.status_code, "No feed was made" in page.text) == (503, True)
+
+    def test_reads_every_page_and_writes_a_sku_once(self, acme, http_store):  # noqa: F811
+        http_store.connect(acme)
+        for page in (self.page("A", cursor="2"), self.page(cursor="3"), self.page("A", "B")):
+            http_store.reply("products.list", 200, page)
+
+        feed, _ = run(acme, "openai")
+
+        assert [json.loads(line)["item_id"] for line in feed.splitlines()] == ["A", "B"]
+
+    def test_woocommerce(self, acme, woo):
+        details = {"short_description": "<p>Warm.</p>", "image": MUG["image_url"]}
+        hoodie = woo.add_product("HOODIE", "", name="Hoodie", **details)
+        woo.add_product("HOODIE-S", "42.00", stock=0, parent=hoodie, attributes={"Size": "S"})
+        store = {"kind": "woocommerce", "options": woo.credentials(), "check": False}
+        set_store(merchant_id=acme.id, actor="system:test", now=timezone.now(), **store)
+        stop_calling(Store.objects.filter(merchant=acme.id))
+
+        row = rows(acme, "google")["HOODIE-S"]
+
+        assert (row["price"], row["availability"], row["size"]) == (
+            "42.00 USD",
+            "out_of_stock",
+            "S",
+        )
+        assert row["item_group_id"]
+        assert download(member_of(acme, "manager"), platform="google") == run(acme, "google")[0]
 
 
 class TestPage:
