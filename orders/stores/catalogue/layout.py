@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import html
 import re
+from collections.abc import Iterable, Iterator
 
 from orders.stores.catalogue.fields import MAX_DESCRIPTION_LENGTH, clean
 from orders.stores.catalogue.row_notes import RowNotes
@@ -12,6 +13,7 @@ from orders.stores.catalogue.row_notes import RowNotes
 # A row's cells by column. After `Layout.product`, they are those of a plain file.
 Texts = dict[str, str]
 
+MAX_PRODUCTS = 150_000
 MAX_IDENTIFIER_LENGTH, MAX_NAME_LENGTH = 100, 200
 FOR_SALE = frozenset({"active", "publish", "published"})
 NOT_FOR_SALE = frozenset(
@@ -33,7 +35,7 @@ _UNPRINTABLE = re.compile(r"[\x00-\x08\x0e-\x1f\x7f\ufffd]")
 
 
 class Layout:
-    """A file with one product in each row. It is read twice: `survey`, then `product`."""
+    """A file with one product in each row. Call `survey`, then `plan`, then `products`."""
 
     is_export = False
 
@@ -41,6 +43,7 @@ class Layout:
         self.columns = columns
         self.shop_url = shop_url
         self.notes = RowNotes()
+        self.replaced: set[str] = set()  # SKUs to deactivate, unless a row has them
 
     def texts(self, cells: list[str]) -> Texts:
         width = len(cells)
@@ -54,6 +57,16 @@ class Layout:
 
     def parent_count(self) -> int:
         return 0
+
+    def plan(self, rows: Iterable[tuple[int, Texts]], *, room: int, mark: str) -> None:
+        """Settle what depends on several rows. Raises `UnreadableFile`.
+
+        `room` is how many products the layout may add, and `mark` the file's decimal mark.
+        """
+
+    def products(self, number: int, texts: Texts) -> Iterator[Texts]:
+        """Yield the plain columns of each product that a row becomes."""
+        yield self.product(number, texts)
 
     def product(self, number: int, texts: Texts) -> Texts:
         """Return the plain columns of a row that `is_product`."""

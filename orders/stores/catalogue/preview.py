@@ -111,13 +111,20 @@ def preview_import(
 def _compare(merchant: Merchant, file: ProductFile, progress: Progress) -> ImportReport:
     """Also rejects the rows of new products that lack a required value."""
     writes: SpooledList[dict[str, Any]] = SpooledList()
-    report, skus, notes = ImportReport(writes=writes), sorted(file.rows), RowNotes()
+    report, skus, notes = (
+        ImportReport(writes=writes),
+        sorted([*file.rows, *file.replaced]),
+        RowNotes(),
+    )
     empty_cells: Counter[str] = Counter()
     for start in range(0, len(skus), BATCH_SIZE):
         batch = skus[start : start + BATCH_SIZE]
         rows = products_with(merchant.id, batch).values(*PRODUCT_FIELDS)
         stored: dict[str, Any] = {row["sku"]: row for row in rows}
         for sku in batch:
+            if sku in file.replaced:
+                _deactivate(report, writes, stored.get(sku), merchant.currency)
+                continue
             number, values = file.rows[sku]
             if sku in stored:
                 if differing := _add_existing(report, values, stored[sku], merchant.currency):
@@ -149,6 +156,16 @@ def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
     return Product.objects.filter(
         merchant=merchant_id, sku__range=(skus[0], skus[-1]), sku__in=skus
     )
+
+
+def _deactivate(
+    report: ImportReport,
+    writes: SpooledList[dict[str, Any]],
+    stored: dict[str, Any] | None,
+    currency: str,
+) -> None:
+    if stored and (differing := _add_existing(report, {"is_active": False}, stored, currency)):
+        writes.append({"sku": stored["sku"]} | differing)
 
 
 def _add_new(report: ImportReport, values: dict[str, Any], currency: str) -> None:

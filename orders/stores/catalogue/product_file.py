@@ -13,7 +13,7 @@ from django.utils import timezone
 from orders.base.spreadsheet import Problem, Row, Table, UnreadableFile, open_table
 from orders.stores.catalogue import cells
 from orders.stores.catalogue.columns import column_label, excerpt, heading_key
-from orders.stores.catalogue.layout import Layout, Texts
+from orders.stores.catalogue.layout import MAX_PRODUCTS, Layout, Texts
 from orders.stores.catalogue.row_values import FIELDS, RowReader
 from orders.stores.catalogue.shop_exports import find_layout, layout_score
 from orders.stores.catalogue.spool import SpooledDict
@@ -23,7 +23,6 @@ __all__ = ["FIELDS", "MAX_PRODUCTS", "ProductFile", "Progress", "read_products"]
 # Called with a stage's name, the rows done and the total.
 Progress = Callable[[str, int, int], None]
 PROGRESS_INTERVAL = 1000
-MAX_PRODUCTS = 150_000
 MAX_PROBLEMS = 1000
 
 
@@ -31,12 +30,14 @@ MAX_PROBLEMS = 1000
 class ProductFile:
     """A file's valid rows, as SKU → row number and `Product` values. Empty cells have no value.
 
-    `problems` has at least the first `MAX_PROBLEMS` of `problem_count`.
+    `problems` has at least the first `MAX_PROBLEMS` of `problem_count`. `replaced` has the SKUs
+    that others have replaced, which are deactivated if they exist.
     """
 
     labels: dict[str, str]
     notes: list[str]
     rows: MutableMapping[str, tuple[int, dict[str, Any]]] = field(default_factory=SpooledDict)
+    replaced: set[str] = field(default_factory=set)
     problems: list[Problem] = field(default_factory=list)
     problem_count: int = 0
     invalid_rows: set[int] = field(default_factory=set)
@@ -81,6 +82,8 @@ def read_products(
     headings = table.header[1]
     layout = find_layout(table.header, currency=currency, shop_url=shop_url)
     survey = _survey(table, layout)
+    rows = ((number, layout.texts(row)) for number, row in _body(table))
+    layout.plan(rows, room=MAX_PRODUCTS - survey.products, mark=survey.mark)
     labels = {column: column_label(headings, index) for column, index in layout.columns.items()}
     file = ProductFile(labels=labels, notes=[])
     reader = RowReader(layout, currency=currency, mark=survey.mark, now=now or timezone.now())
@@ -93,14 +96,19 @@ def read_products(
         if not done % PROGRESS_INTERVAL:
             progress("Reading", done, survey.products)
         done += 1
-        values, errors = reader.read(number, layout.product(number, texts))
-        problems = [Problem(number, labels.get(name, ""), text) for name, text in errors.items()]
-        if misplaced := shifted(number, row):
-            collector.add(number, values, misplaced)
-        elif layout.is_export and values.get("is_active") is False:
-            collector.add_draft(number, values, is_valid=not problems)
-        else:
-            collector.add(number, values, problems)
+        misplaced = shifted(number, row)
+        for product in layout.products(number, texts):
+            values, errors = reader.read(number, product)
+            problems = misplaced or [
+                Problem(number, labels.get(name, ""), text) for name, text in errors.items()
+            ]
+            if layout.is_export and values.get("is_active") is False and not misplaced:
+                collector.add_draft(number, values, is_valid=not problems)
+            else:
+                collector.add(number, values, problems)
+                if problems:
+                    break  # the row's other products have the same ones
+    file.replaced = {sku for sku in layout.replaced if sku not in file.rows}
     progress("Reading", done, done)
     file.notes += [*table.notes, *layout.notes.sentences(), *reader.sale_notes()]
     file.notes += _file_notes(headings, layout, survey)

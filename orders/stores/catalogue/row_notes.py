@@ -10,13 +10,13 @@ MAX_EXAMPLES = 5
 class RowNotes:
     def __init__(self) -> None:
         self._counts: Counter[str] = Counter()
-        self._examples: defaultdict[str, list[int]] = defaultdict(list)
+        self._examples: defaultdict[str, set[int]] = defaultdict(set)
 
     def add(self, subject: str, row: int) -> None:
         """`subject` names a kind of row in the plural, without a full stop."""
         self._counts[subject] += 1
         if self._counts[subject] <= MAX_EXAMPLES:
-            self._examples[subject].append(row)
+            self._examples[subject].add(row)  # a row can have several products
 
     def sentences(self) -> list[str]:
         sentences = []

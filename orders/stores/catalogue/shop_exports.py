@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from orders.base.spreadsheet import Row, Sheet
 from orders.stores.catalogue.columns import find_columns, header_score
-from orders.stores.catalogue.layout import Layout
+from orders.stores.catalogue.layout import MAX_PRODUCTS, Layout
 from orders.stores.catalogue.shopify_export import ShopifyExport, shopify_columns
 from orders.stores.catalogue.woocommerce_columns import columns_by_order, woocommerce_columns
 from orders.stores.catalogue.woocommerce_export import WooCommerceExport
@@ -31,9 +31,11 @@ def without_shop_layout(sheet: Sheet, columns: dict[str, int]) -> Sheet:
     layout, rows = kind(columns | export), []
     for _, cells in sheet.rows:
         layout.survey(layout.texts(cells))
+    numbered = ((number, layout.texts(cells)) for number, cells in sheet.rows)
+    layout.plan(numbered, room=MAX_PRODUCTS, mark="")
     for number, cells in sheet.rows:
-        if layout.is_product(texts := layout.texts(cells)):
-            product = layout.product(number, texts)
+        texts = layout.texts(cells)
+        for product in layout.products(number, texts) if layout.is_product(texts) else ():
             padded = cells + [""] * (len(sheet.header[1]) - len(cells))
             for column, index in columns.items():
                 padded[index] = product[column]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable, Iterator
 
 import orjson
 
@@ -18,8 +19,9 @@ from orders.stores.catalogue.layout import (
     plain_text,
     unescaped,
 )
+from orders.stores.catalogue.row_notes import RowNotes
 from orders.stores.catalogue.spool import SpooledDict
-from orders.stores.catalogue.woocommerce_columns import POSITIONS
+from orders.stores.catalogue.woocommerce_variations import Variations, fixed_options, has_any_option
 
 PARENT_TYPES = frozenset({"variable", "variable-subscription"})
 VARIATION_TYPES = frozenset({"variation", "subscription_variation"})
@@ -44,6 +46,8 @@ class WooCommerceExport(Layout):
         super().__init__(columns, shop_url=shop_url)
         self._parents: SpooledDict[Texts] = SpooledDict()
         self._parent_count = 0
+        self._variations = Variations(self)
+        self._needs_plan = False
 
     def texts(self, cells: list[str]) -> Texts:
         texts = super().texts(cells)
@@ -55,8 +59,30 @@ class WooCommerceExport(Layout):
             self._parent_count += 1
             parent = {column: texts.get(column, "") for column in _INHERITED}
             parent["description"] = _description(texts)
+            parent["family"] = str(self._parent_count)
             for key in filter(None, (parent["sku"], parent["id"] and f"id:{parent['id']}")):
                 self._parents[key] = parent
+            self._variations.add_parent(parent["family"], texts)
+            self._needs_plan |= bool(parent["stock"])
+        elif _types(texts)[0] in VARIATION_TYPES:
+            self._needs_plan |= has_any_option(texts)
+
+    def plan(self, rows: Iterable[tuple[int, Texts]], *, room: int, mark: str) -> None:
+        if self._needs_plan:
+            variations = (
+                (number, self.product(number, texts))
+                for number, texts in rows
+                if _types(texts)[0] in VARIATION_TYPES
+            )
+            self._variations.plan(variations, room=room, mark=mark)
+            self.notes = RowNotes()  # `products` adds them again
+
+    def products(self, number: int, texts: Texts) -> Iterator[Texts]:
+        product = self.product(number, texts)
+        if self._needs_plan and _types(texts)[0] in VARIATION_TYPES:
+            yield from self._variations.products(number, product)
+        else:
+            yield product
 
     def is_product(self, texts: Texts) -> bool:
         return _types(texts)[0] not in {*PARENT_TYPES, "grouped"}
@@ -71,7 +97,7 @@ class WooCommerceExport(Layout):
         options: dict[str, str] = {}
         page_id = texts.get("id", "")
         if types[0] in VARIATION_TYPES:
-            parent, options = self._parent(number, texts), self._options(number, texts)
+            parent, options = self._parent(number, texts), fixed_options(texts)
             page_id = parent.get("id", "")
             texts["group"] = identifier(parent.get("sku") or (page_id and f"wc-{page_id}"))
             texts["options"] = orjson.dumps(options).decode() if options else ""
@@ -84,10 +110,13 @@ class WooCommerceExport(Layout):
         is_named = name not in {"", _name(parent)}
         if _is_shop_type(types) and not texts.get("requires_shipping"):
             texts["requires_shipping"] = "no" if "virtual" in types else "yes"
+        stock, counted_by = self._stock(number, texts, parent)
         return texts | {
             "name": self.variant_name(number, name or _name(parent), {} if is_named else options),
             "active": self._active(number, texts, parent),
-            "stock": self._stock(number, texts, parent),
+            "stock": stock,
+            "counted_by": counted_by,
+            "family": parent.get("family", ""),
             "taxable": self._taxable(number, texts, parent),
             "description": _description(texts) or parent.get("description", ""),
             "image_url": texts.get("image_url") or parent.get("image_url", ""),
@@ -101,17 +130,6 @@ class WooCommerceExport(Layout):
             return parent
         self.notes.add("Variations whose parent is not in the file to give its status", number)
         return {"id": key.removeprefix("id:")} if key.startswith("id:") else {"sku": key}
-
-    def _options(self, number: int, texts: Texts) -> dict[str, str]:
-        attributes = {
-            unescaped(name): unescaped(texts.get(f"attribute{position}_value", ""))
-            for position in POSITIONS
-            if (name := texts.get(f"attribute{position}_name"))
-        }
-        if not all(attributes.values()):
-            subject = 'Variations with an "Any" option, which orders will not specify'
-            self.notes.add(subject, number)
-        return {name: value.replace("\\,", ",") for name, value in attributes.items() if value}
 
     def _active(self, number: int, texts: Texts, parent: Texts) -> str:
         flags = [flag for flag in (texts.get("active"), parent.get("active")) if flag]
@@ -129,25 +147,23 @@ class WooCommerceExport(Layout):
         unknown = (flag for flag in flags if flag_word(flag) not in TRUE | FOR_SALE)
         return next(unknown, "yes" if flags else "")
 
-    def _stock(self, number: int, texts: Texts, parent: Texts) -> str:
+    def _stock(self, number: int, texts: Texts, parent: Texts) -> tuple[str, str]:
+        """Return the stock, and whose count it is: "parent", "self" or nobody's."""
         in_stock, count = flag_word(texts.get("in_stock", "")), texts.get("stock", "")
         if in_stock in FALSE:
-            return "0"
+            return "0", ""
         is_shared = count == "parent" or (not count and bool(parent.get("stock")))
         owner = parent if is_shared else texts
         if in_stock == "backorder" or flag_word(owner.get("backorders", "")) in {"1", "notify"}:
             self.notes.add(BACKORDERS, number)
-            return "unlimited"
+            return "unlimited", ""
         if count := owner.get("stock", ""):
-            if is_shared:
-                subject = "Variations that share their parent's stock, and each get all of it"
-                self.notes.add(subject, number)
-            return count
+            return count, "parent" if is_shared else "self"
         if in_stock and "stock" in self.columns and not is_shared:
-            return "unlimited"
+            return "unlimited", ""
         if in_stock:
             self.notes.add(NO_COUNT, number)
-        return ""
+        return "", ""
 
     def _taxable(self, number: int, texts: Texts, parent: Texts) -> str:
         status = (parent.get("tax_status") or texts.get("tax_status", "")).lower()

@@ -298,7 +298,6 @@ class TestWooCommerce:
             ({"count": "9", "backorders": "1"}, {"count": ""}, {"stock": None}, "backorder"),
             ({"tax_class": "zero-rate"}, {}, {"taxable": False}, ""),
             ({"id": "20.0", "published": "0"}, {"id": "21.0"}, {"is_active": False}, ""),
-            ({}, {"name2": "Colour"}, {"options": {"Size": "S"}}, '"Any"'),
             ({}, {"parent": "id:99"}, {"group": "wc-99"}, "parent is not in the file"),
         ],
     )
