@@ -33,14 +33,15 @@ LIBRARY_FIELDS = {
 }
 # Common alpha-3 codes and names, which UCP allows and people type.
 _OTHER_NAMES = """
-AE ARE,United Arab Emirates; AR ARG,Argentina; AT AUT,Austria; AU AUS,Australia; BE BEL,Belgium;
+AE ARE,UAE,United Arab Emirates; AR ARG,Argentina; AT AUT,Austria; AU AUS,Australia; BE BEL,Belgium;
 BR BRA,Brazil; CA CAN,Canada; CH CHE,Switzerland; CN CHN,China; CZ CZE,Czechia,Czech Republic;
 DE DEU,Germany; DK DNK,Denmark; ES ESP,Spain; FI FIN,Finland; FR FRA,France;
-GB GBR,UK,United Kingdom,Great Britain; GR GRC,EL,Greece; HK HKG,Hong Kong; IE IRL,Ireland;
-IL ISR,Israel; IN IND,India; IT ITA,Italy; JP JPN,Japan; KR KOR,South Korea; LU LUX,Luxembourg;
-MX MEX,Mexico; NL NLD,Netherlands; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
-PT PRT,Portugal; SE SWE,Sweden; SG SGP,Singapore; US USA,United States,United States of America;
-ZA ZAF,South Africa
+GB GBR,UK,United Kingdom,Great Britain,England,Northern Ireland,Scotland,Wales; GR GRC,EL,Greece;
+HK HKG,Hong Kong; IE IRL,Ireland,Republic of Ireland; IL ISR,Israel; IN IND,India; IT ITA,Italy;
+JP JPN,Japan; KR KOR,South Korea,Republic of Korea; LU LUX,Luxembourg; MO Macau; MX MEX,Mexico;
+NL NLD,Netherlands,The Netherlands; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
+PT PRT,Portugal; RU Russia; SE SWE,Sweden; SG SGP,Singapore; TR Turkiye,Türkiye;
+US USA,United States,United States of America; ZA ZAF,South Africa
 """
 COUNTRY_ALIASES = {
     alias.upper(): entry[:2]
@@ -49,15 +50,18 @@ COUNTRY_ALIASES = {
 }
 # The data set's names are in capitals, and these are abbreviated or ambiguous.
 _NAMES = {
+    "AX": "Åland Islands",
     "BG": "Bulgaria",
     "CI": "Côte d'Ivoire",
     "CZ": "Czechia",
     "DO": "Dominican Republic",
+    "GD": "Grenada",
     "GG": "Guernsey",
     "HU": "Hungary",
     "JE": "Jersey",
     "LA": "Laos",
     "MD": "Moldova",
+    "MK": "North Macedonia",
     "NR": "Nauru",
     "PA": "Panama",
     "RS": "Serbia",

@@ -11,7 +11,7 @@ from orders.base.addresses import (
     store_address,
     wrong_fields,
 )
-from orders.base.countries import countries, state_code, states
+from orders.base.countries import countries, country_code, state_code, states
 
 
 def address(text: str) -> dict[str, str]:
@@ -48,6 +48,15 @@ def test_every_listed_state_is_found_by_its_code():
     assert states("DE") == states("ZZ") == {}
     for country in countries():
         assert [state_code(country, code) for code in states(country)] == list(states(country))
+
+
+def test_every_country_has_its_own_name():
+    assert [country_code(country.name) for country in countries().values()] == list(countries())
+
+
+def test_finds_a_country_by_its_everyday_name():
+    names = ["England", "Scotland", "The Netherlands", "UAE", "Russia", "Türkiye", "Grenada"]
+    assert list(map(country_code, names)) == ["GB", "GB", "NL", "AE", "RU", "TR", "GD"]
 
 
 def test_normalizes_codes_and_drops_blanks():
