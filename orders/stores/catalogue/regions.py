@@ -13,12 +13,16 @@ def state_of(address: Mapping[str, str], known: Collection[str]) -> str | None:
     """Return the code of the address's state, or None if it cannot be told.
 
     `known` are the codes that the merchant uses, which the country's list of states may lack.
+    A name could then mean one of those, so it counts only if it leads to a known code.
     """
     country, typed = address["country"], address.get("state", "")
     code = typed.upper().replace(".", "").strip().removeprefix(f"{country}-")
-    if code in known or (not states(country) and re.fullmatch("[A-Z0-9]{1,3}", code)):
+    if code in known:
         return code
-    return state_code(country, typed)
+    found = state_code(country, typed)
+    if found in known or states(country).keys() >= set(known):
+        return found
+    return code if re.fullmatch("[A-Z0-9]{1,3}", code) else None
 
 
 def named_states(

@@ -55,6 +55,8 @@ STANDARD = ShippingOption(id="standard", amount=500, free_from=5000)
 EXPRESS = ShippingOption(id="express", amount=1200, countries=["DE"])
 VAT = rate("19", included_in_prices=True, applies_to_shipping=True)
 US = [rate("5", "US"), rate("8.875", "US", state="NY"), rate("0", "US", state="OR")]
+# CN is the Canary Islands. The data set lists Spain's provinces, not its communities.
+SPAIN = [rate("21", "ES"), rate("0", "ES", state="CN")]
 DOWNLOAD, UNTAXED = {"requires_shipping": False}, {"taxable": False}
 PICKUP = ShippingOption(id="pickup", amount=0, countries=["US"], pickup=True)
 ISLANDS = ShippingOption(id="islands", amount=2500, countries=["US"], states=["AK", "HI"])
@@ -90,6 +92,8 @@ ISLANDS = ShippingOption(id="islands", amount=2500, countries=["US"], states=["A
             {"shipping": [STANDARD, PICKUP], "shipping_option": "pickup"},
             (1000, 0, 0, 0, 1000),
         ),
+        ([(10_000, 1)], {"to": "ES/CN", "rates": SPAIN}, (10_000, 0, 0, 0, 10_000)),
+        ([(10_000, 1)], {"to": "ES/MD", "rates": SPAIN}, (10_000, 0, 0, 2100, 12_100)),
         ([(10_000, 1)], {"to": "US/TX", "rates": US}, (10_000, 0, 0, 500, 10_500)),
         ([(10_000, 1)], {"to": "US/OR", "rates": US}, (10_000, 0, 0, 0, 10_000)),
         ([(10_000, 1)], {"to": "CA", "rates": US}, (10_000, 0, 0, 0, 10_000)),
@@ -157,6 +161,7 @@ def test_amounts(lines, options, amounts):
         ({"rates": US}, "address_required"),
         ({"to": "US", "rates": US}, "address_required"),
         ({"to": "US/CY", "rates": US}, "address_required"),
+        ({"to": "ES/Las Palmas", "rates": SPAIN}, "address_required"),
         ({"to": "US", "shipping": [STANDARD, ISLANDS]}, "address_required"),
         ({"shipping": [STANDARD, PICKUP]}, "address_required"),
         ({"to": "US/NY", "shipping": [ISLANDS]}, "address_undeliverable"),
