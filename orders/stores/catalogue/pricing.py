@@ -124,10 +124,10 @@ def _line(item: CartItem, product: Product, tax: _Tax, payable: int) -> QuotedLi
 
 
 def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Region:
-    """Ask for the address, and for its state, only where the price depends on them."""
+    """Ask for the address and its state only where rates or options could apply to the cart."""
     is_shipped = any(product.requires_shipping for product in products)
     options = prices.shipping_options if is_shipped else ()
-    rates = prices.tax_rates if options or any(product.taxable for product in products) else ()
+    rates = prices.tax_rates if is_shipped or any(product.taxable for product in products) else ()
     pickups = [option for option in options if option.pickup]
     is_collected = any(option.id == cart.shipping_option for option in pickups)
     if not cart.address:
@@ -141,7 +141,8 @@ def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Regi
             "Set the address's state to its ISO 3166-2 code, such as NY for New York, so that"
             " the store can calculate shipping and tax."
         )
-        return _Region(problem=replace(quotes.address_required(), message=message))
+        problem = replace(quotes.address_required(), message=message)
+        return _Region(options=pickups if is_collected else (), problem=problem)
     return _Region(
         rate=regions.tax_rate(country, state, rates),
         options=regions.shipping_options(country, state, options),

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from orders.checkouts.delivery import EMAIL_REQUIRED, check_delivery
-from orders.models import ShippingOption, TaxRate
+from orders.models import Product, ShippingOption, TaxRate
 from orders.stores.quotes import (
     Cart,
     Quote,
@@ -91,6 +91,15 @@ def test_a_download_needs_an_email_and_no_street(shop):
     assert list(shop.complete(session["id"], new_key()).json()["errors"]) == ["buyer.email"]
     order = shop.complete(session["id"], new_key(), buyer={"email": "ada@example.com"}).json()
     assert order["amount_total"] == 1100
+
+
+def test_untaxed_goods_need_an_address_where_taxed_ones_do(shop):
+    ShippingOption.objects.filter(merchant_id=shop.id).delete()
+    Product.objects.filter(merchant_id=shop.id).update(taxable=False)
+
+    response = shop.complete(open_cart(shop), new_key())
+
+    assert response.json().get("code") == "checkout_not_ready"
 
 
 POST = ShippingRate(id="post", name="Post", amount=0)

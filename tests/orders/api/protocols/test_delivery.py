@@ -151,6 +151,14 @@ class TestBuyersPage:
 
         assert "Boston, MA 02134<br>United States" in tab.go(tab.pay(tab.card())["url"])
 
+    def test_keeps_the_pickup_while_it_asks_for_the_state(self, shop):
+        TaxRate.objects.create(merchant_id=shop.id, country="US", state="NY", percentage=10)
+        tab = Tab(shop, open_cart(shop, shipping_option=shop.options["Workshop"]))
+        details = {"email": EMAIL, "name": "Ada", "country": "US", "line1": ""}
+
+        assert "Add the street address" not in tab.submit(**details)
+        assert "Pay 33.00 USD" in tab.submit(**details, state="NY")
+
     def test_offers_pickup_where_nothing_is_shipped(self, shop):
         tab = Tab(shop, open_cart(shop))
         tab.submit(email=EMAIL, name="Ada", country="SG", line1="1 Quay", postal_code="238801")
