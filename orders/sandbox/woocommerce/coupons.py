@@ -46,9 +46,9 @@ def validate(
     coupon, name = find(shop, code), escape(f'"{code.strip().lower()}"')
     if coupon is None:
         raise InvalidCoupon(f"Coupon {name} cannot be applied because it does not exist.")
-    uses = coupon["used_by"]
-    if 0 < coupon["usage_limit"] <= len(uses) or (
-        email and not in_cart and 0 < coupon["usage_limit_per_user"] <= uses.count(email.lower())
+    own_uses = users(coupon).count(email.lower())
+    if 0 < coupon["usage_limit"] <= len(coupon["used_by"]) or (
+        email and not in_cart and 0 < coupon["usage_limit_per_user"] <= own_uses
     ):
         raise InvalidCoupon(f"Usage limit for coupon {name} has been reached.")
     if coupon["expired"]:
@@ -73,6 +73,18 @@ def count_use(shop: Shop, code: str, order: Record, change: int) -> None:
             uses.append(email)
         elif change < 0 and email in uses:
             uses.remove(email)
+
+
+def remove_use(shop: Shop, code: str, order: Record) -> None:
+    """A coupon that is taken off a guest's order still counts against the guest's own limit."""
+    count_use(shop, code, order, -1)
+    if coupon := find(shop, code):
+        stored = shop.account["coupons"][str(coupon["id"])]
+        stored.setdefault("removed_by", []).append(order["billing"]["email"].lower())
+
+
+def users(coupon: Record) -> list[str]:
+    return [email for email in (*coupon["used_by"], *coupon.get("removed_by", ())) if email]
 
 
 def _covers(coupon: Record, line: Discountable) -> bool:

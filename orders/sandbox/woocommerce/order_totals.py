@@ -165,17 +165,18 @@ def replace_coupons(shop: Shop, order: Record, codes: list[str]) -> None:
     previous = [line["code"] for line in order["coupon_lines"]]
     if not codes and not previous:
         return
-    applied = [
-        (code.lower() in previous and coupons.find(shop, code))
-        or coupons.validate(shop, code, lines, order["billing"]["email"])
-        for code in codes
-    ]
+    email = order["billing"]["email"]
+    for code in codes:
+        if code.lower() not in previous:
+            coupons.validate(shop, code, lines, email)
     for code in previous:
-        coupons.count_use(shop, code, order, -1)
+        coupons.remove_use(shop, code, order)
     for item in items:
         item["total"] = item["subtotal"]
     order["coupon_lines"] = []
-    for coupon in applied:
+    for code in codes:
+        calculate(shop, order)  # The order stays like this if the next coupon is invalid.
+        coupon = coupons.validate(shop, code, lines, email)
         coupons.apply(shop, coupon, lines)
         coupons.count_use(shop, coupon["code"], order, 1)
         discount = discount_tax = ZERO

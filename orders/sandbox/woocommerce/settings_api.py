@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from decimal import Decimal
 
+from . import coupons
 from .addresses import STATE_NAMES, STATES
 from .lifecycle import STATUSES
 from .order_rendering import SYMBOLS
@@ -95,7 +96,7 @@ def list_coupons(shop: Shop, params: Params) -> Reply:
             **{name: coupon[name] for name in (*copied, "minimum_amount", "product_ids")},
             **{name: coupon[name] or None for name in ("usage_limit", "usage_limit_per_user")},
             "usage_count": len(coupon["used_by"]),
-            "used_by": [email for email in coupon["used_by"] if email],
+            "used_by": coupons.users(coupon),
         }
 
     code = params.text("code").lower()

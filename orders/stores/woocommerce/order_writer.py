@@ -105,23 +105,24 @@ class OrderWriter:
         """Let the store count the coupons' use. The lines have the discount either way."""
         if not (order.quote and copies.meta_value(record, copies.CODES_KEY)):
             return record
-        counted = {code.casefold() for code in copies.counted_codes(record)}
-        codes = [discount.code for discount in order.quote.discounts]
-        codes = [code for code in codes if plain_name(code).casefold() not in counted]
+        codes = _uncounted(record, [discount.code for discount in order.quote.discounts])
         if not codes:
             return record
         record = self._apply(order, record, [restore_subtotals])
         reasons = []
-        # One at a time, because the store rejects a whole list for one invalid code.
-        for code in codes:
-            coupons = [{"code": name} for name in (*copies.counted_codes(record), code)]
+        # Each update applies the earlier coupons again, which counts against a guest's own limit.
+        # So they go one at a time only after the store has rejected the list for an invalid code.
+        for attempt in [codes, *([code] for code in codes)] if codes[1:] else [codes]:
+            if not (added := _uncounted(record, attempt)):
+                continue
+            coupons = [{"code": name} for name in (*copies.counted_codes(record), *added)]
             try:
                 record = self._update(order, record, {"coupon_lines": coupons})
             except Rejected as rejection:
                 reasons.append(rejection.error.message)
                 record = self._read_again(order, _copy(record))
         if reasons:
-            meta = [{"key": copies.REJECTION_KEY, "value": " ".join(reasons)}]
+            meta = [{"key": copies.REJECTION_KEY, "value": " ".join(dict.fromkeys(reasons))}]
             with suppress(WriteRejected):
                 record = self._update(order, record, {"meta_data": meta})
         return record
@@ -137,6 +138,11 @@ class OrderWriter:
                 with suppress(WriteRejected):
                     record = self._update(order, record, body)
         return record
+
+
+def _uncounted(record: Record, codes: list[str]) -> list[str]:
+    counted = {code.casefold() for code in copies.counted_codes(record)}
+    return [code for code in codes if plain_name(code).casefold() not in counted]
 
 
 def _payment(order: OrderSnapshot, record: Record) -> Record:

@@ -10,6 +10,7 @@ from orders.stores.base import WriteUnconfirmed
 from orders.stores.compare import differences
 from orders.stores.quotes import AppliedDiscount
 from tests.orders.stores.woocommerce.samples import (
+    BUYER,
     merchant_order,
     meta_of,
     quoted_order,
@@ -127,6 +128,17 @@ class TestStorePriced:
         assert [len(record["coupon_lines"]) for record in records] == [1, 0]
         assert [record["discount_total"] for record in records] == ["3.00", "3.00"]
         assert meta_of(records[1])["Discount codes"] == "once"
+
+    def test_two_coupons_that_each_buyer_can_use_once(self, woo, store):
+        codes = ("welcome", "friend")
+        for code in codes:
+            woo.add_coupon(code, "10", usage_limit_per_user=1)
+        order = quoted_order(store, discount_codes=codes, email=BUYER["email"])
+
+        stored = write_paid(store, order)
+
+        assert tuple(line["code"] for line in woo.order(stored.id)["coupon_lines"]) == codes
+        assert (stored.total, stored.problems) == (2400, ())
 
     def test_a_rejected_coupon_does_not_keep_another_from_counting(self, woo, store):
         woo.add_coupon("once", "10", usage_limit=1)
