@@ -37,11 +37,12 @@ def tax_fee(order: OrderSnapshot) -> Line:
 
 
 def _quoted_lines(quote: Quote) -> list[Line]:
+    rounding = quote.reference.get("rounding", {})  # The store's own lines need not add up.
     items = [
         Line(
             kind=ITEMS,
             name=line.name,
-            amount=line.subtotal - line.discount,
+            amount=line.subtotal - line.discount - rounding.get(line.sku, 0),
             discount=line.discount,
             tax=line.tax,
             sku=line.sku,

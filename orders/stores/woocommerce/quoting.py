@@ -5,6 +5,7 @@ The quote's `reference` has what the order needs beyond the quoted lines:
     products  the ids of each line's product, and any `meta_data` of the line
     shipping  the method, amount, tax and `meta_data` of each package
     fees      the name, amount and tax of each fee, negative for a credit
+    rounding  by SKU, what was added to a line's net amount so that the quote adds up
     state     the store's code for the address's state
 """
 
@@ -66,9 +67,6 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
     contents, totals = store_cart.contents, store_cart.contents["totals"]
     price = _Prices(totals)
     taken = _entries_by_sku(cart, products, store_cart)
-    lines = tuple(
-        _line(item, products[item.sku], taken.get(item.sku), price) for item in cart.items
-    )
     chosen = [
         rate
         for package in store_cart.packages
@@ -76,8 +74,14 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
         if rate["selected"]
     ]
     shipping = price(totals["total_shipping"] or 0)
-    goods = sum(price(entry["totals"]["line_total"]) for entry in taken.values())
-    tax, fees = _tax_and_fees(contents, price, goods + shipping)
+    nets = {sku: price(entry["totals"]["line_total"]) for sku, entry in taken.items()}
+    tax, fees = _tax_and_fees(contents, price, sum(nets.values()) + shipping)
+    rounding = _net_rounding(totals, price, nets, tax)
+    tax -= sum(rounding.values())
+    lines = tuple(
+        _line(item, products[item.sku], taken.get(item.sku), price, rounding.get(item.sku, 0))
+        for item in cart.items
+    )
     if any(is_pickup(rate) and rate["rate_id"] != cart.shipping_option for rate in chosen):
         # A store that ships nowhere selects a pickup, and its cart cannot do without a rate.
         chosen, shipping, tax = [], 0, max(tax - price(totals["total_shipping_tax"] or 0), 0)
@@ -107,6 +111,7 @@ def build_quote(cart: Cart, products: Mapping[str, Product], store_cart: StoreCa
             ],
             "shipping": [_shipping_reference(rate, price) for rate in chosen],
             "fees": fees,
+            "rounding": rounding,
             "state": plain_name(contents["shipping_address"]["state"]) if cart.address else "",
         },
     )
@@ -141,7 +146,7 @@ def _line_reference(product: Product, entry: Mapping[str, Any] | None) -> dict[s
 
 
 def _line(
-    item: CartItem, product: Product, entry: Mapping[str, Any] | None, price: _Prices
+    item: CartItem, product: Product, entry: Mapping[str, Any] | None, price: _Prices, rounding: int
 ) -> QuotedLine:
     if entry is None or entry["quantity"] != item.quantity:
         # A message or the stock blocks completion, so the listed price is enough.
@@ -152,6 +157,7 @@ def _line(
             price(entry["totals"][name])
             for name in ("line_subtotal", "line_total", "line_total_tax")
         )
+        subtotal, total = subtotal + rounding, total + rounding
     subtotal = max(subtotal, total)
     return QuotedLine(
         sku=item.sku,
@@ -189,6 +195,20 @@ def _tax_and_fees(
     if rest:
         fees.append({"name": "Rounding" if is_rounding else "Adjustment", "amount": rest, "tax": 0})
     return tax, fees
+
+
+def _net_rounding(
+    totals: Mapping[str, Any], price: _Prices, nets: Mapping[str, int], tax: int
+) -> dict[str, int]:
+    """Return the part of `tax` that is the rounding of net amounts, for the largest line.
+
+    A cart shows the tax that its order will have only if a single rate applies.
+    """
+    taxes = [price(line["price"]) for line in totals.get("tax_lines") or ()]
+    rest = tax - taxes[0] if len(taxes) == 1 else 0
+    if not 0 < abs(rest) <= min(price(1) * (len(nets) + 1), max(nets.values(), default=0)):
+        return {}
+    return {max(nets, key=nets.__getitem__): rest}
 
 
 def _shipping_options(store_cart: StoreCart, price: _Prices) -> tuple[ShippingRate, ...]:

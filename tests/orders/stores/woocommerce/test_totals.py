@@ -62,11 +62,14 @@ class TestStorePriced:
 
             assert stored.total == order.total
             record = woo.order(stored.id)
+            added = order.quote.reference["rounding"]
             assert amounts(record, "subtotal", "total") == [
-                (line.subtotal, line.subtotal - line.discount) for line in order.quote.lines
+                (subtotal := line.subtotal - added.get(line.sku, 0), subtotal - line.discount)
+                for line in order.quote.lines
             ]
             if not round_at_subtotal:
                 assert amounts(record, "total_tax") == [(line.tax,) for line in order.quote.lines]
+            if not (round_at_subtotal and prices_include_tax and len(record["tax_lines"]) > 1):
                 assert Decimal(record["total_tax"]) * 100 == order.tax_amount
             assert differences(replace(order, kept=order.total), stored) == []
 
@@ -84,6 +87,24 @@ class TestStorePriced:
             assert amounts(record, "total", "total_tax") == [
                 (line.subtotal, line.tax) for line in order.quote.lines
             ]
+
+    @pytest.mark.parametrize(
+        ("price", "net", "tax"), [("10.00", 840, 479), ("11.18", 939, 536), ("4.99", 419, 239)]
+    )
+    def test_included_tax_that_is_rounded_at_the_subtotal(self, woo, store, price, net, tax):
+        woo.configure(prices_include_tax=True, round_at_subtotal=True)
+        woo.add_tax_rate("19")
+        for sku in "ABC":
+            woo.add_product(sku, price)
+
+        order = quoted_order(store, dict.fromkeys("ABC", 1))
+        stored = write_paid(store, order)
+
+        assert (order.total, order.tax_amount) == (Decimal(price) * 300, tax)
+        assert (order.quote.shipping_amount, order.quote.discount_amount) == (0, 0)
+        assert (stored.total, stored.tax, stored.is_tax_exact) == (order.total, tax, True)
+        record = woo.order(stored.id)
+        assert (amounts(record, "subtotal", "total"), fees(record)) == ([(net, net)] * 3, [])
 
     def test_the_receipt_shows_the_listed_price_before_a_discount(self, woo, store):
         woo.configure(prices_include_tax=True)
