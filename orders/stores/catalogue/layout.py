@@ -55,6 +55,10 @@ class Layout:
     def is_product(self, texts: Texts) -> bool:
         return True
 
+    def can_be_free_on_sale(self, texts: Texts) -> bool:
+        """Whether a sale price of 0 is meant. Spreadsheets often have it for "no sale"."""
+        return False
+
     def parent_count(self) -> int:
         return 0
 

@@ -23,6 +23,7 @@ class RowReader:
 
     def __init__(self, layout: Layout, *, currency: str, mark: str, now: datetime) -> None:
         self._is_export, self._notes, self._now = layout.is_export, layout.notes, now
+        self._can_be_free = layout.can_be_free_on_sale
         self._optional = DETAILS | ({"description", "image_url"} if layout.is_export else set())
         self._readers = _readers(currency, mark, now)
         self._sale_changes: dict[str, datetime] = {}
@@ -51,7 +52,9 @@ class RowReader:
         values.pop("currency", None)
         sale, starts, ends = (values.pop(column, None) for column in SALE_COLUMNS)
         if sale is not None and not errors:
-            self._apply_sale(number, values, sale, starts, ends)
+            self._apply_sale(
+                number, values, sale, starts, ends, can_be_free=self._can_be_free(texts)
+            )
         return values, errors
 
     def sale_notes(self) -> list[str]:
@@ -76,11 +79,12 @@ class RowReader:
         sale: int,
         starts: datetime | None,
         ends: datetime | None,
+        *,
+        can_be_free: bool,
     ) -> None:
         if ends and ends < self._now:
             return
-        # Spreadsheets often have 0 for "no sale". In a shop, it does make the product free.
-        if sale >= values.get("unit_amount", 0) or not (sale or self._is_export):
+        if sale >= values.get("unit_amount", 0) or not (sale or can_be_free):
             subject = "Products whose sale price is ignored, as it is 0 or not below their price"
             self._notes.add(subject, number)
         elif starts and starts > self._now:

@@ -87,6 +87,9 @@ class WooCommerceExport(Layout):
     def is_product(self, texts: Texts) -> bool:
         return _types(texts)[0] not in {*PARENT_TYPES, "grouped"}
 
+    def can_be_free_on_sale(self, texts: Texts) -> bool:
+        return _is_shop_type(_types(texts))
+
     def parent_count(self) -> int:
         return self._parent_count
 

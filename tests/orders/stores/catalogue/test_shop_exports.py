@@ -376,6 +376,20 @@ class TestWooCommerce:
         assert (len(file.rows), error in str(file.problems)) == (0, True)
 
 
+@pytest.mark.parametrize(
+    ("headings", "kind", "amount"),
+    [
+        ("Type,SKU,Name,Regular price", "simple", 0),
+        ("Type,SKU,Name,Regular price", "Mugs", 900),
+        ("Handle,Variant SKU,Title,Variant Price", "mug", 900),
+    ],
+)
+def test_a_sale_price_of_0_is_free_only_in_woocommerces_own_rows(headings, kind, amount):
+    products, _ = read(f"{headings},Sale price\n{kind},MUG,Mug,9.00,0")
+
+    assert products["MUG"]["unit_amount"] == amount
+
+
 def test_says_that_it_ignores_an_unknown_status():
     assert "unknown status, which is ignored: 1 (row 2)" in read("sku,status\nA,on hold")[1]
 
