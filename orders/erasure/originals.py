@@ -10,6 +10,7 @@ from django.db.models import Q
 from orders.erasure.purchases import Purchases, locked, rewrite
 from orders.erasure.redaction import Redactor, is_same_email
 from orders.models import CheckoutSession, Operation, Order, ProviderEvent, ShippingCorrection
+from orders.models.stock import BUYER_PREFIX, StockHold
 from orders.payments.effects.payment_details import without_payer
 
 ORDER_FIELDS = ("buyer", "shipping_address", "metadata")
@@ -46,6 +47,11 @@ def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[
             corrections, lambda row: redactor.document(_fields(row, ("previous", "corrected")))
         ),
     )
+    # Their names contain a hash of the buyer's email.
+    holds = StockHold.objects.filter(
+        checkout__in=purchases.checkout_ids, sku__startswith=BUYER_PREFIX
+    )
+    yield "coupon holds", 0 if redactor.only_email else holds.delete()[0]
     references = {operation.reference for operation in purchases.operations} - {""}
     about = Q(payment__in=references) | Q(reference__in=references | customers)
     events = locked(ProviderEvent.objects.filter(about, merchant=purchases.merchant_id))

@@ -45,7 +45,9 @@ def find_products(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     fields = validated(ProductQuery, arguments)
     found = product_page(caller.principal, {name: str(value) for name, value in fields.items()})
     next_step = "To buy, call create_checkout with each product's `sku` and a quantity."
-    if not found["data"]:
+    if not found["data"] and found["next_cursor"]:  # a connected store is searched in parts
+        next_step = "Nothing on this page matches."
+    elif not found["data"]:
         next_step = "Nothing matches. Call find_products with fewer words, or without arguments."
     if found["next_cursor"]:
         next_step += " For more products, repeat this call with `next_cursor` as `cursor`."

@@ -77,7 +77,7 @@ def update_entry(
             before = _facts(current, changed)
             for name in changed:
                 setattr(current, name, values[name])
-            derived = ["search"] if isinstance(current, Product) else []
+            derived = []
             if isinstance(current, Product) and "stock" in changed:
                 current.test_sold = 0
                 derived.append("test_sold")

@@ -3,8 +3,10 @@
 import pytest
 from django.utils import timezone
 
-from orders.models import Store
+from orders.models import StockHold, Store
+from orders.models.stock import BUYER_PREFIX
 from orders.stores.connect import set_store
+from tests.orders.erasure.scans import erase
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
 from tests.shop import new_key
 from tests.stores import create_cart, items, stop_calling
@@ -44,6 +46,18 @@ def test_a_coupon_keeps_its_limit(acme, woo, limit, other_email, discounted):
     second = open_checkout(acme, discount_codes=["HALF"], email=other_email)
 
     assert pay_both(acme, first, second).count(1500) == discounted
+
+
+def test_erasure_removes_the_hold_that_is_named_after_the_buyer(acme, woo):
+    woo.add_coupon("half", "50", usage_limit=5, usage_limit_per_user=1)
+    acme.complete(open_checkout(acme, discount_codes=["half"])["id"], new_key())
+    holds = StockHold.objects.filter(merchant_id=acme.id)
+    own, count = holds.filter(sku__startswith=BUYER_PREFIX), holds.count()
+    assert own.count() == 1
+
+    erase(acme.id, "--email", BUYER["email"], "--force", "--yes")
+
+    assert (own.count(), holds.count()) == (0, count - 1)
 
 
 @pytest.mark.parametrize("skus", [("RED:s", "RED:m"), ("BLUE", "GREEN:m")])
