@@ -198,9 +198,16 @@ ALIASES: dict[str, str] = {
         "orders.stores.catalogue.search:MAX_QUERY_LENGTH"
     ),
     "orders.stores.results:MAX_BACKOFF": "orders.stores.retry_schedule:MAX_BACKOFF",
+    "orders.stores.woocommerce.carts:MAX_TAX_PAGES": (
+        "orders.stores.woocommerce.locations:MAX_TAX_PAGES"
+    ),
+    "orders.stores.woocommerce.carts:TAX_PAGE_SIZE": (
+        "orders.stores.woocommerce.locations:TAX_PAGE_SIZE"
+    ),
     "orders.stores.woocommerce.connector:FINAL": "orders.stores.woocommerce.order_writer:FINAL",
     "orders.stores.woocommerce.connector:PAYABLE": "orders.stores.woocommerce.order_writer:PAYABLE",
     "orders.stores.woocommerce.connector:Record": "orders.stores.woocommerce.order_writer:Record",
+    "orders.stores.woocommerce.corrections:PRECISION": "orders.retired:PRECISION",
     "orders.stores.woocommerce.products:LIST_FIELDS": (
         "orders.stores.woocommerce.product_list:LIST_FIELDS"
     ),

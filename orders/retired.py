@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import asdict
+from decimal import Decimal
 from typing import Any
 
 from django.db import connection
@@ -22,6 +23,7 @@ from orders.stores.transport import time_limit
 
 ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
 MAX_ESTIMATES = 20
+PRECISION = Decimal("0.0001")
 
 TOTAL = """
 SELECT amount_total, status = 'open' AND expires_at > %s, pricing ->> 'updated_by'

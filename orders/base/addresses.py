@@ -105,14 +105,17 @@ def _postal_code(text: str, country: str) -> str | None:
     rules, compact = countries().get(country), fold(text).upper()
     if rules is None or not compact:
         return None
-    if not rules.postal_code_pattern:
+    if not (rules.needs_postal_code and rules.postal_code_pattern):
         return text
     pattern = re.compile(rules.postal_code_pattern)
-    spellings = (compact, re.sub(r"^[A-Z]{1,3}(?=\d+$)", "", compact), country + compact)
+    bare = re.sub(rf"^([A-Z]{{1,3}}(?=\d+$)|{country})", "", compact)
+    spellings = (compact, bare, country + compact)
+    # A pattern can allow a separator that nobody writes, as in the French "75 001".
+    separators = sorted(("-", " ", ""), key=lambda mark: mark not in rules.postal_code_examples)
     candidates = (
         spelling[:index] + separator + spelling[index:]
         for spelling in spellings
-        for separator in ("-", " ", "")
+        for separator in separators
         for index in range(1, len(spelling))
     )
     return next(filter(pattern.fullmatch, candidates), None)

@@ -100,6 +100,7 @@ class Country:
     layout: str = ""
     latin_layout: str = ""
     postal_code_pattern: str = ""
+    postal_code_examples: str = ""
 
 
 @cache
@@ -117,6 +118,7 @@ def countries() -> dict[str, Country]:
             layout=rules[code].get("fmt", ""),
             latin_layout=rules[code].get("lfmt", rules[code].get("fmt", "")),
             postal_code_pattern=rules[code].get("zip", ""),
+            postal_code_examples=rules[code].get("zipex", ""),
         )
         for code in sorted(codes, key=lambda code: fold(names[code]))
     }

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 from idempotency.models import OutboxEvent
@@ -57,7 +57,7 @@ def operation_name(operation: Operation) -> str:
     return f"{name} of {amount}" if operation.amount else name
 
 
-def address_lines(address: dict[str, Any] | None) -> list[str]:
+def address_lines(address: Mapping[str, Any] | None) -> list[str]:
     """Return an address in its country's layout, followed by its phone number."""
     others = [value for name, value in (address or {}).items() if name not in POSTAL_FIELDS]
     return [*addresses.address_lines(address), *filter(None, others)]

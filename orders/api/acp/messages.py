@@ -62,6 +62,9 @@ def render_messages(
     for index, code in rejected_codes(session.discount_codes, session.messages):
         path = f"$.discounts.codes[{index}]"
         messages.append(_message("warning", code["message"], code=code["reason"], param=path))
+    for message in session.messages:
+        if message.code == "item_backordered":
+            messages.append(_message("info", message.message, param="$.line_items"))
     return messages + [_message("info", UNUSED, param=path) for path in unused]
 
 

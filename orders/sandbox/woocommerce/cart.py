@@ -8,7 +8,8 @@ from decimal import Decimal
 from . import addresses, coupons, products, taxes
 from .shop import ZERO, Record, Shop, total_of
 
-PICKUPS = ("local_pickup", "pickup_location")
+PICKUP = "local_pickup"
+PICKUPS = (PICKUP, "pickup_location")
 # A product's id, and the values of its attributes that are set to "Any".
 ItemKey = tuple[int, tuple[tuple[str, str], ...]]
 

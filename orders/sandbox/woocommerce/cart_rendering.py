@@ -14,8 +14,8 @@ from .shop import PRECISION, ZERO, Record, Shop, rounded, total_of
 MAX_QUANTITY = 9999
 
 
-def item_key(line: Discountable) -> str:
-    text = f"{line.product['id']}{line.choices or ''}"
+def item_key(product_id: int, choices: object = None) -> str:
+    text = f"{product_id}{choices or ''}"
     return hashlib.md5(text.encode(), usedforsecurity=False).hexdigest()
 
 
@@ -118,7 +118,7 @@ def _item(pricing: Pricing, line: Discountable) -> Record:
     prices = {"price": price, "regular_price": regular, "sale_price": price}
     raw_prices = {name: _minor(amount, PRECISION) for name, amount in prices.items()}
     return {
-        "key": item_key(line),
+        "key": item_key(line.product["id"], line.choices),
         "id": product["id"],
         "type": product["type"],
         "quantity": line.quantity,
@@ -176,7 +176,7 @@ def _package(pricing: Pricing) -> Record:
         "destination": {name: address[name] for name in places},
         "items": [
             {
-                "key": item_key(line),
+                "key": item_key(line.product["id"], line.choices),
                 "name": line.product["name"],
                 "quantity": line.quantity,
             }

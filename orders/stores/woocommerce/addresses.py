@@ -12,10 +12,14 @@ FIELDS = {
     "postcode": "postal_code",
     "country": "country",
 }
+# WooCommerce lists these as countries, and not as states of the US.
+US_TERRITORIES = ("AS", "GU", "MP", "PR", "VI")
 
 
 def address_fields(address: Mapping[str, str]) -> dict[str, str]:
     """Include empty fields: a new cart starts with the store's own state and country."""
+    if address.get("country") == "US" and address.get("state") in US_TERRITORIES:
+        address = {**address, "country": address["state"], "state": ""}
     return {theirs: address.get(ours) or "" for theirs, ours in FIELDS.items()}
 
 

@@ -30,6 +30,14 @@ class TestCountries:
         assert codes(store.quote(cart(address=ADDRESS))) == []
         assert codes(store.quote(cart())) == ["address_required"]
 
+    def test_include_the_territories_that_us_forms_list_as_states(self, woo, store):
+        woo.add_shipping("Standard", "5.00")
+        san_juan = ADDRESS | {"city": "San Juan", "state": "PR", "postal_code": "00901"}
+
+        assert codes(store.quote(cart(address=san_juan))) == []
+        woo.configure(**US_ONLY)
+        assert codes(store.quote(cart(address=san_juan))) == ["address_undeliverable"]
+
     @pytest.mark.parametrize("body", [[], [{"id": "woocommerce_calc_taxes", "value": "no"}]])
     def test_are_not_allowed_by_settings_that_do_not_say(self, proxy, proxied, body):
         proxy.before(lambda exchange: exchange.respond(body), "settings/general")

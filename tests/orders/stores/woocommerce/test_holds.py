@@ -8,6 +8,7 @@ from orders.models.stock import BUYER_PREFIX
 from orders.stores.connect import set_store
 from tests.orders.erasure.scans import erase
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
+from tests.protocols.acp import Acp
 from tests.shop import new_key
 from tests.stores import create_cart, items, stop_calling
 
@@ -72,3 +73,11 @@ def test_variations_share_their_stock(acme, woo, skus):
     assert pay_both(acme, first, second) == [2000]
     [message] = open_checkout(acme, items(**{skus[1]: 1}))["messages"]
     assert (message["code"], skus[1] in message["message"]) == ("out_of_stock", True)
+
+
+def test_an_acp_agent_hears_of_a_backorder(acme, woo):
+    woo.edit_product("MUG", stock=0, backorders="notify")
+
+    messages = Acp(acme).create().json()["messages"]
+
+    assert [m["type"] for m in messages if "backorder" in m["content"]] == ["info"]
