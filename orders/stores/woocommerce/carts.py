@@ -42,6 +42,7 @@ class StoreCart:
     errors: dict[tuple[str, str], ApiError] = field(default_factory=dict)
     limits: dict[str, coupons.Limits] = field(default_factory=dict)
     lacks_address: bool = False
+    lacks_state: bool = False
 
     def reject(self, kind: str, subject: str, reason: str) -> None:
         self.errors[kind, subject] = ApiError(code="rejected", message=reason, details={})
@@ -131,6 +132,8 @@ def _check_address(
         accepted = store_cart.contents["billing_address"]
         if reason := locations.objection(client, accepted, products.values()):
             store_cart.reject(ADDRESS, "", reason)
+        elif store_cart.contents["needs_shipping"] and not accepted["state"]:
+            store_cart.lacks_state = locations.needs_state(client, accepted["country"])
 
 
 def _run(client: Client, store_cart: StoreCart, steps: list[Step]) -> None:

@@ -10,7 +10,7 @@ from orders.currencies import is_currency, row_of
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import Changes, Note, OrderSnapshot, Refund, StoredOrder
-from orders.stores.woocommerce import carts, listing, product_list, products
+from orders.stores.woocommerce import carts, listing, locations, product_list, products
 from orders.stores.woocommerce.client import ADMIN_API, UNKNOWN_ORDER, Client
 from orders.stores.woocommerce.order_writer import OrderWriter
 from orders.stores.woocommerce.quoting import build_quote
@@ -40,6 +40,11 @@ class WooCommerce:
                 warnings += _currency_warnings(carts.open_cart(client).contents["totals"])
         except StoreUnavailable as error:
             warnings.append(f"The store cannot price checkouts, as its cart API failed. {error}")
+        try:
+            with expected_shape():
+                locations.check_access(client)
+        except StoreUnavailable as error:
+            warnings.append(f"The store cannot price checkouts without its settings. {error}")
         return warnings + _visibility_warnings(client)
 
     def find_products(

@@ -47,17 +47,31 @@ def objection(client: Client, address: Mapping[str, str], products: Collection[P
     return ""
 
 
+def needs_state(client: Client, country: str) -> bool:
+    """Whether the checkout requires a state, on which the shipping zone can depend."""
+    return country not in STATE_IS_OPTIONAL and bool(_states(client, country))
+
+
+def check_access(client: Client) -> None:
+    """Raise unless the settings that every quote reads can be read."""
+    _sells_to(_settings(client, "general"), "")
+
+
 def store_state(client: Client, country: str, state: str) -> str | None:
     """Return the store's code for a state that its cart rejected, such as DE-BY or JP13.
 
     An unknown state is empty where the store needs none, and None elsewhere.
     """
     code = state_code(country, state) or state.upper()
-    for entry in client.get(f"data/countries/{country}", {}).body["states"]:
+    for entry in _states(client, country):
         by_name = state_code(country, plain_name(entry["name"]))
         if entry["code"] == f"{country}-{code}" or by_name == code:
             return str(entry["code"])
     return "" if country in STATE_IS_OPTIONAL else None
+
+
+def _states(client: Client, country: str) -> list[dict[str, Any]]:
+    return list(client.get(f"data/countries/{country}", {}).body["states"])
 
 
 def _settings(client: Client, group: str) -> dict[str, Any]:

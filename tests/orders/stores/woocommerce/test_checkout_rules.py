@@ -38,6 +38,27 @@ class TestCountries:
         woo.configure(**US_ONLY)
         assert codes(store.quote(cart(address=san_juan))) == ["address_undeliverable"]
 
+    def test_need_a_state_for_a_parcel_if_the_shops_checkout_does(self, woo, store):
+        woo.add_shipping("Standard", "5.00")
+        tokyo = {
+            "line1": "1-1 Chiyoda",
+            "city": "Tokyo",
+            "postal_code": "100-0001",
+            "country": "JP",
+        }
+
+        estimate = store.quote(cart(address=tokyo))
+
+        assert (codes(estimate), estimate.shipping_amount) == (["address_required"], 500)
+        assert "`state`" in estimate.messages[0].message
+        for address in (tokyo | {"state": "Tokyo"}, BERLIN, BERLIN | {"country": "FR"}):
+            assert codes(store.quote(cart(address=address))) == []
+
+    def test_that_cannot_be_read_are_a_warning_when_connecting(self, proxy, proxied):
+        proxy.before(lambda e: "/settings/general" in e.target and e.fail(403, "forbidden"))
+
+        assert any("cannot price checkouts" in warning for warning in proxied.check())
+
     @pytest.mark.parametrize("body", [[], [{"id": "woocommerce_calc_taxes", "value": "no"}]])
     def test_are_not_allowed_by_settings_that_do_not_say(self, proxy, proxied, body):
         proxy.before(lambda exchange: exchange.respond(body), "settings/general")

@@ -105,6 +105,7 @@ class TestHttps:
             ("orders", True, 200),
             ("orders/0", True, 400),
             ("v1/cart", False, 200),
+            ("settings/general", True, 200),
             ("", True, 200),
         ]
 
