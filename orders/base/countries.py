@@ -39,7 +39,7 @@ DE DEU,Germany; DK DNK,Denmark; ES ESP,Spain; FI FIN,Finland; FR FRA,France;
 GB GBR,UK,United Kingdom,Great Britain,England,Northern Ireland,Scotland,Wales; GR GRC,EL,Greece;
 HK HKG,Hong Kong; IE IRL,Ireland,Republic of Ireland; IL ISR,Israel; IN IND,India; IT ITA,Italy;
 JP JPN,Japan; KR KOR,South Korea,Republic of Korea; LU LUX,Luxembourg; MO Macau; MX MEX,Mexico;
-NL NLD,Netherlands,The Netherlands; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
+NL NLD,Netherlands,The Netherlands,Holland; NO NOR,Norway; NZ NZL,New Zealand; PL POL,Poland;
 PT PRT,Portugal; RU Russia; SE SWE,Sweden; SG SGP,Singapore; TR Turkiye,Türkiye;
 US USA,United States,United States of America; ZA ZAF,South Africa
 """
@@ -72,6 +72,10 @@ _NAMES = {
 # Common spellings that the data set lacks.
 _OTHER_SPELLINGS = {
     "CA": {"Newfoundland": "NL", "NF": "NL", "NWT": "NT", "PEI": "PE", "PQ": "QC"},
+    "IN": {"TS": "TG"},
+    "IT": {"Florence": "FI", "Genoa": "GE", "Milan": "MI", "Naples": "NA", "Rome": "RM"}
+    | {"Turin": "TO", "Venice": "VE"},
+    "MX": {"CDMX": "CMX", "Mexico City": "CMX"},
     "US": {
         "Armed Forces Americas": "AA",
         "Armed Forces Europe": "AE",

@@ -30,6 +30,8 @@ STATES = {
     "DE": "DE-BW DE-BY DE-BE DE-BB DE-HB DE-HH DE-HE DE-MV DE-NI DE-NW DE-RP DE-SL DE-SN DE-ST "
     "DE-SH DE-TH",
     "JP": " ".join(f"JP{number:02}" for number in range(1, 48)),
+    "RO": "AB AR AG BC BH BN BT BR BV B BZ CL CS CJ CT CV DB DJ GL GR GJ HR HD IL IS IF MM MH MS "
+    "NT OT PH SJ SM SB SV TR TM TL VL VS VN",
 }
 STATE_NAMES = {
     "CA": "California",
@@ -38,6 +40,7 @@ STATE_NAMES = {
     "DE-BE": "Berlin",
     "DE-BY": "Bavaria",
     "JP13": "Tokyo",
+    "IS": "Iași",
 }
 POSTCODES = {
     "US": r"\d{5}(-\d{4})?",

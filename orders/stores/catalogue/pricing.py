@@ -138,8 +138,8 @@ def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Regi
     state = regions.state_of(cart.address, named) if named else ""
     if state is None:  # the country's rate or postage could be the wrong one
         message = (
-            "Set the address's state to its ISO 3166-2 code, such as NY for New York, so that"
-            " the store can calculate shipping and tax."
+            "Set the address's state to the ISO 3166-2 code of its state or province, such as NY"
+            " for New York, so that the store can calculate shipping and tax."
         )
         problem = replace(quotes.address_required(), message=message)
         return _Region(options=pickups if is_collected else (), problem=problem)

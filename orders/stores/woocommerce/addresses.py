@@ -13,7 +13,7 @@ FIELDS = {
     "country": "country",
 }
 # WooCommerce lists these as countries, and not as states of the US.
-US_TERRITORIES = ("AS", "GU", "MP", "PR", "VI")
+US_TERRITORIES = ("AS", "FM", "GU", "MH", "MP", "PR", "PW", "VI")
 
 
 def address_fields(address: Mapping[str, str]) -> dict[str, str]:

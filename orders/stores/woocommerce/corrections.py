@@ -63,7 +63,7 @@ def _drop_tax_fee(order: OrderSnapshot, record: Record) -> Record:
 
 def _exempt(order: OrderSnapshot, record: Record) -> Record:
     """Replace the store's tax with a fee for the tax that was charged."""
-    pairs = _pairs(order, record)
+    pairs = _pairs(order, record, will_be_exempt=True)
     if not pairs or not shortfall(order, record):
         return {}
     if order.quote is None:
@@ -120,9 +120,9 @@ def _is_uncalculated(order: OrderSnapshot, record: Record) -> bool:
     return bool(order.total) and not decimal(record["total"])
 
 
-def _pairs(order: OrderSnapshot, record: Record) -> list[Pair]:
+def _pairs(order: OrderSnapshot, record: Record, *, will_be_exempt: bool = False) -> list[Pair]:
     """Match our lines with the store's. Empty if someone has changed which lines there are."""
-    lines, pairs = lines_of(order), list[Pair]()
+    lines, pairs = lines_of(order, is_exempt=will_be_exempt or _is_exempt(record)), list[Pair]()
     if order.quote and order.tax_amount and _is_exempt(record):
         lines.append(tax_fee(order))
     for kind in (ITEMS, SHIPPING, FEES):

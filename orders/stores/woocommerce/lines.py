@@ -28,16 +28,17 @@ class Line:
     fields: dict[str, Any] = field(default_factory=dict)
 
 
-def lines_of(order: OrderSnapshot) -> list[Line]:
-    return _quoted_lines(order.quote) if order.quote else _merchant_lines(order)
+def lines_of(order: OrderSnapshot, *, is_exempt: bool = False) -> list[Line]:
+    """An order that `is_exempt` is not taxed by the store, so its lines must add up exactly."""
+    return _quoted_lines(order.quote, is_exempt) if order.quote else _merchant_lines(order)
 
 
 def tax_fee(order: OrderSnapshot) -> Line:
     return _fee(TAX_FEE, order.tax_amount)
 
 
-def _quoted_lines(quote: Quote) -> list[Line]:
-    rounding = quote.reference.get("rounding", {})  # The store's own lines need not add up.
+def _quoted_lines(quote: Quote, is_exempt: bool) -> list[Line]:
+    rounding = {} if is_exempt else quote.reference.get("rounding", {})
     items = [
         Line(
             kind=ITEMS,

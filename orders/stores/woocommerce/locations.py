@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
-from orders.base.countries import state_code
+from orders.base.countries import fold, state_code
 from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.products import Product
 from orders.stores.woocommerce.values import plain_name
@@ -64,8 +64,9 @@ def store_state(client: Client, country: str, state: str) -> str | None:
     """
     code = state_code(country, state) or state.upper()
     for entry in _states(client, country):
-        by_name = state_code(country, plain_name(entry["name"]))
-        if entry["code"] == f"{country}-{code}" or by_name == code:
+        name = plain_name(entry["name"])
+        is_named = fold(name) == fold(state) or state_code(country, name) == code
+        if is_named or entry["code"] == f"{country}-{code}":
             return str(entry["code"])
     return "" if country in STATE_IS_OPTIONAL else None
 

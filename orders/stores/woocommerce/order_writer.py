@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from html import escape
+from itertools import combinations
 from typing import Any
 
 from orders.currencies import decimal_text
@@ -111,8 +112,9 @@ class OrderWriter:
         record = self._apply(order, record, [restore_subtotals])
         reasons = []
         # Each update applies the earlier coupons again, which counts against a guest's own limit.
-        # So they go one at a time only after the store has rejected the list for an invalid code.
-        for attempt in [codes, *([code] for code in codes)] if codes[1:] else [codes]:
+        # So a rejected list is tried without each code before the codes go one at a time.
+        all_but_one = combinations(codes, len(codes) - 1)
+        for attempt in dict.fromkeys([tuple(codes), *all_but_one, *combinations(codes, 1)]):
             if not (added := _uncounted(record, attempt)):
                 continue
             coupons = [{"code": name} for name in (*copies.counted_codes(record), *added)]
@@ -140,7 +142,7 @@ class OrderWriter:
         return record
 
 
-def _uncounted(record: Record, codes: list[str]) -> list[str]:
+def _uncounted(record: Record, codes: Sequence[str]) -> list[str]:
     counted = {code.casefold() for code in copies.counted_codes(record)}
     return [code for code in codes if plain_name(code).casefold() not in counted]
 

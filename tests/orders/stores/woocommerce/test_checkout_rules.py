@@ -116,6 +116,7 @@ class TestAddresses:
             ("DE", "BY", "DE-BY"),
             ("DE", "Bayern", ""),
             ("JP", "13", "JP13"),
+            ("RO", "Iasi", "IS"),
             ("JP", "東京都", "JP13"),
         ],
     )

@@ -172,6 +172,19 @@ class TestStorePriced:
         assert [line["code"] for line in woo.order(stored.id)["coupon_lines"]] == ["other"]
         assert (stored.total, len(stored.problems)) == (2100, 1)
 
+    def test_a_rejected_coupon_does_not_keep_two_others_from_counting(self, woo, store):
+        woo.add_coupon("welcome", "10", usage_limit_per_user=1)
+        woo.add_coupon("other", "20")
+        woo.add_coupon("once", "10", usage_limit=1)
+        codes = ("welcome", "other", "once")
+        order = quoted_order(store, discount_codes=codes, email=BUYER["email"])
+        write_paid(store, quoted_order(store, discount_codes=("once",)))
+
+        stored = write_paid(store, order)
+
+        assert tuple(line["code"] for line in woo.order(stored.id)["coupon_lines"]) == codes[:2]
+        assert (stored.total, len(stored.problems)) == (order.total, 1)
+
     def test_a_coupon_is_reported_if_staff_completed_the_order_first(self, woo, store):
         woo.add_coupon("save", "10")
         order = quoted_order(store, discount_codes=("save",))
@@ -224,6 +237,17 @@ class TestStorePriced:
         assert (amounts(record, "total"), fees(record)) == ([(3000,)], [("Tax", "3.50")])
         [difference] = differences(replace(order, kept=order.total), stored)
         assert "tax is 0.00 USD, but the buyer was charged 3.50 USD" in difference
+
+    def test_a_tax_rate_that_rose_keeps_the_cent_of_rounding(self, woo, store):
+        woo.configure(prices_include_tax=True, round_at_subtotal=True)
+        woo.add_tax_rate("19")
+        for sku in "AB":
+            woo.add_product(sku, "10.00")
+        order = quoted_order(store, dict.fromkeys("AB", 1))
+        woo.add_tax_rate("5", priority=2)
+
+        assert write_paid(store, order).total == order.total == 2000
+        assert fees(woo.orders()[0]) == [("Tax", "3.19")]
 
     def test_lines_that_staff_added_are_left_as_a_difference(self, woo, store, inclusive):
         order = quoted_order(store)
