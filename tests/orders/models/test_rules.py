@@ -35,13 +35,16 @@ INVARIANTS = {
     },
 }
 
-# These reject nothing; see test_provider_credentials.py and tests/orders/mandates.
+# These reject nothing; see test_provider_credentials.py, tests/orders/mandates and the searches
+# of tests/orders/stores/catalogue.
 COPYING_TRIGGERS = {
     "new_stripe_keys_are_copied",
     "changed_stripe_keys_are_copied",
     "stripe_keys_are_copied_back",
     "reservations_are_summed",
     "reservations_say_when_spent",
+    "new_products_are_searchable",
+    "changed_products_are_searchable",
 }
 
 
