@@ -10,7 +10,7 @@ from orders.models import Product, ShippingOption, TaxRate
 from tests.buyer import EMAIL, add_public_keys
 from tests.protocols.mcp import official_client
 from tests.shop import open_shop
-from tests.stores import add_product, create_cart, items
+from tests.stores import add_pickup, add_product, create_cart, items
 
 GOOD, DECLINED, CHALLENGED = "4242 4242 4242 4242", "4000 0000 0000 0002", "4000 0000 0000 3220"
 AT_PAYPAL = {
@@ -135,3 +135,21 @@ def test_another_method_a_double_click_a_lost_response_and_the_back_button(buyer
 
     assert (charges(shop), charges(shop, "paypal")) == ([3000], [])
     assert GOOD.replace(" ", "") not in "".join(posted).replace(" ", "")
+
+
+def test_a_pickup_is_offered_beside_the_address_and_costs_no_postage(buyer):
+    shop = new_shop(buyer.url, "stripe")
+    ShippingOption.objects.create(merchant_id=shop.id, name="Standard", amount=500)
+    add_pickup(shop)
+
+    buyer.page.goto(create_cart(shop).json()["buyer_url"])
+    buyer.examine()
+    buyer.show("buyer-pickup")
+    buyer.press(re.compile("^Workshop"))
+    buyer.fill("Email", EMAIL)
+    buyer.show("buyer-pickup-chosen")
+    pay(buyer, "stripe", GOOD)
+
+    buyer.see("Order confirmed")
+    buyer.see("2 Dock Road")
+    assert charges(shop) == [3000]

@@ -48,6 +48,10 @@ def lost_values(before, after):
         for row in rows:
             if not row.get("search"):  # not indexed yet
                 row.pop("search", None)
+            elif table == "orders_product":  # indexed again: it may gain terms, but lose none
+                terms = {new["id"]: new["search"] for new in tables[table]}.get(row["id"], "")
+                if set(row["search"].split()) <= set(terms.split()):
+                    row["search"] = terms
             if any(row.items() <= candidate.items() for candidate in tables[table]):
                 continue
             changes = (

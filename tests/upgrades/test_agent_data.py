@@ -31,6 +31,7 @@ def test_open_carts_are_completed_under_the_mandate(scenario, today, stripe):
     assert stripe.summary(scenario.account).charges == charges + 4
     assert spent_and_held(scenario) == (26_500, 1200)
     assert scenario.get(today, "products/MUG")["stock"] == 84
+    assert [row["sku"] for row in scenario.get(today, "products?q=blue+mugs")["data"]] == ["MUG"]
 
 
 def test_a_cart_that_the_merchant_changed_is_not_charged_unseen(scenario):
