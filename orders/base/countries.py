@@ -96,8 +96,6 @@ _KIND_OF_STATE = re.compile(
 class Country:
     name: str
     needs_postal_code: bool
-    # The code for each state's case-folded name and code. Empty unless a state is required.
-    state_codes: dict[str, str]
     # The remaining fields are in the data set's notation: A is the street, C the city, S the
     # state and Z the postal code.
     required: str = "AC"
@@ -117,7 +115,6 @@ def countries() -> dict[str, Country]:
         code: Country(
             name=names[code],
             needs_postal_code="Z" in rules[code].get("require", ""),
-            state_codes=_state_codes(code) if code in NEEDS_STATE else {},
             required=rules[code].get("require", "AC"),
             layout=rules[code].get("fmt", ""),
             latin_layout=rules[code].get("lfmt", rules[code].get("fmt", "")),
@@ -209,8 +206,3 @@ def _listed_states(rules: Mapping[str, str]) -> Iterator[list[str]]:
 
 def _short_name(name: str) -> str:
     return fold(_KIND_OF_STATE.sub("", name))
-
-
-def _state_codes(country: str) -> dict[str, str]:
-    names = _states(country)[0]
-    return {spelling.casefold(): code for code, name in names.items() for spelling in (code, name)}

@@ -211,3 +211,9 @@ def _operation_statement() -> Statement:
         .filter(id=OPERATION, checkout__status__isnull=False)  # an outer join cannot be locked
         .query.sql_with_params()
     )
+
+
+def named(name: str) -> None:
+    """Lock something that has no row, until the transaction ends."""
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from itertools import chain
 
-from django.db import connection
 from django.db.models import QuerySet
 
 from idempotency.rows import remembered
-from orders.core import access
+from orders.core import access, locks
 from orders.core.access import Principal
 from orders.errors import NotFound
 from orders.models import Beneficiary, Payout
@@ -57,8 +56,7 @@ def lock_beneficiary(*, merchant_id: str, beneficiary_id: str) -> Beneficiary:
 def lock_destination(beneficiary: Beneficiary) -> None:
     """Lock a locked beneficiary's destination, which others may share, before any payout."""
     name = f"payouts {beneficiary.merchant_id} {beneficiary.handler} {beneficiary.destination}"
-    with connection.cursor() as cursor:
-        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])
+    locks.named(name)
 
 
 def lock_payout(payout_id: str) -> Payout:

@@ -13,8 +13,9 @@ from orders.checkouts.quoter import StoreNotReached
 from orders.clock import database_now
 from orders.core.access import Principal
 from orders.core.paging import limit_of
-from orders.models import Merchant, StockHold
+from orders.models import Merchant
 from orders.stores.base import StoreUnavailable
+from orders.stores.listed_stock import less_held
 from orders.stores.registry import storefront_for
 from orders.stores.transport import time_limit
 
@@ -47,13 +48,10 @@ def product_page(principal: Principal, parameters: dict[str, str]) -> dict[str, 
         log.warning("store_listing_failed", merchant=merchant.id, error=str(error))
         cause = "" if principal.is_agent else f" {error}"
         raise StoreNotReached(f"The merchant's store did not list its products.{cause}") from error
-    counts = {item.held_as: item.stock for item in found.products if item.stock is not None}
-    left = StockHold.available(merchant, counts, counted_at=counted_at)
-    available = {sku: max(count, 0) for sku, count in left.items()}
     return {
         "data": [
-            ListedProductDocument.of(product, stock=available.get(product.held_as))
-            for product in found.products
+            ListedProductDocument.of(product, stock=product.stock)
+            for product in less_held(merchant, found.products, counted_at=counted_at)
         ],
         "next_cursor": found.next_cursor,
     }

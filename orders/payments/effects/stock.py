@@ -10,11 +10,11 @@ from collections import Counter
 from collections.abc import Mapping
 from datetime import datetime
 
-from django.db import connection
 from django.db.models import F
 from django.db.models.functions import Greatest, Now
 
 from idempotency.rows import Rows
+from orders.core import locks
 from orders.models import CheckoutSession, Product, StockHold
 
 
@@ -38,14 +38,14 @@ def lock_available(
         counts = _lock_products(checkout)
     else:
         for sku in sorted(counts):
-            _lock(f"stock:{merchant.store_id}:{sku}")
+            locks.named(f"stock:{merchant.store_id}:{sku}")
     # A separate statement, so that it sees the holds committed by the previous lock holder.
     return StockHold.available(merchant, counts, counted_at=counted_at)
 
 
 def lock_codes(merchant_id: str) -> None:
     """Lock all limited codes at once: dropping one from a cart can let another apply."""
-    _lock(f"codes:{merchant_id}")
+    locks.named(f"codes:{merchant_id}")
 
 
 def holds(checkout: CheckoutSession, tracked: Mapping[str, int]) -> Rows:
@@ -95,11 +95,6 @@ def release(checkout: CheckoutSession, *, is_test: bool = False) -> None:
     for sku, quantity in sorted(deducted.values_list("sku", "quantity")):
         _add(checkout, sku, quantity, is_test=is_test)
     checkout.stock_holds.all().delete()
-
-
-def _lock(name: str) -> None:
-    with connection.cursor() as cursor:
-        cursor.execute("SELECT pg_advisory_xact_lock(hashtextextended(%s, 0))", [name])
 
 
 def _lock_products(checkout: CheckoutSession) -> dict[str, int]:

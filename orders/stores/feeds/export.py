@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from orders.clock import database_now
 from orders.errors import Invalid
-from orders.models import Merchant, StockHold
+from orders.models import Merchant
 from orders.stores.base import StoreUnavailable
 from orders.stores.feeds.google import GoogleFeed
 from orders.stores.feeds.openai import OpenAIFeed
 from orders.stores.feeds.rows import Feed, valid
 from orders.stores.feeds.seller import Seller
+from orders.stores.listed_stock import less_held
 from orders.stores.quotes import ListedProduct
 from orders.stores.registry import storefront_for
 
@@ -106,7 +107,5 @@ def _pages(merchant: Merchant) -> Iterator[list[ListedProduct]]:
         # A store's pages can overlap if its products change meanwhile.
         products = {product.sku: product for product in page.products if product.sku not in skus}
         skus.update(products)
-        counts = {item.held_as: item.stock for item in products.values() if item.stock is not None}
-        left = StockHold.available(merchant, counts, counted_at=counted_at)
-        yield [replace(item, stock=left.get(item.held_as)) for item in products.values()]
+        yield less_held(merchant, products.values(), counted_at=counted_at)
         cursor = page.next_cursor

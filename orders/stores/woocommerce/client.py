@@ -6,7 +6,7 @@ import json
 import re
 import secrets
 from base64 import b64encode
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from orders.stores import transport
@@ -83,6 +83,18 @@ class Client:
 
     def get_list(self, route: str, query: Mapping[str, object]) -> list[dict[str, Any]]:
         return as_list(self.get(route, query))
+
+    def get_pages(
+        self, route: str, fields: str, *, size: int, most: int, allow: str = ""
+    ) -> Iterator[dict[str, Any]]:
+        """Yield the records of up to `most` pages. The error code `allow` ends the list."""
+        for page in range(1, most + 1):
+            query = {"page": page, "per_page": size, "_fields": fields}
+            reply = self.get(route, query, allow=allow)
+            records = [] if allow and reply.error else as_list(reply)
+            yield from records
+            if len(records) < size:
+                return
 
     def cart(
         self, route: str, *, token: str = "", body: object = None, any_error: bool = False

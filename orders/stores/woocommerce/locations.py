@@ -90,9 +90,5 @@ def _sells_to(general: Mapping[str, Any], country: str) -> bool:
 
 
 def _tax_rates(client: Client) -> Iterator[dict[str, Any]]:
-    query = {"per_page": TAX_PAGE_SIZE, "_fields": "country,state,postcode,city"}
-    for page in range(1, MAX_TAX_PAGES + 1):
-        rates = client.get_list("taxes", {**query, "page": page})
-        yield from rates
-        if len(rates) < TAX_PAGE_SIZE:
-            return
+    fields = "country,state,postcode,city"
+    return client.get_pages("taxes", fields, size=TAX_PAGE_SIZE, most=MAX_TAX_PAGES)

@@ -15,7 +15,7 @@ from django.utils.functional import cached_property
 
 from orders.core.paging import own_cursors_only
 from orders.stores.search_terms import Query, Rank, Term
-from orders.stores.woocommerce.client import Client, as_list
+from orders.stores.woocommerce.client import Client
 from orders.stores.woocommerce.listed_products import page_of, term_names
 from orders.stores.woocommerce.products import PAGE_SIZE
 from orders.stores.woocommerce.values import plain_name, plain_text
@@ -156,15 +156,10 @@ class Search:
 
     def _terms(self, route: str) -> dict[int, Record]:
         """Older stores have no brands, and so no route for them."""
-        terms: dict[int, Record] = {}
-        for page in range(1, MAX_TERM_PAGES + 1):
-            query = {"page": page, "per_page": PAGE_SIZE, "_fields": "id,name,parent"}
-            reply = self._client.get(route, query, allow="rest_no_route")
-            records = [] if reply.error else as_list(reply)
-            terms |= {record["id"]: record for record in records}
-            if len(records) < PAGE_SIZE:
-                break
-        return terms
+        records = self._client.get_pages(
+            route, "id,name,parent", size=PAGE_SIZE, most=MAX_TERM_PAGES, allow="rest_no_route"
+        )
+        return {record["id"]: record for record in records}
 
 
 def _place(index: int, offsets: Sequence[int]) -> str:

@@ -156,14 +156,9 @@ class _DerivedSkus:
 
 
 def _term_slugs(client: Client, attribute_id: int) -> dict[str, str]:
-    slugs: dict[str, str] = {}
-    for page in range(1, MAX_TERM_PAGES + 1):
-        query = {"page": page, "per_page": PAGE_SIZE, "_fields": "name,slug"}
-        terms = client.get_list(f"products/attributes/{attribute_id}/terms", query)
-        slugs |= {plain_name(term["name"]): term["slug"] for term in terms}
-        if len(terms) < PAGE_SIZE:
-            break
-    return slugs
+    route = f"products/attributes/{attribute_id}/terms"
+    terms = client.get_pages(route, "name,slug", size=PAGE_SIZE, most=MAX_TERM_PAGES)
+    return {plain_name(term["name"]): term["slug"] for term in terms}
 
 
 def record_by_id(client: Client, product_id: int, fields: str) -> dict[str, Any] | None:

@@ -63,9 +63,9 @@ class TestUcp:
         def update(**fields):
             return ucp.update(created["id"], cart() | {"fulfillment": {"methods": [fields]}}).json()
 
-        asked = update(type="pickup")
-        assert problems(asked) == [("missing", f"{METHOD}.selected_destination_id")]
-        assert [place["id"] for place in method(asked)["destinations"]] == [workshop]
+        unselected = update(type="pickup")
+        assert problems(unselected) == [("missing", f"{METHOD}.selected_destination_id")]
+        assert [place["id"] for place in method(unselected)["destinations"]] == [workshop]
         assert ucp.complete(created["id"]).json()["status"] == "incomplete"
         groups = method(update(selected_destination_id=workshop))["groups"]
         assert totals(update(type="shipping", groups=groups))["fulfillment"] == 500
