@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 import psycopg
 from django.db import connection
 
+from sarvex.database import privileges
 from sarvex.dev import postgres
 from sarvex.dev.places import places_of
 from sarvex.dev.servers import CHECKOUT
@@ -23,7 +24,7 @@ PASSWORD = "only-for-tests"
 
 
 def documented_sql() -> list[str]:
-    """Return the page's two scripts: the superuser's, then the owner's."""
+    """Return the page's scripts. The first one creates the roles and the database."""
     page = (CHECKOUT / "docs" / "security.md").read_text("utf-8")
     section = page.partition("\n## Database roles\n")[2].partition("\n## ")[0]
     return re.findall(r"```sql\n(.*?)```", section, re.DOTALL)
@@ -47,7 +48,7 @@ class Roles:
             session.execute(statement)
 
     def grant(self, owner: psycopg.Connection) -> None:
-        self.execute(owner, documented_sql()[1])
+        privileges.grant(owner.cursor(), self.app)
 
 
 @contextmanager
@@ -55,7 +56,7 @@ def documented_roles() -> Iterator[Roles]:
     """Run the superuser's script, which leaves an empty database without grants."""
     suffix = secrets.token_hex(4)
     roles = Roles(f"owner_{suffix}", f"app_{suffix}", f"roles_{suffix}")
-    with psycopg.connect(_superuser_url(), autocommit=True) as superuser:
+    with psycopg.connect(superuser_url(), autocommit=True) as superuser:
         roles.execute(superuser, documented_sql()[0])
         try:
             yield roles
@@ -103,7 +104,7 @@ def _connected_as(user: str, password: str) -> Iterator[None]:
         connect(**before)
 
 
-def _superuser_url() -> str:
+def superuser_url() -> str:
     """On a server that the environment names, the tests' own role must be a superuser."""
     places, url = places_of(Path(os.environ["SARVEX_HOME"])), os.environ["DATABASE_URL"]
     if not postgres.running(places):

@@ -10,7 +10,7 @@ import pytest
 from cryptography.fernet import Fernet
 from django.conf import settings
 from django.core.management import call_command
-from django.db import DatabaseError
+from django.db import DatabaseError, connection
 from structlog.testing import capture_logs
 
 from audit.chain import seal_trail
@@ -19,9 +19,10 @@ from audit.prune import PRUNED
 from audit.retention import store_retention
 from orders.models import Merchant, Order
 from sarvex.celery import app
+from sarvex.database import privileges
 from tests.audit.lines import a_written_line, days_ago
 from tests.audit.rules import sql, undone
-from tests.database_roles import as_app_role, as_owner_role
+from tests.database_roles import as_app_role, as_owner_role, superuser_url
 from tests.people import member_of
 from tests.restores import after_restore, close_all
 
@@ -87,6 +88,44 @@ class TestPrune:
             owner.execute("SET LOCAL ROLE pg_database_owner")
             with pytest.raises(psycopg.errors.InsufficientPrivilege, match="only a writer"):
                 owner.execute(PRUNE.format("'2000-01-01'"))
+
+
+class TestPrivileges:
+    @staticmethod
+    def problems():
+        with connection.cursor() as cursor:
+            return privileges.problems(cursor)
+
+    @pytest.mark.parametrize(
+        ("change", "problem"),
+        [
+            (
+                "GRANT ALL ON audit_link TO {}",
+                "has UPDATE, DELETE, TRUNCATE, TRIGGER on audit_link, so it can alter the audit",
+            ),
+            ("GRANT DELETE ON audit_seal TO PUBLIC", "has DELETE on audit_seal"),
+            ("GRANT UPDATE (actor) ON audit_mutationattempt TO {}", "has UPDATE on audit_mut"),
+            ("GRANT TRUNCATE ON orders_order TO {}", "has TRUNCATE on orders_order"),
+            ("GRANT CREATE ON SCHEMA public TO PUBLIC", "has CREATE on the schema public"),
+            ("REVOKE INSERT ON orders_order FROM {}", "lacks INSERT on orders_order"),
+            ("REVOKE USAGE ON ALL SEQUENCES IN SCHEMA public FROM {}", "lacks USAGE on audit_"),
+            ("REVOKE USAGE ON SCHEMA public FROM {}, PUBLIC", "lacks USAGE on the schema"),
+        ],
+    )
+    def test_reports_a_difference_until_they_are_granted_again(self, owner, change, problem):
+        role = connection.settings_dict["USER"]
+        owner.execute(change.format(role))
+        found = self.problems()
+        with as_owner_role(), connection.cursor() as cursor:
+            privileges.grant(cursor, role)
+
+        assert [problem in line for line in found] == [True], found
+        assert self.problems() == []
+
+    def test_reports_an_owner_and_a_superuser(self, owner):
+        assert "owns the database or its tables" in privileges.problems(owner.cursor())[0]
+        with psycopg.connect(superuser_url()) as superuser:
+            assert "is a superuser" in privileges.problems(superuser.cursor())[0]
 
 
 class TestTheAppRole:
