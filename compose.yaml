@@ -40,21 +40,9 @@ services:
     # For a reverse proxy on this machine.
     ports: ["127.0.0.1:${PORT:-8000}:8000"]
 
-  worker:
+  background:
     <<: *background
-    command: worker --queues celery --hostname urgent@%h
-
-  long-worker:
-    <<: *background
-    command: worker --queues long --hostname long@%h
-
-  webhooks:
-    <<: *background
-    command: webhooks
-
-  beat:
-    <<: *background
-    command: beat
+    command: background
 
   migrate:
     <<: *background

@@ -9,6 +9,7 @@ from importlib.util import find_spec
 from django.core.management import find_commands
 
 from sarvex import __version__, installation, processes
+from sarvex.background import background
 from sarvex.management.execute import execute
 
 APPS = ("audit", "idempotency", "orders", "sarvex")
@@ -20,6 +21,7 @@ Development:
 
 Production processes:
   web        serve the API, the order pages and the back office
+  background run the next three as one service
   worker     run background tasks
   beat       schedule periodic tasks
   webhooks   deliver webhooks and email
@@ -37,7 +39,7 @@ Settings come from the environment, then from .env in the current folder."""
 def main() -> None:
     installation.use_current_folder()
     match sys.argv[1:]:
-        case ["help", "run" | "web" | "worker" | "beat" | "webhooks" as name]:
+        case ["help", "run" | "web" | "background" | "worker" | "beat" | "webhooks" as name]:
             _dispatch(name, ["--help"])
         case [] | ["-h" | "--help", *_]:
             print(_help())
@@ -53,6 +55,8 @@ def _dispatch(name: str, arguments: list[str]) -> None:
             _run(arguments)
         case "web":
             processes.web(arguments)
+        case "background":
+            background(arguments)
         case "worker":
             processes.worker(arguments)
         case "beat":

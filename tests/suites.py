@@ -44,6 +44,7 @@ SYSTEM = (
     "tests/orders/test_aliases.py",
     "tests/orders/webhooks/test_killed_senders.py",
     "tests/orders/webhooks/test_send.py",
+    "tests/sarvex/test_background.py",
     "tests/sarvex/test_generated_client.py",
     "tests/sarvex/test_health.py",
     "tests/sarvex/test_logs.py",

@@ -18,7 +18,7 @@ _LINE = re.compile(r"(?P<name>[a-z][a-z0-9_-]*):\s*(?P<command>\S.*)")
 
 
 def development_commands(environment: Mapping[str, str]) -> dict[str, list[str]]:
-    """Return the production processes, listening on loopback only, and the simulators."""
+    """Return the lines of both Procfiles. Those of `sarvex run` replace their namesakes."""
     return commands_of(PRODUCTION, environment) | commands_of(DEVELOPMENT, environment)
 
 

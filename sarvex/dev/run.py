@@ -25,7 +25,7 @@ from sarvex.dev import demo, endpoints, liveness, ports, servers
 from sarvex.dev.console import say, show
 from sarvex.dev.places import places_of
 from sarvex.dev.private import write_private
-from sarvex.dev.procfile import commands_of, development_commands
+from sarvex.dev.procfile import DEVELOPMENT, commands_of
 from sarvex.dev.refusals import Refused
 from sarvex.dev.supervisor import MARK, Supervisor, end_marked
 from sarvex.dev.tether import follow_parent
@@ -201,10 +201,7 @@ class Stack:
         self.supervisor.ask(manage, purpose="migrating")
 
     def _start(self) -> None:
-        if self.procfile:
-            commands = commands_of(self.procfile, self.environment)
-        else:
-            commands = development_commands(self.environment)
+        commands = commands_of(self.procfile or DEVELOPMENT, self.environment)
         if not self.simulated:
             commands.pop("sandbox", None)
         elif self.wants_demo and "sandbox" in commands:

@@ -43,7 +43,7 @@ class TestTheProcfile:
         section = HELP.partition("Production processes:\n")[2].partition("\n\n")[0]
         documented = re.findall(r"^\| `([\w-]+)` \| `sarvex ([^`]+)` \|", GUIDE, re.MULTILINE)
 
-        assert {words[0] for words in processes.values()} == {
+        assert {"background"} | {words[0] for words in processes.values()} == {
             line.split()[0] for line in section.splitlines()
         }
         assert [name for name, _ in documented] == list(processes)
@@ -54,7 +54,7 @@ class TestTheProcfile:
 
         assert " ".join(processes["web"]) == "web --host 0.0.0.0"
         assert "--host 127.0.0.1" in " ".join(development["web"])
-        assert development.keys() - processes.keys() == {"sandbox", "mailbox"}
+        assert development.keys() - processes.keys() == {"background", "sandbox", "mailbox"}
 
 
 class TestTheDockerfile:
@@ -87,7 +87,11 @@ class TestTheDockerfile:
 
 
 class TestCompose:
-    def test_runs_the_procfile(self, processes):
+    @pytest.fixture
+    def processes(self, processes):
+        return {"web": processes["web"], "background": ["background"]}
+
+    def test_runs_the_two_services(self, processes):
         built = {name: s["command"].split() for name, s in SERVICES.items() if "build" in s}
 
         assert built == processes | {"migrate": ["migrate", "--no-input"]}
