@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from functools import partial
 from typing import Any
 
-from idempotency.claims import ClaimedKey
+from django.conf import settings
+from django.db import IntegrityError
+
+from idempotency.claims import answered, first_record, unused_key
 from idempotency.responses import Answer, Claim
+from idempotency.rows import later, run_write
+from idempotency.statements import fetch_row
 from orders.core import audit_lines
 from orders.core.api_objects.documents import checkout_document
 from orders.core.checkouts import with_buyer_url
 from orders.core.responses import CheckoutResponder, created
 from orders.currencies import refusal_for
-from orders.errors import Invalid
+from orders.errors import Invalid, Refusal
 from orders.handlers.registry import amounts_of, configured_handlers
 from orders.models import CheckoutSession
 from orders.models.checkouts import new_checkout_id
@@ -23,6 +29,12 @@ from orders.payments.retries.keys import Change
 
 DEFAULT_LIFETIME = 86_400  # seconds
 MAX_LIFETIME = 30 * 86_400
+
+# Any generation counts, because the first may have been deleted.
+KEY_IS_USED = (
+    "EXISTS (SELECT FROM idempotency_idempotencyrecord WHERE merchant = {merchant} AND key = {key})"
+)
+_READ_KEY = "SELECT " + KEY_IS_USED.format(merchant="$1", key="$2")
 
 
 class AmountNotChargeable(Invalid):
@@ -68,14 +80,33 @@ def create_checkout(*, claim: Claim, basket: Basket, base_url: str = "", now: da
         KeyReused: the key stands for something else.
     """
     refuse_unchargeable(claim.merchant, basket.total, basket.currency)
-    return keys.respond_once(
-        claim, partial(_open, claim, basket, base_url=base_url, now=now), now=now
-    )
+    create = partial(_open, claim, basket, base_url=base_url, now=now)
+    is_key_used = claim.key and fetch_row(_READ_KEY, [claim.merchant, claim.key])[0]
+    response = None if is_key_used else insert_at_once(claim, create, now=now)
+    return response or keys.respond_once(claim, lambda _: create(), now=now)
 
 
-def _open(
-    claim: Claim, basket: Basket, key: ClaimedKey | None, *, base_url: str, now: datetime
-) -> Change:
+def insert_at_once(claim: Claim, create: Callable[[], Change], *, now: datetime) -> Answer | None:
+    """Commit a new checkout, and the response of the claim's unused key, in one statement.
+
+    Returns None if nothing was written, because of an error or because another request took the
+    key first. `keys.respond_once` must then decide.
+    """
+    try:
+        change = create()
+        if not claim.key:
+            run_write(change.rows)
+            return change.answer
+        record = first_record(claim, unused_key(claim, operation_id="", now=now))
+        record.first_seen_at = later()
+        answered(record, change.answer, change.result_id, settings.SARVEX_REPLAY_WINDOW)
+        run_write([record, *change.rows])
+    except (Refusal, IntegrityError):
+        return None
+    return replace(change.answer, final=True, expires_at=record.expires_at)
+
+
+def _open(claim: Claim, basket: Basket, *, base_url: str, now: datetime) -> Change:
     checkout = CheckoutSession(
         merchant_id=claim.merchant,
         currency=basket.currency,

@@ -97,7 +97,7 @@ def check_delivery(cart: Cart, quote: Quote) -> Quote:
         messages.append(quotes.shipping_option_unavailable(cart.shipping_option))
     if not cart.email and not all(line.requires_shipping for line in quote.lines):
         messages.append(EMAIL_REQUIRED)
-    return replace(quote, messages=tuple(messages))
+    return replace(quote, messages=tuple(messages)) if messages or quote.messages else quote
 
 
 def _address_error(address: Mapping[str, str] | None, quote: Quote) -> Message | None:

@@ -28,18 +28,19 @@ def cart_of(checkout: CheckoutSession) -> Cart:
 
 def changed_cart(cart: Cart, changes: Mapping[str, Any]) -> Cart:
     """Return the cart with a request's fields in place of its own."""
+    fields: dict[str, Any] = {}
     if "line_items" in changes:
-        cart = replace(cart, items=_items(changes["line_items"]))
+        fields["items"] = _items(changes["line_items"])
     if "shipping_address" in changes:
-        cart = replace(cart, address=changes["shipping_address"])
+        fields["address"] = changes["shipping_address"]
     if "shipping_option" in changes:
-        cart = replace(cart, shipping_option=changes["shipping_option"] or "")
+        fields["shipping_option"] = changes["shipping_option"] or ""
     if "discount_codes" in changes:
         codes = {code.strip().casefold(): code.strip() for code in changes["discount_codes"]}
-        cart = replace(cart, discount_codes=tuple(filter(None, codes.values())))
+        fields["discount_codes"] = tuple(filter(None, codes.values()))
     if "buyer" in changes:
-        cart = replace(cart, email=changes["buyer"].get("email", ""))
-    return cart
+        fields["email"] = changes["buyer"].get("email", "")
+    return replace(cart, **fields)
 
 
 def priced_fields(quote: Quote) -> dict[str, Any]:

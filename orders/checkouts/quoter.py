@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
@@ -11,12 +12,13 @@ from orders.checkouts.delivery import check_delivery, store_cart
 from orders.clock import database_now
 from orders.core.rules.checkout_rules import CheckoutInProgress
 from orders.errors import Refusal
-from orders.models import Merchant, Store
+from orders.models import Merchant, StockHold, Store
 from orders.payments.plans import AskFirst
 from orders.stores.allowance import count_store_call
-from orders.stores.base import Storefront, StoreUnavailable, UnknownProducts
+from orders.stores.base import StoreUnavailable, UnknownProducts
+from orders.stores.catalogue.snapshots import Snapshot, read_snapshot
 from orders.stores.quotes import Cart, Quote
-from orders.stores.registry import connector_for, storefront_for
+from orders.stores.registry import connector_for
 from orders.stores.transport import time_limit
 
 log = structlog.get_logger(__name__)
@@ -33,17 +35,30 @@ class StoreNotReached(Refusal):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DatedQuote:
-    """A quote, and the database's time before the store was asked."""
+    """A quote, and the database's time before the store was asked.
+
+    `held` is the catalogue's held stock at that time. A remote store's quote has none.
+    """
 
     quote: Quote
     quoted_at: datetime
+    held: Mapping[str, int] | None = None
+
+    def available(self, merchant: Merchant, counts: Mapping[str, int]) -> dict[str, int]:
+        """Return the quote's stock `counts` less the held quantities, without a lock."""
+        if self.held is None:
+            return StockHold.available(merchant, counts, counted_at=self.quoted_at)
+        return {sku: count - self.held.get(sku, 0) for sku, count in counts.items()}
 
 
 class Quoter:
-    """The quotes of one request. A remote store has `timeout` seconds for each."""
+    """The quotes of one request. A remote store has `timeout` seconds for each.
 
-    def __init__(self, *, timeout: float) -> None:
-        self._timeout = timeout
+    With a `snapshot`, the catalogue is not read again. It must be of the cart that is quoted.
+    """
+
+    def __init__(self, *, timeout: float, snapshot: Snapshot | None = None) -> None:
+        self._timeout, self._snapshot = timeout, snapshot
         self._results: list[tuple[int, Cart, DatedQuote | Exception]] = []
 
     @property
@@ -59,7 +74,10 @@ class Quoter:
             UnknownProducts, StoreNotReached, CheckoutInProgress
         """
         if merchant.store_id is None:
-            return DatedQuote(quoted_at=database_now(), quote=_ask(storefront_for(merchant), cart))
+            sent = store_cart(cart)
+            snapshot = self._snapshot or read_snapshot(merchant, sent)
+            quote = check_delivery(cart, snapshot.quote(sent))
+            return DatedQuote(quote=quote, quoted_at=snapshot.read_at, held=snapshot.held)
         for store_id, quoted_cart, result in self._results:
             if (store_id, quoted_cart) == (merchant.store_id, cart):
                 if isinstance(result, Exception):
@@ -78,7 +96,8 @@ class Quoter:
         result: DatedQuote | Exception
         try:
             with time_limit(self._timeout):
-                result = DatedQuote(quoted_at=now, quote=_ask(connector_for(store), cart))
+                quote = check_delivery(cart, connector_for(store).quote(store_cart(cart)))
+            result = DatedQuote(quoted_at=now, quote=quote)
         except UnknownProducts as error:
             result = error
         except StoreUnavailable as error:
@@ -88,10 +107,6 @@ class Quoter:
                 " charged. Retry the request."
             )
         self._results.append((store.id, cart, result))
-
-
-def _ask(storefront: Storefront, cart: Cart) -> Quote:
-    return check_delivery(cart, storefront.quote(store_cart(cart)))
 
 
 class _QuoteNeeded(AskFirst):

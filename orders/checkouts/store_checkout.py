@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, timedelta
+from functools import partial
 from typing import Any
 
 from django.conf import settings
@@ -11,21 +12,31 @@ from django.conf import settings
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from idempotency.statements import fetch_row
 from orders.checkouts import pricing
-from orders.checkouts.create_checkout import DEFAULT_LIFETIME, open_checkout, refuse_unchargeable
+from orders.checkouts.create_checkout import (
+    DEFAULT_LIFETIME,
+    KEY_IS_USED,
+    insert_at_once,
+    open_checkout,
+    refuse_unchargeable,
+)
+from orders.checkouts.delivery import store_cart
 from orders.checkouts.limited_codes import quote_cart
 from orders.checkouts.quoter import Quoter
 from orders.checkouts.seen_totals import mark_seen, seen_totals
 from orders.core import access, audit_lines
 from orders.core.checkouts import checkout_as_it_stands, read_checkout, with_buyer_url
+from orders.core.compiled import column_list, next_object
 from orders.core.responses import CheckoutResponder, done
 from orders.core.rules.checkout_rules import NotYourCart, refuse_unless_open
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.errors import Invalid, NotFound, Refusal
-from orders.models import CheckoutSession, Merchant, StockHold
+from orders.models import CheckoutSession, Merchant
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 from orders.stores.base import UnknownProducts
+from orders.stores.catalogue.snapshots import SNAPSHOT, Snapshot, load_snapshot, parameters_for
 from orders.stores.quotes import Cart
 
 # The protocols' own copies of the buyer and address, in `client_data`.
@@ -40,6 +51,16 @@ VERSIONED = (
     "shipping_address",
     "buyer",
 )
+
+_MERCHANT_DEFERRED = tuple(
+    field.attname
+    for field in Merchant._meta.concrete_fields
+    if field.attname not in ("id", "currency", "store_id")
+)
+_READ = f"""
+SELECT {column_list(Merchant, "m", defer=_MERCHANT_DEFERRED)}, {SNAPSHOT} FROM orders_merchant AS m
+WHERE m.id = $4 AND m.store_id IS NULL AND NOT {KEY_IS_USED.format(merchant="m.id", key="$5")}
+"""  # noqa: S608 (only constants are inserted)
 
 
 def create_store_checkout(
@@ -58,10 +79,9 @@ def create_store_checkout(
         Invalid: an unknown SKU, another currency than the store's, or an unchargeable total.
         StoreNotReached, KeyReused
     """
-    quoter = _quoter()
+    cart = pricing.changed_cart(Cart(items=()), fields)
 
-    def create(key: ClaimedKey | None) -> Change:
-        merchant = Merchant.objects.get(id=claim.merchant)
+    def create(merchant: Merchant, quoter: Quoter) -> Change:
         checkout = CheckoutSession(
             merchant=merchant,
             currency=fields.get("currency", ""),
@@ -75,12 +95,21 @@ def create_store_checkout(
         if merchant.store_id and checkout.merchant_order_id:
             message = "The store assigns the order number, so merchant_order_id cannot be set."
             raise Invalid(message, errors={"metadata": [message]})
-        _price(checkout, Cart(items=()), fields, quoter=quoter)
+        _price(checkout, cart, fields, quoter=quoter)
         _assign(checkout, claim.actor)
         mark_seen(checkout, actor=claim.actor)
         return open_checkout(claim, checkout, respond=respond, base_url=base_url, now=now)
 
-    return keys.respond_once(claim, create, now=now)
+    # Without a row, the key has been used or a remote store sets the prices.
+    if row := fetch_row(_READ, [*parameters_for(store_cart(cart)), claim.merchant, claim.key]):
+        merchant = next_object(Merchant, iter(row), defer=_MERCHANT_DEFERRED)
+        quoter = _quoter(load_snapshot(row[-1], currency=merchant.currency))
+        if response := insert_at_once(claim, partial(create, merchant, quoter), now=now):
+            return response
+    quoter = _quoter()
+    return keys.respond_once(
+        claim, lambda _: create(Merchant.objects.get(id=claim.merchant), quoter), now=now
+    )
 
 
 def update_checkout(
@@ -108,7 +137,8 @@ def update_checkout(
     def update(key: ClaimedKey | None) -> Change:
         checkout = _lock_changeable(claim, now=now)
         before = _terms(checkout)
-        _price(checkout, pricing.cart_of(checkout), changes, quoter=quoter)
+        cart = pricing.changed_cart(pricing.cart_of(checkout), changes)
+        _price(checkout, cart, changes, quoter=quoter)
         assert checkout.pricing is not None
         checkout.pricing["updated_by"] = "" if by_buyer else claim.actor  # read by 0.3.0
         if not checkout.pricing["agent"]:  # the merchant created it, so all its agents can read it
@@ -150,8 +180,8 @@ def update_checkout(
     return keys.finish(claim, response, now=now)
 
 
-def _quoter() -> Quoter:
-    return Quoter(timeout=settings.SARVEX_PROVIDER_TIMEOUT.total_seconds())
+def _quoter(snapshot: Snapshot | None = None) -> Quoter:
+    return Quoter(timeout=settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), snapshot=snapshot)
 
 
 def _lock_changeable(claim: Claim, *, now: datetime) -> CheckoutSession:
@@ -198,8 +228,8 @@ def _terms(checkout: CheckoutSession) -> list[Any]:
 def _price(
     checkout: CheckoutSession, cart: Cart, changes: Mapping[str, Any], *, quoter: Quoter
 ) -> None:
-    """Set the checkout's cart and amounts from the store's quote for the changed cart."""
-    merchant, cart = checkout.merchant, pricing.changed_cart(cart, changes)
+    """Set the checkout's cart and amounts from the store's quote for the changed `cart`."""
+    merchant = checkout.merchant
     try:
         dated = quote_cart(quoter, merchant, cart, lock=False)
     except UnknownProducts as error:
@@ -221,7 +251,7 @@ def _price(
         dated,
         store_id=merchant.store_id,
         agent=previous.get("agent", ""),
-        available=StockHold.available(merchant, counts, counted_at=dated.quoted_at),
+        available=dated.available(merchant, counts),
     )
     checkout.pricing = previous | current | {"seen_totals": totals}
 

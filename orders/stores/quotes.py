@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from itertools import zip_longest
 from typing import Any
+
+import orjson
 
 # Fields that release 0.3.0 cannot load. They are stored inside `reference`, which it passes on.
 _ADDED_FIELDS = {
@@ -188,7 +190,7 @@ class Quote:
 
     def dump(self) -> dict[str, Any]:
         """Return the quote as a checkout stores it."""
-        stored = asdict(self)
+        stored: dict[str, Any] = orjson.loads(orjson.dumps(self))  # far faster than `asdict`
         stored["reference"][_ADDED] = {
             name: [{key: values.pop(key) for key in keys} for values in stored[name]]
             for name, keys in _ADDED_FIELDS.items()

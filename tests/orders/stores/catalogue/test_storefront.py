@@ -77,7 +77,7 @@ class TestQuote:
 
         assert [m.code for m in catalogue.quote(cart("TEE-M")).messages] == ["address_required"]
 
-    def test_reads_everything_in_four_queries(self, catalogue, add):
+    def test_reads_everything_in_one_query(self, catalogue, add):
         add(TaxRate, country="US", state="NY", percentage="8.875")
         add(ShippingOption, name="Standard", amount=500)
         add(DiscountCode, code="Ten", percent_off=10)
@@ -90,4 +90,4 @@ class TestQuote:
 
         assert quote.total == 4800 - 480 + 500 + 240 + 144
         assert [(line.sku, line.stock) for line in quote.lines] == [("TEE-M", 3), ("MUG/1", None)]
-        assert len(queries) == 4
+        assert len(queries) == 1
