@@ -1,5 +1,5 @@
 # The production image. See docs/deployment.md#docker-compose.
-FROM python:3.13-slim AS base
+FROM python:3.14-slim AS base
 
 FROM base AS build
 WORKDIR /src

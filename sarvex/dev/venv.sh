@@ -38,11 +38,11 @@ echo $$ >.sarvex/venv.lock/pid
 is_installed "$stamp" && exit 0
 
 if [ ! -f .venv/created ] || ! .venv/bin/python -c '' 2>/dev/null; then
-    command -v "$python" >/dev/null 2>&1 || refuse "$python not found: install Python 3.11, 3.12 or 3.13, or say make PYTHON=..."
+    command -v "$python" >/dev/null 2>&1 || refuse "$python not found: install Python 3.11 to 3.14, or say make PYTHON=..."
     version=$("$python" -c 'import sys; print("%d.%d" % sys.version_info[:2])') || refuse "$python does not run"
     case $version in
-    3.11 | 3.12 | 3.13) ;;
-    *) refuse "$python is Python $version; needed is 3.11, 3.12 or 3.13: make PYTHON=python3.11 ..." ;;
+    3.11 | 3.12 | 3.13 | 3.14) ;;
+    *) refuse "$python is Python $version; needed is 3.11 to 3.14: make PYTHON=python3.11 ..." ;;
     esac
     "$python" -c 'import venv, ensurepip' 2>/dev/null ||
         refuse "$python has no venv module: install it (Debian, Ubuntu: apt install python3-venv)"
