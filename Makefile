@@ -57,12 +57,12 @@ $(SCRIPTS)/node_modules/.package-lock.json: $(SCRIPTS)/package.json $(SCRIPTS)/p
 
 system-packages: ## Install the programs that test-system needs
 	@sh sarvex/dev/chromium.sh
-	@for program in curl git prometheus redis-server; do sh sarvex/dev/package.sh $$program || exit; done
+	@for program in caddy curl git nginx prometheus redis-server; do sh sarvex/dev/package.sh $$program || exit; done
+	@sh sarvex/dev/package.sh systemd-analyze systemd
 	@$(INSTALL_CLUSTER)
 
-test-wheel: ## Run only the packaging tests of test-system
+test-wheel: system-packages ## Run only the packaging and deployment tests of test-system
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
-	@sh sarvex/dev/chromium.sh
 	@$(BIN)/python -m pytest tests/wheel
 
 conformance: ## Validate provider requests and responses against their schemas (SCHEMAS=folder)

@@ -1,0 +1,47 @@
+"""deploy_files FOLDER: write the systemd units and proxy configurations of docs/deploy/."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from django.conf import settings
+from django.core.management.base import BaseCommand, CommandError, CommandParser
+
+EXAMPLE_HOST, EXAMPLE_UPSTREAM = "pay.example.com", "127.0.0.1:8000"
+
+
+class Command(BaseCommand):
+    help = (
+        "Write the systemd units and the configurations for Caddy and nginx into a folder, with the"
+        " host of SARVEX_URL and the PORT of this installation."
+    )
+    requires_system_checks = []
+
+    def add_arguments(self, parser: CommandParser) -> None:
+        parser.add_argument("folder", metavar="FOLDER", type=Path, help="created if it is missing")
+
+    def handle(self, *args: Any, folder: Path, **options: Any) -> None:
+        host = urlsplit(settings.SARVEX_URL).hostname
+        if not host:
+            raise CommandError("SARVEX_URL is not set: run this in the folder that has your .env")
+        files = {
+            folder / source.name: _filled_in(source, host=host)
+            for source in sorted((settings.DOCS_DIR / "deploy").iterdir())
+        }
+        try:
+            for path, content in files.items():
+                if path.exists() and path.read_bytes() != content:
+                    raise CommandError(f"{path} exists and differs: choose another folder")
+            folder.mkdir(parents=True, exist_ok=True)
+            for path, content in files.items():
+                path.write_bytes(content)
+                self.stdout.write(str(path))
+        except OSError as error:
+            raise CommandError(f"cannot write to {folder}: {error.strerror}") from None
+
+
+def _filled_in(source: Path, *, host: str) -> bytes:
+    text = source.read_text("utf-8").replace(EXAMPLE_UPSTREAM, f"127.0.0.1:{settings.PORT}")
+    return text.replace(EXAMPLE_HOST, f"[{host}]" if ":" in host else host).encode()

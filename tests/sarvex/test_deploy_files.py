@@ -1,0 +1,85 @@
+"""The units and proxy configurations in docs/deploy/. tests/wheel runs them."""
+
+from __future__ import annotations
+
+import re
+from io import StringIO
+
+import pytest
+from django.conf import settings
+from django.core.management import CommandError, call_command
+
+from orders.pages.store.imports import MAX_UPLOAD_SIZE, UPLOAD_ROUTE
+from orders.ui.purchases.shipment_forms import MAX_REQUEST_SIZE
+from sarvex.middleware import SHIPMENT_PATHS
+from sarvex.processes import WEB_SHUTDOWN_TIMEOUT
+
+SHIPPED = settings.DOCS_DIR / "deploy"
+UNITS = ["sarvex-background.service", "sarvex-web.service"]
+
+
+def deploy_files(folder):
+    output = StringIO()
+    call_command("deploy_files", str(folder), stdout=output)
+    return output.getvalue().split()
+
+
+class TestTheCommand:
+    @pytest.fixture(autouse=True)
+    def installation(self, settings):
+        settings.SARVEX_URL, settings.PORT = "https://shop.example.org/", 8123
+
+    def test_fills_in_the_host_and_port(self, tmp_path):
+        folder = tmp_path / "new"
+
+        names = ["Caddyfile", "nginx.conf", *UNITS]
+        assert deploy_files(folder) == [str(folder / name) for name in names]
+        for name in names[:2]:
+            text = (folder / name).read_text()
+            assert set(re.findall(r"\w+\.example\.\w+", text)) == {"shop.example.org"}
+            assert set(re.findall(r"127\.0\.0\.1:(\d+)", text)) == {"8123"}
+
+    def test_can_be_repeated(self, tmp_path):
+        assert deploy_files(tmp_path) == deploy_files(tmp_path)
+
+    def test_writes_nothing_beside_an_edited_file(self, tmp_path):
+        (tmp_path / "nginx.conf").write_text("mine")
+
+        with pytest.raises(CommandError, match=r"nginx\.conf exists and differs"):
+            deploy_files(tmp_path)
+
+        assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]
+
+    def test_names_a_folder_that_it_cannot_write_to(self, tmp_path):
+        (tmp_path / "file").touch()
+
+        with pytest.raises(CommandError, match="cannot write to"):
+            deploy_files(tmp_path / "file")
+
+    def test_needs_the_public_url(self, tmp_path, settings):
+        settings.SARVEX_URL = ""
+
+        with pytest.raises(CommandError, match="SARVEX_URL is not set"):
+            deploy_files(tmp_path)
+
+
+@pytest.mark.parametrize("name", UNITS)
+def test_a_unit_lets_provider_calls_finish(name):
+    [timeout] = re.findall(r"(?m)^TimeoutStopSec=(\d+)$", (SHIPPED / name).read_text())
+
+    longest = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
+    assert int(timeout) > longest
+
+
+def test_nginx_has_the_size_limits_of_sarvex():
+    pattern = r"(?:location [=~] (\S+) \{\s+)?client_max_body_size (\d+)([km]);"
+    limits = {
+        location: int(size) * {"k": 2**10, "m": 2**20}[unit]
+        for location, size, unit in re.findall(pattern, (SHIPPED / "nginx.conf").read_text())
+    }
+
+    assert limits == {
+        "": settings.DATA_UPLOAD_MAX_MEMORY_SIZE,
+        f"/orders/{UPLOAD_ROUTE}": MAX_UPLOAD_SIZE,
+        f"^/({'|'.join(path[1:] for path in SHIPMENT_PATHS)})$": MAX_REQUEST_SIZE,
+    }
