@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Any, NamedTuple, NoReturn
 
 from django.db import IntegrityError, OperationalError, models, transaction
@@ -15,7 +16,7 @@ from psycopg.errors import DeadlockDetected, SerializationFailure
 
 from idempotency.models import IdempotencyRecord
 from idempotency.rows import RowLost, Rows, WrittenOutsideTransaction, run_write, version_of
-from idempotency.statements import GuardShape
+from idempotency.statements import GuardShape, call
 
 KEY_CONSTRAINT = "one_record_per_key_and_generation"
 
@@ -29,21 +30,60 @@ class Guard(NamedTuple):
 
     The `locked` and `read` rows must still have their versions. `locked` ones are locked in this
     order, and must not be locked by another transaction. No row may match an entry of `absent`.
+
+    `first` must still have its version too. Concurrent requests share it, so its lock is waited
+    for, before anything else.
     """
 
     locked: Sequence[models.Model]
     read: Sequence[models.Model] = ()
     absent: Sequence[tuple[type[models.Model], Mapping[str, str | None]]] = ()
+    first: models.Model | None = None
+
+
+class Check:
+    """A call of a volatile database function that returns a boolean.
+
+    It stands in for a read that concurrent requests keep outdating, such as a sum under a lock.
+    """
+
+    def __init__(self, function: str, *arguments: str | int | Sequence[object] | None) -> None:
+        self.function = function
+        self.arguments = [_as_text(argument) for argument in arguments]
+
+    def defer(self) -> bool:
+        """Inside `without_queries`, make the guarded statement require it, and return True."""
+        checks = _deferred.get()
+        if checks is not None:
+            checks.append(self)
+        return checks is not None
+
+    def run(self) -> bool:
+        return bool(call(self.function, self.arguments))
+
+
+_deferred: ContextVar[list[Check] | None] = ContextVar("deferred_checks", default=None)
+
+
+def _as_text(value: str | int | Sequence[object] | None) -> str | None:
+    """Typed parameters would give each size of integer a prepared statement of its own."""
+    if value is None or isinstance(value, str | int):
+        return None if value is None else str(value)
+    items = (str(item).replace("\\", "\\\\").replace('"', '\\"') for item in value)
+    return "{" + ",".join(f'"{item}"' for item in items) + "}"
 
 
 @contextmanager
 def without_queries() -> Iterator[None]:
     """Raise `NeedsLocks` if the block uses the database, since no guard would cover the result."""
+    token = _deferred.set([])
     try:
         with transaction.get_connection().execute_wrapper(_reject_query):
             yield
     except (TransactionManagementError, WrittenOutsideTransaction) as error:
         raise NeedsLocks from error
+    finally:
+        _deferred.reset(token)
 
 
 def _reject_query(*_: Any) -> NoReturn:
@@ -53,26 +93,33 @@ def _reject_query(*_: Any) -> NoReturn:
 def write_guarded(rows: Rows, guard: Guard, *, new_key: IdempotencyRecord | None = None) -> None:
     """Write and commit the rows as `write` does, if the guard holds.
 
-    `new_key` is inserted before any row is locked, and a `ClaimedId` in the rows becomes its id.
+    `new_key` is inserted before the `locked` rows are locked, and a `ClaimedId` in the rows becomes
+    its id. The deferred checks run last, in their order.
 
     Raises:
         NeedsLocks: nothing was written.
         OperationalError, InterfaceError: the rows may have been committed, or may be later.
     """
     versioned = [*guard.locked, *guard.read]
-    if transaction.get_connection().in_atomic_block or not all(map(version_of, versioned)):
+    first, checks = [guard.first] if guard.first else [], _deferred.get() or ()
+    if transaction.get_connection().in_atomic_block or not all(map(version_of, first + versioned)):
         raise NeedsLocks
-    values = [value for row in versioned for value in (str(row.pk), version_of(row))]
+    values = _versions(versioned)
     absent = []
     for model, match in guard.absent:
         compared = {name: value for name, value in match.items() if value is not None}
         absent.append((model, tuple(compared), tuple(n for n in match if n not in compared)))
         values += compared.values()
+    for check in checks:
+        values += check.arguments
+    values += _versions(first)
     shape = GuardShape(
         locked=tuple(map(type, guard.locked)),
         read=tuple(map(type, guard.read)),
         absent=tuple(absent),
         key_constraint=KEY_CONSTRAINT if new_key else "",
+        first=type(guard.first) if guard.first else None,
+        checks=tuple((check.function, len(check.arguments)) for check in checks),
     )
     try:
         run_write([new_key, *rows] if new_key else rows, shape, values)
@@ -82,3 +129,7 @@ def write_guarded(rows: Rows, guard: Guard, *, new_key: IdempotencyRecord | None
         if isinstance(error.__cause__, SerializationFailure | DeadlockDetected):
             raise NeedsLocks from error
         raise
+
+
+def _versions(rows: Sequence[models.Model]) -> list[str | None]:
+    return [value for row in rows for value in (str(row.pk), version_of(row))]

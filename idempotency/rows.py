@@ -104,7 +104,9 @@ def write(rows: Iterable[models.Model]) -> None:
 
 
 def run_write(
-    rows: Iterable[models.Model], guard: GuardShape | None = None, guard_values: Sequence[str] = ()
+    rows: Iterable[models.Model],
+    guard: GuardShape | None = None,
+    guard_values: Sequence[str | None] = (),
 ) -> None:
     """Run the statement of `write` or of `idempotency.guarded.write_guarded`."""
     written: list[tuple[models.Model, Part]] = []

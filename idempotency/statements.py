@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timedelta
 from functools import lru_cache
-from itertools import count
+from itertools import count, islice
 from typing import Any, NamedTuple
 
 import orjson
@@ -70,6 +70,10 @@ class GuardShape(NamedTuple):
     absent: tuple[tuple[Model, tuple[str, ...], tuple[str, ...]], ...]
     # The first part inserts a key, and does nothing if this constraint is violated.
     key_constraint: str
+    # Locked before the key, and waited for.
+    first: Model | None = None
+    # Functions that must return true once the rows are locked, and their numbers of arguments.
+    checks: tuple[tuple[str, int], ...] = ()
 
 
 @lru_cache(maxsize=2048)
@@ -125,18 +129,22 @@ def statement(parts: tuple[Part, ...], guard: GuardShape | None = None) -> str:
     """
     placeholders = (f"${number}" for number in count(1))
     claims_key = bool(guard and guard.key_constraint)
+    first = guard.first if guard else None
     ctes = []
     for number, part in enumerate(parts):
         if guard and claims_key and not number:
             conflict = f" ON CONFLICT ON CONSTRAINT {guard.key_constraint} DO NOTHING"
-            sql = f"{_write(part, placeholders, is_guarded=False)}{conflict} RETURNING id,"
+            sql = f"{_write(part, placeholders, after='first' if first else '')}{conflict}"
+            sql += " RETURNING id,"
         else:
-            sql = f"{_write(part, placeholders, is_guarded=guard is not None)} RETURNING"
+            sql = f"{_write(part, placeholders, after='guard' if guard else '')} RETURNING"
         returned = ", ".join(["xmin AS version", *_columns(part.model, part.returned)])
         ctes.append(f"w{number} AS ({sql} {returned})")
     written = " + ".join(f"(SELECT count(*) FROM w{number})" for number in range(len(parts)))
     if guard:
-        ctes.insert(int(claims_key), f"guard AS MATERIALIZED ({_guard(guard, placeholders)})")
+        ctes.insert(int(claims_key), _guard(guard, placeholders))
+        if first:
+            ctes.insert(0, _first(first, placeholders))
         written = f"CASE {written} WHEN {len(parts)} THEN {len(parts)} WHEN 0 THEN 0"
         written += " ELSE fail_partial_write() END"
     results = [
@@ -150,19 +158,20 @@ def statement(parts: tuple[Part, ...], guard: GuardShape | None = None) -> str:
     return f"WITH {', '.join(ctes)} SELECT {selected}"
 
 
-def _write(part: Part, placeholders: Iterator[str], *, is_guarded: bool) -> str:
+def _write(part: Part, placeholders: Iterator[str], *, after: str) -> str:
+    """With `after`, the row is written only if that query of the statement has a row."""
     table, columns = part.model._meta.db_table, _columns(part.model, part.columns)
     values = [_value(part, name, placeholders) for name in part.columns]
     if part.is_new:
         listed = ", ".join(values)
-        source = f"SELECT {listed} FROM guard" if is_guarded else f"VALUES ({listed})"
+        source = f"SELECT {listed} FROM {after}" if after else f"VALUES ({listed})"
         return f"INSERT INTO {table} ({', '.join(columns)}) {source}"
     changes = ", ".join(f"{name} = {value}" for name, value in zip(columns, values, strict=True))
     where = [
         f"{column} = {next(placeholders)}" for column in _columns(part.model, identity(part.model))
     ]
-    if is_guarded:
-        where.append("EXISTS (SELECT FROM guard)")
+    if after:
+        where.append(f"EXISTS (SELECT FROM {after})")
     return f"UPDATE {table} SET {changes} WHERE {' AND '.join(where)}"
 
 
@@ -175,11 +184,12 @@ def _value(part: Part, name: str, placeholders: Iterator[str]) -> str:
 
 
 def _guard(guard: GuardShape, placeholders: Iterator[str]) -> str:
-    """Return the query that has one row if the guard holds.
+    """Return the query `guard`, which has one row if the guard holds.
 
-    It never waits: a row that another transaction has locked is probably about to change.
+    It does not wait for `locked` rows: one that another transaction has locked is probably about to
+    change. A false check fails the statement, because it may have changed rows.
     """
-    tables = ["w0"] if guard.key_constraint else []
+    tables = ["w0"] if guard.key_constraint else ["first"] if guard.first else []
     where = []
     for number, model in enumerate((*guard.locked, *guard.read)):
         tables.append(f"{model._meta.db_table} AS g{number}")
@@ -191,10 +201,34 @@ def _guard(guard: GuardShape, placeholders: Iterator[str]) -> str:
         subquery = f"SELECT FROM {model._meta.db_table} AS a WHERE {' AND '.join(conditions)}"
         where.append(f"NOT EXISTS ({subquery})")
     locked = ", ".join(f"g{number}" for number in range(len(guard.locked)))
-    return (
+    query = (
         f"SELECT FROM {', '.join(tables)} WHERE {' AND '.join(where)}"
         f" FOR NO KEY UPDATE OF {locked} SKIP LOCKED"
     )
+    if not guard.checks:
+        return f"guard AS MATERIALIZED ({query})"
+    calls = " AND ".join(_call(name, count, placeholders) for name, count in guard.checks)
+    checked = f"SELECT CASE WHEN {calls} THEN 0 ELSE fail_partial_write() END FROM locked"
+    return f"locked AS MATERIALIZED ({query}), guard AS MATERIALIZED ({checked})"
+
+
+def _first(model: Model, placeholders: Iterator[str]) -> str:
+    """PostgreSQL compares the version again after it has waited for the lock."""
+    return (
+        f"first AS MATERIALIZED (SELECT FROM {model._meta.db_table}"
+        f" WHERE {model._meta.pk.column} = {next(placeholders)}"
+        f" AND xmin = {next(placeholders)}::xid FOR NO KEY UPDATE)"
+    )
+
+
+def _call(function: str, arguments: int, placeholders: Iterator[str]) -> str:
+    return f"{function}({', '.join(islice(placeholders, arguments))})"
+
+
+def call(function: str, arguments: Sequence[str | None]) -> Any:
+    """Return the result of a database function."""
+    placeholders = (f"${number}" for number in count(1))
+    return fetch_row(f"SELECT {_call(function, len(arguments), placeholders)}", arguments)[0]
 
 
 def _columns(model: Model, attributes: Sequence[str]) -> list[str]:

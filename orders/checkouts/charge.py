@@ -96,21 +96,25 @@ class Charge:
         self, claim: Claim, operation_id: str
     ) -> UnlockedRead[ChargeSnapshot] | ClaimedKey:
         """Read an ordinary purchase without locks. Raises `NeedsLocks` for any other."""
-        # A mandate's usage is summed after locking it.
-        if self.mandate_id or self.agent_wait or self.payment.is_saved:
+        if self.agent_wait or self.payment.is_saved:
             raise NeedsLocks
-        found = read_unlocked_checkout(claim, handler=self.payment.handler)
+        found = read_unlocked_checkout(
+            claim, handler=self.payment.handler, mandate_id=self.mandate_id
+        )
         if isinstance(found, ClaimedKey):
             return found
         key = unused_key(claim, operation_id=operation_id, now=found.read_at)
-        turn = Turn(claim=claim, key=key, operation_id=operation_id)
+        turn = Turn(claim=claim, key=key, operation_id=operation_id, mandate=found.mandate)
+        checkout = access.visible_checkout(found.checkout, actor=claim.actor)
         snapshot = ChargeSnapshot(
             actor=claim.actor,
-            checkout=CheckoutSeen(checkout=found.checkout),
+            checkout=CheckoutSeen(checkout=checkout),
             planned_order_id=_planned_order_id(turn),
             earlier=None,
             paid_by=None,
             hand_off_url=new_link(claim, base_url=self.base_url) if self.payment.return_url else "",
+            mandate=found.mandate,
+            offer=self._read_offer(checkout, lock=False),
         )
         return UnlockedRead(
             turn=turn, snapshot=snapshot, guard=found.guard(snapshot.planned_order_id)
@@ -170,8 +174,8 @@ class Charge:
             return BuyerRequired(reason)
         return unnamed_repeat(checkout, self.payment.repeat_of, actor=actor, now=self.now)
 
-    def _read_offer(self, checkout: CheckoutSession) -> Offer | None:
-        return read_offer(checkout, self.quoter, buyer=self.buyer, now=self.now)
+    def _read_offer(self, checkout: CheckoutSession, *, lock: bool = True) -> Offer | None:
+        return read_offer(checkout, self.quoter, buyer=self.buyer, lock=lock, now=self.now)
 
     def decide(self, seen: ChargeSnapshot) -> Plan:
         """Check the rules, move the checkout to `completing` and plan the charge.

@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 
 from django.db import transaction
 
+from idempotency.guarded import NeedsLocks
 from idempotency.responses import Claim
 from idempotency.rows import Rows, write
 from orders.checkouts import pricing
@@ -40,12 +41,14 @@ class PriceChanged(AmountChanged):
 class Offer:
     """The store's current quote, and the locked stock that no other purchase holds.
 
-    `email` is that of the buyer who pays, if it is not the checkout's.
+    `email` is that of the buyer who pays, if it is not the checkout's. Without `is_locked`,
+    `available` is the catalogue's whole stock, and the guarded statement subtracts the holds.
     """
 
     dated: DatedQuote
     available: dict[str, int]
     email: str | None = None
+    is_locked: bool = True
 
 
 def new_quoter() -> Quoter:
@@ -57,14 +60,16 @@ def read_offer(
     quoter: Quoter,
     *,
     buyer: Mapping[str, str] | None = None,
+    lock: bool = True,
     now: datetime,
 ) -> Offer | None:
     """Quote a locked checkout and lock its stock; None unless it is store-priced and open.
 
-    `buyer` is the one that the completion names.
+    `buyer` is the one that the completion names. Without `lock`, the store must be the catalogue.
 
     Raises:
         AskFirst, StoreNotReached, CheckoutNotReady
+        NeedsLocks: without `lock`, if a discount code has a limited number of uses.
         ClosedAfterRestore: its own lost payment may be what took the stock or used the code.
     """
     if checkout.pricing is None or checkout.status_at(now) != CheckoutSession.Status.OPEN:
@@ -74,7 +79,7 @@ def read_offer(
     if email is not None:
         cart = _for_email(checkout, cart, email)
     try:
-        dated = quote_cart(quoter, checkout.merchant, cart, lock=True)
+        dated = quote_cart(quoter, checkout.merchant, cart, lock=lock)
     except UnknownProducts as error:
         message = f"The store no longer sells {error}."
         raise CheckoutNotReady(
@@ -93,6 +98,10 @@ def read_offer(
         if used_up_codes(checkout.merchant, dated, email=cart.email, lock=True):
             raise
     counts = pricing.stock_counts(dated.quote)
+    if not lock:
+        if use_counts(dated.quote, email=cart.email):
+            raise NeedsLocks
+        return Offer(dated=dated, available=counts, email=email, is_locked=False)
     available = stock.lock_available(checkout, counts=counts, counted_at=dated.quoted_at)
     return Offer(dated=dated, available=available, email=email)
 
@@ -134,6 +143,8 @@ def take_offer(checkout: CheckoutSession, offer: Offer) -> Rows:
     for line in quote.lines:
         if line.held_as in offer.available:
             wanted[line.held_as] += line.quantity
+    if wanted and not offer.is_locked:
+        stock.require_available(checkout, wanted)
     return stock.new_holds(checkout, wanted)
 
 

@@ -9,10 +9,11 @@ from datetime import datetime
 from typing import Any
 
 from django.db import InterfaceError, OperationalError, transaction
-from django.db.models import Q, Sum
+from django.db.models import Sum
 
 from idempotency.responses import Claim
 from idempotency.rows import write
+from idempotency.statements import fetch_row
 from orders.checkouts.seen_totals import Seen, seen_by
 from orders.core import access
 from orders.core.access import Principal
@@ -22,6 +23,20 @@ from orders.currencies import format_amount
 from orders.errors import NotFound, Refusal, ServiceUnavailable
 from orders.models import CheckoutSession, Mandate, Operation
 from orders.payments.retries.keys import KeyReused, RequestInProgress
+
+# The mandate of the caller's last attempt, which 0.3.0 kept only on the operation, and the caller's
+# current mandates.
+_MANDATES = """
+SELECT (
+    SELECT mandate_id FROM orders_operation
+    WHERE checkout_id = $4 AND actor = $3 AND mandate_id IS NOT NULL
+    ORDER BY created_at DESC LIMIT 1
+), ARRAY(
+    SELECT id::text FROM orders_mandate
+    WHERE merchant_id = $1 AND agent = $2 AND currency = $5 AND status IN ('active', 'suspended')
+    AND (expires_at IS NULL OR expires_at > $6) AND (not_before IS NULL OR not_before <= $6)
+)
+"""
 
 
 class TotalNotSeen(AmountChanged):
@@ -62,28 +77,20 @@ def default_mandate(checkout: CheckoutSession, principal: Principal, *, now: dat
     """
     if not principal.requires_mandate:
         return ""
-    if (earlier := _last_mandate(checkout, principal.actor)) is not None:
-        return earlier
-    current = list(
-        access.mandates(principal).filter(
-            Q(expires_at=None) | Q(expires_at__gt=now),
-            Q(not_before=None) | Q(not_before__lte=now),
-            status__in=[Mandate.Status.ACTIVE, Mandate.Status.SUSPENDED],
-            currency=checkout.currency,
-        )
-    )
-    if len(current) > 1:  # a sole exhausted mandate is kept, because its error names the limit
-        usages = read_usages((mandate.id for mandate in current), now=now)
-        current = [row for row in current if not _is_used_up(row, usages[row.id])]
-    return current[0].id if len(current) == 1 else ""
-
-
-def _last_mandate(checkout: CheckoutSession, actor: str) -> str | None:
-    if (named := (checkout.last_mandates or {}).get(actor)) is not None:
+    if (named := (checkout.last_mandates or {}).get(principal.actor)) is not None:
         return named
-    # An attempt made under 0.3.0 has its mandate only on the operation.
-    attempts = checkout.operations.filter(actor=actor, mandate__isnull=False)
-    return attempts.order_by("created_at").values_list("mandate", flat=True).last()
+    agent = principal.actor.partition(":")[2]
+    caller = [principal.merchant_id, agent, principal.actor]
+    earlier, current = fetch_row(
+        _MANDATES, [*caller, checkout.id, checkout.currency, now.isoformat()]
+    )
+    if earlier:
+        return str(earlier)
+    if len(current) > 1:  # a sole exhausted mandate is kept, because its error names the limit
+        usages = read_usages(current, now=now)
+        mandates = Mandate.objects.filter(id__in=current)
+        current = [row.id for row in mandates if not _is_used_up(row, usages[row.id])]
+    return str(current[0]) if len(current) == 1 else ""
 
 
 def _is_used_up(mandate: Mandate, usage: Usage) -> bool:

@@ -11,7 +11,14 @@ from idempotency.guarded import Guard, NeedsLocks
 from idempotency.responses import Claim
 from idempotency.statements import fetch_row
 from orders.core.compiled import column_list, next_object
-from orders.models import CheckoutSession, Merchant, Order, OrphanCharge, ProviderCredential
+from orders.models import (
+    CheckoutSession,
+    Mandate,
+    Merchant,
+    Order,
+    OrphanCharge,
+    ProviderCredential,
+)
 
 # Columns that neither accept, submit nor settle uses.
 CHECKOUT_DEFERRED = ("search", "client_data")
@@ -20,10 +27,11 @@ CREDENTIAL_DEFERRED = ("updated_at",)
 
 # If no other checkout or order has the merchant's order id, none has paid for it, and a unique
 # index decides between two that try at once. OFFSET keeps those subqueries index lookups.
-_READ = f"""
+_TEMPLATE = f"""
 SELECT
     EXISTS (SELECT FROM idempotency_idempotencyrecord WHERE merchant = $1 AND key = $2),
-    c.status = 'open' AND c.pricing IS NULL AND c.amount_total > 0 AND c.declines = 0
+    c.status = 'open' AND c.amount_total > 0 AND c.declines = 0
+    AND (c.pricing IS NULL OR m.store_id IS NULL)
     AND NOT EXISTS (
         SELECT FROM orders_orphancharge WHERE merchant_id = $1 AND operation_id IS NULL
     )
@@ -43,10 +51,16 @@ SELECT
     statement_timestamp(), c.xmin::text, m.xmin::text, p.xmin::text,
     {column_list(CheckoutSession, "c", defer=CHECKOUT_DEFERRED)},
     {column_list(Merchant, "m", defer=MERCHANT_DEFERRED)},
-    {column_list(ProviderCredential, "p", defer=CREDENTIAL_DEFERRED)}
-FROM orders_checkoutsession AS c, orders_merchant AS m, orders_providercredential AS p
-WHERE c.id = $3 AND c.merchant_id = $1 AND m.id = $1 AND p.merchant_id = $1 AND p.handler = $4
+    {column_list(ProviderCredential, "p", defer=CREDENTIAL_DEFERRED)}{{}}
+FROM orders_checkoutsession AS c, orders_merchant AS m, orders_providercredential AS p{{}}
+WHERE c.id = $3 AND c.merchant_id = $1 AND m.id = $1 AND p.merchant_id = $1 AND p.handler = $4{{}}
 """  # noqa: S608 (only model columns are inserted)
+_READ = _TEMPLATE.format("", "", "")
+_READ_WITH_MANDATE = _TEMPLATE.format(
+    f", d.xmin::text, {column_list(Mandate, 'd')}",
+    ", orders_mandate AS d",
+    " AND d.id = $5 AND d.merchant_id = $1",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,10 +69,12 @@ class UnlockedCheckout:
 
     checkout: CheckoutSession
     credential: ProviderCredential
+    mandate: Mandate | None
     read_at: datetime
 
     def guard(self, planned_order_id: str) -> Guard:
         return Guard(
+            first=self.mandate,
             locked=[self.checkout],
             read=[self.checkout.merchant, self.credential],
             absent=[
@@ -68,13 +84,17 @@ class UnlockedCheckout:
         )
 
 
-def read_unlocked_checkout(claim: Claim, *, handler: str) -> UnlockedCheckout | ClaimedKey:
+def read_unlocked_checkout(
+    claim: Claim, *, handler: str, mandate_id: str
+) -> UnlockedCheckout | ClaimedKey:
     """Return the claim's checkout if its key is unused, or a retry's existing key.
 
     Raises:
-        NeedsLocks: the checkout is not open, is free, store-priced or declined, or may be paid.
+        NeedsLocks: the checkout is not open, is free, declined or priced by a remote store, or may
+            be paid.
     """
-    row = fetch_row(_READ, [claim.merchant, claim.key, claim.subject, handler])
+    ids = [claim.merchant, claim.key, claim.subject, handler]
+    row = fetch_row(_READ_WITH_MANDATE, [*ids, mandate_id]) if mandate_id else fetch_row(_READ, ids)
     if not row:
         raise NeedsLocks
     values = iter(row)
@@ -91,4 +111,5 @@ def read_unlocked_checkout(claim: Claim, *, handler: str) -> UnlockedCheckout | 
         ProviderCredential, values, defer=CREDENTIAL_DEFERRED, version=versions[2]
     )
     credential.pin_to(checkout.merchant)
-    return UnlockedCheckout(checkout, credential, read_at)
+    mandate = next_object(Mandate, values, version=next(values)) if mandate_id else None
+    return UnlockedCheckout(checkout, credential, mandate, read_at)

@@ -6,7 +6,7 @@ Periods are calendar days, weeks (from Monday) and months in the mandate's time 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta
 from typing import NamedTuple
@@ -14,6 +14,7 @@ from zoneinfo import ZoneInfo
 
 from django.db import connection
 
+from idempotency.guarded import Check
 from orders.models import Mandate
 
 PER_PURCHASE, TOTAL, PURCHASES = "max_per_purchase", "max_total", "max_purchases"
@@ -135,6 +136,15 @@ def _sum_since(start: date, days: list[_Day]) -> Sums:
 def read_usage(mandate_id: str, *, now: datetime) -> Usage:
     """Return one mandate's committed usage; see `read_usages`."""
     return read_usages([mandate_id], now=now)[mandate_id]
+
+
+def usage_within(mandate: Mandate, most: Mapping[str, int], *, now: datetime) -> Check:
+    """Return the check that the usage of each limit in `most` is no higher than its value."""
+    starts = {name: start for name, (start, _) in periods(now, mandate.time_zone).items()}
+    starts[TOTAL] = date.min
+    sums = [name for name in most if name not in (PER_PURCHASE, PURCHASES)]
+    since, amounts = [starts[name] for name in sums], [most[name] for name in sums]
+    return Check("mandate_is_within", mandate.id, since, amounts, most.get(PURCHASES))
 
 
 def limits_of(mandate: Mandate, usage: Usage) -> list[Limit]:

@@ -99,13 +99,13 @@ def settle(
 def _rows_in_memory(sent: Intent | None, outcome: Outcome) -> tuple[Operation, Guard] | None:
     """Return copies of the rows that accept wrote, if they are all that settling needs.
 
-    That holds for a first attempt's successful charge, unless it needs stock or was prepared.
+    That holds for a first attempt's successful charge, unless it was prepared.
     """
     if sent is None or sent.record is None or outcome.result is not Result.SUCCEEDED:
         return None
     charge = sent.operation
     is_first_charge = charge.type == Operation.Type.CHARGE and charge.root_id == charge.id
-    if not is_first_charge or charge.purchase.pricing is not None or charge.prepared:
+    if not is_first_charge or charge.prepared:
         return None
     operation = as_saved(charge)
     operation.record, operation.checkout = as_saved(sent.record), as_saved(charge.purchase)

@@ -159,16 +159,28 @@ def refuse_out_of_scope(mandate: Mandate, spend: Spend, *, currency: str, handle
         raise MandateScopeMismatch(violations[0], violations=violations, mandate_id=mandate.id)
 
 
+def room_after(mandate: Mandate, usage: Usage, spend: Spend, *, amount: int) -> dict[str, int]:
+    """Return what the spend would leave of each limit. It exceeds those that are negative."""
+    return {
+        limit.type: limit.left - _needed(limit, spend, amount)
+        for limit in limits_of(mandate, usage)
+    }
+
+
+def _needed(limit: Limit, spend: Spend, amount: int) -> int:
+    needed = {PURCHASES: 0 if spend.increases else 1, PER_PURCHASE: spend.increases + amount}
+    return needed.get(limit.type, amount)
+
+
 def refuse_over_limit(mandate: Mandate, usage: Usage, spend: Spend, *, amount: int) -> None:
     """Raise `MandateLimitExceeded` for the tightest limit that the spend exceeds."""
-    needed = {PURCHASES: 0 if spend.increases else 1, PER_PURCHASE: spend.increases + amount}
     exceeded = [
-        limit for limit in limits_of(mandate, usage) if needed.get(limit.type, amount) > limit.left
+        limit for limit in limits_of(mandate, usage) if _needed(limit, spend, amount) > limit.left
     ]
     if exceeded:
         limit = min(exceeded, key=lambda limit: limit.left)
         raise MandateLimitExceeded(
-            _explain(limit, needed.get(limit.type, amount), mandate.currency),
+            _explain(limit, _needed(limit, spend, amount), mandate.currency),
             mandate_id=mandate.id,
             limit_type=limit.type,
             limit=limit.limit,

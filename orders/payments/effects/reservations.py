@@ -12,15 +12,16 @@ from typing import Any
 from django.db.models.functions import Now
 
 from idempotency.rows import Rows, later, remembered
-from orders.core.mandate_usage import day_of, read_usage
+from orders.core.mandate_usage import Usage, day_of, read_usage, usage_within
 from orders.core.rules.mandate_rules import (
     Spend,
     refuse_out_of_scope,
     refuse_over_limit,
+    room_after,
     usable_mandate,
 )
 from orders.handlers.base import ProviderPayment
-from orders.models import Operation, Order, Reservation
+from orders.models import Mandate, Operation, Order, Reservation
 
 
 def reserve(
@@ -40,7 +41,7 @@ def reserve(
     if not is_unapproved:
         mandate = usable_mandate(operation.mandate, actor=operation.actor, now=now)
         refuse_out_of_scope(mandate, spend, currency=operation.currency, handler=operation.handler)
-        refuse_over_limit(mandate, read_usage(mandate.id, now=now), spend, amount=operation.amount)
+        _check_limits(mandate, spend, amount=operation.amount, now=now)
     reservation = Reservation(
         operation_id=operation.id,
         mandate_id=operation.mandate.id,
@@ -55,6 +56,14 @@ def reserve(
     if earlier is None or not earlier.contradicted_by:
         return [reservation]
     return [reservation, *count_late(earlier, 0)]
+
+
+def _check_limits(mandate: Mandate, spend: Spend, *, amount: int, now: datetime) -> None:
+    """A guarded statement sums the usage itself, once it has locked the mandate."""
+    room = room_after(mandate, Usage(at=now), spend, amount=amount)
+    fits_alone = all(left >= 0 for left in room.values())
+    if not (fits_alone and usage_within(mandate, room, now=now).defer()):
+        refuse_over_limit(mandate, read_usage(mandate.id, now=now), spend, amount=amount)
 
 
 def count(operation: Operation, *, held: int = 0, spent: int = 0) -> Rows:

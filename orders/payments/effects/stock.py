@@ -11,8 +11,9 @@ from collections.abc import Mapping
 from datetime import datetime
 
 from django.db.models import F
-from django.db.models.functions import Greatest, Now
+from django.db.models.functions import Greatest
 
+from idempotency.guarded import Check
 from idempotency.rows import Rows
 from orders.core import locks
 from orders.models import CheckoutSession, Product, StockHold
@@ -48,10 +49,11 @@ def lock_codes(merchant_id: str) -> None:
     locks.named(f"codes:{merchant_id}")
 
 
-def holds(checkout: CheckoutSession, tracked: Mapping[str, int]) -> Rows:
-    """Return a new hold for each of the checkout's SKUs that is in `tracked`."""
-    wanted = quantities(checkout)
-    return new_holds(checkout, {sku: wanted[sku] for sku in wanted if sku in tracked})
+def require_available(checkout: CheckoutSession, wanted: Mapping[str, int]) -> None:
+    """Have the guarded statement lock the catalogue's items, and check that nobody holds them."""
+    check = Check("stock_is_available", checkout.merchant_id, *_in_lock_order(wanted))
+    is_deferred = check.defer()
+    assert is_deferred, "a transaction uses lock_available"
 
 
 def new_holds(checkout: CheckoutSession, wanted: Mapping[str, int]) -> Rows:
@@ -76,17 +78,17 @@ def deduct(checkout: CheckoutSession, *, is_captured: bool, is_test: bool = Fals
     """
     if checkout.pricing_store_id is not None:
         return True
-    counts, wanted = _lock_products(checkout), quantities(checkout)
-    for sku in counts:
-        _add(checkout, sku, -wanted[sku], is_test=is_test)
-    checkout.stock_holds.all().delete()
-    if not is_captured:  # record the quantities for a void to restock
-        StockHold.objects.bulk_create(holds(checkout, counts))  # type: ignore[arg-type]
-        checkout.stock_holds.update(taken_at=Now())
     code_ids = (checkout.pricing or {}).get("discount_ids", ())
-    uses = {StockHold.code_name(code_id): 1 for code_id in code_ids}
-    StockHold.objects.bulk_create(new_holds(checkout, uses))  # type: ignore[arg-type]
-    return all(count >= wanted[sku] for sku, count in counts.items())
+    deduction = Check(
+        "deduct_stock",
+        checkout.merchant_id,
+        checkout.id,
+        *_in_lock_order(quantities(checkout)),
+        sorted({StockHold.code_name(code_id) for code_id in code_ids}),
+        is_captured,
+        is_test,
+    )
+    return deduction.defer() or deduction.run()
 
 
 def release(checkout: CheckoutSession, *, is_test: bool = False) -> None:
@@ -102,6 +104,11 @@ def restock(checkout: CheckoutSession, counts: Mapping[str, int], *, is_test: bo
     if checkout.pricing_store_id is None:
         for sku, quantity in sorted(counts.items()):
             _add(checkout, sku, quantity, is_test=is_test)
+
+
+def _in_lock_order(wanted: Mapping[str, int]) -> tuple[list[str], list[int]]:
+    skus = sorted(wanted)
+    return skus, [wanted[sku] for sku in skus]
 
 
 def _lock_products(checkout: CheckoutSession) -> dict[str, int]:

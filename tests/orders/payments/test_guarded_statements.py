@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from functools import partial
 
 import pytest
@@ -14,15 +15,21 @@ from idempotency.guarded import NeedsLocks
 from idempotency.models import IdempotencyRecord
 from orders.models import (
     CheckoutSession,
+    Mandate,
+    MandateDay,
     Merchant,
     Operation,
     Order,
     OrphanCharge,
+    Product,
     ProviderCredential,
+    StockHold,
 )
 from orders.payments import accept, settle, submit
 from orders.payments.plans import Intent
+from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.patience import eventually
+from tests.stores import add_product, items, open_cart, stock_of
 from tests.threads import Threads, at_once
 
 WAITS_FOR_US = """
@@ -71,6 +78,12 @@ def order_id_thief(shop):
         Order.objects.bulk_create([order])
 
     return take
+
+
+def is_waited_for():
+    with connection.cursor() as cursor:
+        cursor.execute(WAITS_FOR_US)
+        return cursor.fetchone()[0]
 
 
 def charges(shop):
@@ -172,11 +185,6 @@ class TestAccept:
     def test_waits_for_a_locked_checkout_and_sees_its_change(self, acme):
         rows = CheckoutSession.objects.filter(id=acme.checkout())
 
-        def is_waited_for():
-            with connection.cursor() as cursor:
-                cursor.execute(WAITS_FOR_US)
-                return cursor.fetchone()[0]
-
         with Threads(1) as threads:
             with transaction.atomic():
                 checkout = rows.select_for_update(no_key=True).get()
@@ -230,6 +238,113 @@ class TestSettle:
 
         assert (response.status, response.json()["status"]) == (202, "submitting")
         assert acme.operations(idempotency_key="buy")[0]["status"] == "submitting"
+
+
+class TestCartUnderMandate:
+    """Two of the ten mugs cost 30.00."""
+
+    @pytest.fixture(autouse=True)
+    def mugs(self, acme):
+        return add_product(acme)
+
+    def test_another_purchase_that_leaves_just_enough_is_no_conflict(self, acme, race):
+        mandate = new_mandate(acme, max_per_day=15000, max_total=15000, max_purchases=2)
+        cart, other = open_cart(acme), open_cart(acme, items(MUG=8))
+        accepted = race(accept, lambda _: acme.complete(other, "other", mandate=mandate))
+
+        assert acme.complete(cart, "buy", mandate=mandate).status == 200
+        assert accepted == ["won"]
+        assert (stock_of(acme), spent_and_held(acme, mandate)) == ((0, 0), (15000, 0))
+
+    @pytest.mark.parametrize(
+        "limit", ["max_per_day", "max_per_week", "max_per_month", "max_total", "max_purchases"]
+    )
+    def test_counts_a_purchase_that_overtook_it(self, acme, race, limit):
+        mandate = new_mandate(acme, **{limit: 1 if limit == "max_purchases" else 5999})
+        cart, other = open_cart(acme), open_cart(acme)
+        results = race(accept, lambda _: acme.complete(other, "other", mandate=mandate))
+
+        error = acme.complete(cart, "buy", mandate=mandate).json()
+
+        assert (results, error["limit_type"], charges(acme)) == (["lost"], limit, 1)
+        assert (stock_of(acme), spent_and_held(acme, mandate)) == ((8, 0), (3000, 0))
+
+    def test_does_not_count_an_earlier_period(self, acme, race):
+        mandate = new_mandate(acme, max_per_day=3000)
+        yesterday = timezone.now().date() - timedelta(days=1)
+        MandateDay.objects.create(
+            mandate_id=mandate, day=yesterday, held=0, spent=3000, purchases=1
+        )
+        results = race(accept, lambda _: None)
+
+        assert (acme.complete(open_cart(acme), "buy", mandate=mandate).status, *results) == (
+            200,
+            "won",
+        )
+
+    def test_notices_a_suspension(self, acme, race):
+        mandate, cart = new_mandate(acme, max_total=9000), open_cart(acme)
+        results = race(accept, lambda _: change_mandate(acme, mandate, "suspend"))
+
+        code = acme.complete(cart, "buy", mandate=mandate).json()["code"]
+
+        assert (results, code, charges(acme)) == (["lost"], "mandate_suspended", 0)
+
+    @pytest.mark.parametrize(
+        ("change", "code"),
+        [
+            ("spend", "mandate_limit_exceeded"),
+            ("revoke", "mandate_revoked"),
+            ("hold", "out_of_stock"),
+        ],
+    )
+    def test_sees_what_the_holder_of_a_lock_committed(self, acme, mugs, change, code):
+        mandate, cart, other = new_mandate(acme, max_total=5999), open_cart(acme), open_cart(acme)
+        acme.bought()  # so that the provider's time is known, and the first attempt is guarded
+        rows = Mandate.objects.filter(id=mandate)
+        locked = Product.objects.filter(id=mugs.id) if change == "hold" else rows
+
+        with Threads(1) as threads:
+            with transaction.atomic():
+                locked.select_for_update(no_key=True).get()
+                response = threads.submit(acme.complete, cart, "buy", mandate=mandate)
+                eventually(is_waited_for)
+                if change == "revoke":
+                    rows.update(status="revoked")
+                elif change == "hold":
+                    StockHold.objects.create(
+                        checkout_id=other, merchant_id=acme.id, sku="MUG", quantity=9
+                    )
+                else:
+                    MandateDay.objects.create(
+                        mandate_id=mandate, day=timezone.now(), held=3000, spent=0, purchases=1
+                    )
+
+            assert (response.result().json()["code"], charges(acme)) == (code, 1)
+
+    def test_settles_beside_a_change_of_stock(self, acme, race):
+        products = Product.objects.filter(merchant=acme.id)
+        results = race(settle, lambda _: products.update(stock=2))
+
+        order = acme.complete(open_cart(acme), "buy").json()
+
+        assert (results, order["status"], stock_of(acme)) == (["won"], "confirmed", (0, 0))
+
+    def test_deducts_once_and_does_not_confirm_if_the_stock_has_gone(self, acme, race):
+        products = Product.objects.filter(merchant=acme.id)
+        results = race(settle, lambda _: products.update(stock=1))
+
+        order = acme.complete(open_cart(acme), "buy").json()
+
+        assert (results, order["status"], stock_of(acme)) == (["lost"], "created", (-1, 0))
+
+    @pytest.mark.parametrize("sku", ['12" {A,B}', "A\\", "NULL", "Größe"])
+    def test_holds_and_deducts_any_sku(self, acme, race, sku):
+        add_product(acme, sku)
+        results = race(accept, lambda _: None)
+
+        assert acme.complete(open_cart(acme, items(**{sku: 3})), "buy").status == 200
+        assert (results, stock_of(acme, sku)) == (["won"], (7, 0))
 
 
 @pytest.mark.parametrize("verb", ["charge", "refund"])
