@@ -8,6 +8,7 @@ import pytest
 
 from idempotency import claims
 from orders.api import authentication
+from orders.checkouts import unlocked_checkout
 from orders.clock import database_now
 from orders.core.mandate_usage import periods
 from orders.models import ApiKey
@@ -30,13 +31,15 @@ def error_of(response):
 
 @pytest.fixture
 def set_clock(monkeypatch):
-    """Set the time that the database reports when a key is claimed."""
-    statement = claims._CLAIM
+    """Set the time that the database reports to accept, with locks or without."""
+    statement, unlocked = claims._CLAIM, unlocked_checkout._READ_WITH_MANDATE
 
     def set_to(moment):
         fixed = statement.replace("SELECT true, statement_timestamp()", "SELECT true, {}")
         fixed = fixed.replace("SELECT false, statement_timestamp()", "SELECT false, {}")
         monkeypatch.setattr(claims, "_CLAIM", fixed.replace("e, {}", f"e, '{moment}'::timestamptz"))
+        fixed = unlocked.replace("statement_timestamp()", f"'{moment}'::timestamptz")
+        monkeypatch.setattr(unlocked_checkout, "_READ_WITH_MANDATE", fixed)
 
     return set_to
 
