@@ -41,8 +41,8 @@ class PriceChanged(AmountChanged):
 class Offer:
     """The store's current quote, and the locked stock that no other purchase holds.
 
-    `email` is that of the buyer who pays, if it is not the checkout's. Without `is_locked`,
-    `available` is the catalogue's whole stock, and the guarded statement subtracts the holds.
+    `email` is that of the buyer who pays, if it is not the checkout's. Without `is_locked`, the
+    guarded statement must lock the stock and count it again.
     """
 
     dated: DatedQuote
@@ -101,7 +101,8 @@ def read_offer(
     if not lock:
         if use_counts(dated.quote, email=cart.email):
             raise NeedsLocks
-        return Offer(dated=dated, available=counts, email=email, is_locked=False)
+        available = dated.available(checkout.merchant, counts)
+        return Offer(dated=dated, available=available, email=email, is_locked=False)
     available = stock.lock_available(checkout, counts=counts, counted_at=dated.quoted_at)
     return Offer(dated=dated, available=available, email=email)
 
