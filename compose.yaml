@@ -26,7 +26,7 @@ x-sarvex: &sarvex
   # Longer than a provider call (20 s) and the web server's shutdown (40 s).
   stop_grace_period: 60s
   depends_on:
-    grant: {condition: service_completed_successfully}
+    migrate: {condition: service_completed_successfully}
     redis: {condition: service_healthy}
 
 x-background: &background
@@ -46,37 +46,13 @@ services:
 
   migrate:
     <<: *background
-    command: migrate --no-input
+    command: migrate --no-input --grant-to sarvex_app
     environment:
       <<: *environment
       DATABASE_URL: postgresql://sarvex_owner:${POSTGRES_OWNER_PASSWORD:?set it in .env}@postgres:5432/sarvex
     restart: "no"
     depends_on:
       postgres: {condition: service_healthy}
-
-  # One transaction, so the app role never holds the privileges that the last line revokes.
-  grant:
-    image: postgres:18
-    user: postgres
-    environment:
-      PGHOST: postgres
-      PGDATABASE: sarvex
-      PGUSER: sarvex_owner
-      PGPASSWORD: ${POSTGRES_OWNER_PASSWORD:?set it in .env}
-    command:
-      - psql
-      - --command
-      - |
-        GRANT USAGE ON SCHEMA public TO sarvex_app;
-        GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO sarvex_app;
-        GRANT USAGE, SELECT ON ALL SEQUENCES IN SCHEMA public TO sarvex_app;
-        ALTER DEFAULT PRIVILEGES FOR ROLE sarvex_owner IN SCHEMA public
-            GRANT SELECT, INSERT, UPDATE, DELETE ON TABLES TO sarvex_app;
-        ALTER DEFAULT PRIVILEGES FOR ROLE sarvex_owner IN SCHEMA public
-            GRANT USAGE, SELECT ON SEQUENCES TO sarvex_app;
-        REVOKE UPDATE, DELETE ON audit_mutationattempt, audit_link, audit_seal FROM sarvex_app;
-    depends_on:
-      migrate: {condition: service_completed_successfully}
 
   postgres:
     image: postgres:18

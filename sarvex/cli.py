@@ -19,6 +19,9 @@ usage: sarvex COMMAND [options]
 Development:
   run        start everything on this machine, with a demo merchant and simulated providers
 
+Production setup:
+  init       write the settings, create the database and its roles, and migrate
+
 Production processes:
   web        serve the API, the order pages and the back office
   background run the next three as one service
@@ -41,6 +44,8 @@ def main() -> None:
     match sys.argv[1:]:
         case ["help", "run" | "web" | "background" | "worker" | "beat" | "webhooks" as name]:
             _dispatch(name, ["--help"])
+        case ["help", "init"]:
+            _init(["--help"])
         case [] | ["-h" | "--help", *_]:
             print(_help())
         case ["--version" | "version", *_]:
@@ -51,6 +56,8 @@ def main() -> None:
 
 def _dispatch(name: str, arguments: list[str]) -> None:
     match name:
+        case "init":
+            _init(arguments)
         case "run":
             _run(arguments)
         case "web":
@@ -65,6 +72,12 @@ def _dispatch(name: str, arguments: list[str]) -> None:
             execute(["sarvex", "deliver_webhooks", *arguments])
         case _:
             execute(["sarvex", name, *arguments])
+
+
+def _init(arguments: list[str]) -> None:
+    from sarvex.management.setup.init import init  # the services need none of it
+
+    init(arguments)
 
 
 def _run(arguments: list[str]) -> None:

@@ -69,6 +69,8 @@ SYSTEM = (
     "tests/orders/payments/restore/test_lost_together.py",
     "tests/orders/payments/test_payment_migrations.py",
     "tests/orders/reconciliation/test_after_restore.py",
+    "tests/sarvex/test_backups.py",
+    "tests/sarvex/test_init.py",
     # These fuzz, repeat races or wait for real timeouts.
     "tests/adversarial/test_any_order.py",
     "tests/adversarial/test_buyer_and_agent.py",

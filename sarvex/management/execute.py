@@ -32,8 +32,8 @@ def execute(argv: list[str]) -> None:
         if not (denial := _missing_privilege(error)):
             raise
         sys.exit(
-            f"the database of DATABASE_URL: {denial.diag.message_primary}: run `migrate` as the"
-            " database's owner, then grant the privileges (docs/security.md#database-roles)"
+            f"the database of DATABASE_URL: {denial.diag.message_primary}: to grant the privileges,"
+            " run `migrate` as the database's owner (docs/security.md#database-roles)"
         )
 
 

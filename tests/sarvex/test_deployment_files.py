@@ -94,7 +94,9 @@ class TestCompose:
     def test_runs_the_two_services(self, processes):
         built = {name: s["command"].split() for name, s in SERVICES.items() if "build" in s}
 
-        assert built == processes | {"migrate": ["migrate", "--no-input"]}
+        assert built == processes | {
+            "migrate": ["migrate", "--no-input", "--grant-to", "sarvex_app"]
+        }
 
     def test_lets_each_process_finish_its_provider_call(self, processes):
         longest = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
@@ -114,10 +116,10 @@ class TestCompose:
             environment = environment_of(name)
             assert environment["DATABASE_URL"].startswith("postgresql://sarvex_app:app-password@")
             assert not re.search("(owner|superuser)-password", str(environment))
-            assert "grant" in SERVICES[name]["depends_on"]
+            assert "migrate" in SERVICES[name]["depends_on"]
 
     def test_creates_the_documented_roles(self):
         creation = COMPOSE["configs"]["roles"]["content"]
         creation = re.sub(r":'\w+'", "'…'", re.sub(r"\\getenv .*\n", "", creation))
 
-        assert [creation, SERVICES["grant"]["command"][-1]] == documented_sql()
+        assert [creation] == documented_sql()

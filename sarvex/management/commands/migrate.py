@@ -20,6 +20,8 @@ from psycopg.errors import LockNotAvailable
 
 from audit.retention import store_retention
 from orders.payments.outcomes import untimed
+from sarvex.database import privileges
+from sarvex.management.owner import add_grant_option, check_app_role, connect_as_owner
 
 # Whoever wants a table waits behind a migration that waits for it. A little over a second, since
 # PostgreSQL needs that second to stop an autovacuum that is in the way.
@@ -44,21 +46,31 @@ class Command(migrate.Command):
     A migration is taken again as a whole, or with `atomic = False` from the statement that failed.
     """
 
+    def __init__(self, *args: Any, grants: bool = True, **options: Any) -> None:
+        """A restore turns `grants` off, to keep the services out until it has paused payments."""
+        super().__init__(*args, **options)
+        self.grants = grants
+
     def add_arguments(self, parser: CommandParser) -> None:
         super().add_arguments(parser)
+        add_grant_option(parser)
         parser.add_argument(
             "--allow-other-schema",
             action="store_true",
             help="Install into the search path's schema although public has Sarvex's tables.",
         )
 
+    def execute(self, *args: Any, **options: Any) -> str | None:
+        # Before the system checks, which connect.
+        default_role = connect_as_owner()
+        if self.grants and not options.get("grant_to"):
+            options["grant_to"] = default_role
+        return super().execute(*args, **options)
+
     def handle(self, *args: Any, **options: Any) -> None:
         """Migrate, with time-outs that are for migrations instead of requests."""
-        if settings.SARVEX_DATABASE_POOLER:
-            raise CommandError(
-                "Migrations require a direct connection to PostgreSQL. For this command, point"
-                " DATABASE_URL at the server and unset SARVEX_DATABASE_POOLER."
-            )
+        if app_role := options.get("grant_to"):
+            check_app_role(app_role)
         self.give_up_at = time.monotonic() + PATIENCE
         connection = connections[options["database"]]
         if not options["allow_other_schema"]:
@@ -71,6 +83,11 @@ class Command(migrate.Command):
             self._try_again(lambda: migrate_all(*args, **options))
         if options["plan"] or options["check_unapplied"] or options["fake"]:
             return
+        if app_role:
+            with connection.cursor() as cursor:
+                privileges.grant(cursor, app_role)
+            if options["verbosity"]:
+                self.stdout.write(f"Granted the privileges to {app_role}.")
         retention = settings.SARVEX_AUDIT_RETENTION
         if store_retention(retention) and options["verbosity"]:
             self.stdout.write(f"Audit retention set to {retention / timedelta(days=1):g} days.")

@@ -1,0 +1,1 @@
+"""`sarvex init`. It runs before there are settings, so it is not a Django command."""

@@ -1,0 +1,182 @@
+"""`sarvex backup` and `sarvex restore`, with PostgreSQL's real programs."""
+
+from __future__ import annotations
+
+import os
+from io import StringIO
+
+import psycopg
+import pytest
+from cryptography.fernet import Fernet
+from django.conf import settings
+from django.core.management import CommandError, call_command
+from django.db import connection
+from django.db.migrations.exceptions import InconsistentMigrationHistory
+
+from audit.chain import seal_trail
+from idempotency.redis_client import redis_client
+from idempotency.replay_cache import PREFIX
+from orders.models import Merchant, Order
+from sarvex.database import privileges
+from tests.audit.lines import a_written_line, days_ago
+from tests.audit.rules import sql
+from tests.database_roles import documented_roles
+from tests.databases import database_url_of, own_database
+from tests.operators import new_operator
+from tests.processes import api_bases
+from tests.shop import open_shop
+
+
+@pytest.fixture
+def own(database, monkeypatch):
+    """A database of the test's own, to which this process keeps no idle connections."""
+    with own_database(f"{database}_backups") as url, monkeypatch.context() as patch:
+        patch.delitem(connection.settings_dict["OPTIONS"], "pool")
+        yield url
+        connection.close()
+
+
+@pytest.fixture
+def shop(own, stripe):
+    return open_shop("acme")
+
+
+@pytest.fixture
+def file(tmp_path):
+    return tmp_path / "sarvex.dump"
+
+
+def command(*arguments):
+    output = StringIO()
+    call_command(*map(str, arguments), stdout=output, stderr=output)
+    return output.getvalue()
+
+
+def refusal(*arguments):
+    with pytest.raises(CommandError) as error:
+        command(*arguments)
+    return str(error.value)
+
+
+class TestALostDatabase:
+    def test_is_restored_and_the_later_payment_is_reported(self, shop, stripe_url, file, tmp_path):
+        kept = shop.bought()
+        seal_trail()
+        a_written_line(recorded_at=days_ago(0.02))
+        # As a backup of an earlier release lacks a table.
+        sql("DROP TABLE django_session")
+        sql("DELETE FROM django_migrations WHERE app = 'sessions'")
+        assert "does not contain the encryption keys" in command("backup", file)
+        assert file.stat().st_mode & 0o777 == 0o600
+        lost = Order.objects.get(id=shop.bought())
+        redis_client().set(PREFIX + b"lost", b"response")
+        (tmp_path / ".env").write_text(f"SECRET_KEY='{settings.SECRET_KEY}'\n")
+        timeouts = {"SARVEX_PROVIDER_TIMEOUT": "4", "SARVEX_STALE_AFTER": "4.1"}
+
+        with new_operator(tmp_path) as operator:
+            assert operator.init() is None
+            operator.superuser.execute(f"DROP DATABASE {operator.name} WITH (FORCE)")
+            restored = operator.run("restore", file.name, **api_bases(stripe_url), **timeouts)
+
+            assert restored.returncode == 0, restored.stderr
+            assert lost.payment_reference in restored.stdout
+            assert "1 charges without an operation" in restored.stdout
+            assert not redis_client().exists(PREFIX + b"lost")
+            with operator.connect() as app:
+                assert privileges.problems(app.cursor()) == []
+                assert app.execute("SELECT order_id FROM orders_order").fetchall() == [(kept,)]
+                assert app.execute("SELECT closed_at FROM orders_merchant").fetchall() == [(None,)]
+                [(serial,)] = app.execute("SELECT next_order_serial(%s)", [shop.id])
+                assert serial > lost.serial
+                app.execute("SELECT FROM django_session")
+            advice = restored.stdout.partition("Accept that with `")[2].partition("`")[0]
+            verified = operator.run(*advice.split())
+            assert (advice.split()[0], verified.returncode) == ("verify_audit", 0), verified.stdout
+
+            with operator.connect(".env.owner") as owner:
+                owner.execute(f"GRANT DELETE ON audit_link TO {operator.name}_app")
+            again = operator.run("init", *operator.init_arguments())
+            assert (again.returncode, again.stderr) == (0, "")
+            assert "Warning" not in again.stdout
+            assert "sarvex doctor" in again.stdout
+
+
+class TestBackup:
+    def test_never_overwrites_a_file(self, file):
+        file.write_text("yesterday")
+
+        assert "already exists" in refusal("backup", file)
+        assert file.read_text() == "yesterday"
+
+    def test_leaves_no_file_if_pg_dump_fails(self, own, file, monkeypatch):
+        with documented_roles() as roles:
+            monkeypatch.setitem(connection.settings_dict, "USER", roles.app)  # it may read nothing
+            monkeypatch.setitem(connection.settings_dict, "PASSWORD", "only-for-tests")
+            connection.close()
+
+            assert "pg_dump failed" in refusal("backup", file)
+        assert list(file.parent.iterdir()) == []
+
+    def test_names_the_programs_to_install(self, own, file, monkeypatch):
+        monkeypatch.setenv("SARVEX_POSTGRES_BIN", str(file.parent))
+
+        assert "Install postgresql-client-" in refusal("backup", file)
+
+    def test_refuses_an_owner_of_another_database(self, tmp_path, file, monkeypatch):
+        (tmp_path / ".env.owner").write_text(f"DATABASE_URL={database_url_of('other')}")
+        monkeypatch.setitem(os.environ, "SARVEX_STARTED_IN", str(tmp_path))
+
+        assert "Make them name the same database" in refusal("backup", file)
+
+
+class TestRestore:
+    def test_keeps_the_data_whenever_it_refuses(self, own, shop, file, monkeypatch):
+        shop.bought()
+        seal_trail()
+        command("backup", file)
+        later = shop.bought()
+        content = file.read_bytes()
+
+        assert "add --replace" in refusal("restore", file)
+        with psycopg.connect(own, application_name="sarvex"):
+            assert "still connected" in refusal("restore", file, "--replace")
+        with monkeypatch.context() as patch:
+            patch.setattr(settings, "SECRET_KEY", "another")
+            patch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [Fernet.generate_key().decode()])
+            error = refusal("restore", file, "--replace")
+            assert f"cannot decrypt the secrets of {shop.id}" in error
+            assert "signed with a different SECRET_KEY" in error
+        file.write_text("not a backup")
+        assert "it is damaged" in refusal("restore", file, "--replace")
+        file.write_bytes(content[:-5])
+        assert "No data was changed" in refusal("restore", file, "--replace")
+
+        assert Order.objects.filter(id=later).exists()
+        assert shop.bought()
+
+    def test_refuses_the_backup_of_a_newer_version(self, own, file):
+        sql("INSERT INTO django_migrations (app, name, applied) VALUES ('orders', '9999', now())")
+        command("backup", file)
+
+        assert "newer version" in refusal("restore", file)
+
+    def test_lets_no_purchase_in_if_it_stops_halfway(self, own, shop, file):
+        sql("DELETE FROM django_migrations WHERE app = 'auth'")  # `migrate` will fail
+        command("backup", file)
+        open_shop("later")
+        sql("CREATE TABLE added_later (id serial)")
+        checkout = shop.checkout()
+
+        with documented_roles() as roles, psycopg.connect(own, autocommit=True) as owner:
+            roles.grant(owner)
+            try:
+                with pytest.raises(InconsistentMigrationHistory):
+                    command("restore", file, "--replace")
+                may_read = "SELECT has_table_privilege(%s, 'orders_merchant', 'SELECT')"
+                assert owner.execute(may_read, [roles.app]).fetchone() == (False,)
+            finally:
+                owner.execute(f"REVOKE ALL ON SCHEMA public FROM {roles.app}")
+
+        assert [merchant.id for merchant in Merchant.objects.all()] == [shop.id]
+        assert "added_later" not in connection.introspection.table_names()
+        assert shop.complete(checkout).status == 503
