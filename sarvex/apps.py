@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from importlib import import_module
 
 from django.apps import AppConfig
 from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
 
+from sarvex.home import existing_development_secret
 from sarvex.metrics.processes import tidy_up
 
 
@@ -18,8 +21,26 @@ class SarvexConfig(AppConfig):
 
         Each process that starts also clears away what ended ones have left.
         """
+        _require_secret_key()
         import_module("sarvex.checks")
         import_module("sarvex.celery")
         tidy_up()
         if settings.SENDS_TRACES:
             import_module("sarvex.tracing").send_traces()
+
+
+def _require_secret_key() -> None:
+    """Raise `ImproperlyConfigured` if neither the environment nor a settings module has a key."""
+    with suppress(ImproperlyConfigured):  # Django's own error, which names no remedy
+        if settings.SECRET_KEY:
+            return
+    advice = "For a new installation, generate one with `openssl rand -hex 32`"
+    if existing_development_secret(settings.SARVEX_HOME):
+        advice = (
+            "Stored data may depend on the key that was generated earlier. To keep it readable,"
+            f" set SECRET_KEY to the content of {settings.SARVEX_HOME / 'secret_key'}"
+        )
+    raise ImproperlyConfigured(
+        f"SECRET_KEY is not set, and DATABASE_URL is not the embedded development server. {advice}"
+        " (docs/configuration.md#the-development-key)"
+    )

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+from cryptography.fernet import Fernet
+from django.conf import settings
 from django.db import Error, OperationalError, connection
 from django.db.migrations.executor import MigrationExecutor
 from django.http import HttpRequest, HttpResponse, JsonResponse
 from psycopg.errors import ReadOnlySqlTransaction
 
 from idempotency import replay_cache
+from orders.merchants.unreadable_secrets import has_wrong_keys
 from sarvex.database.deadlines import Deadline
 
 DEADLINE = 5.0  # seconds
+DOWN, READ_ONLY = "down", "read-only"
+WRONG_KEYS = "SARVEX_ENCRYPTION_KEYS and SECRET_KEY cannot decrypt the stored provider credentials"
 _migrated = False  # once true it stays so for the life of the process
 
 
@@ -20,14 +25,15 @@ def healthz(request: HttpRequest) -> HttpResponse:
 
 
 def readyz(request: HttpRequest) -> HttpResponse:
-    """Say whether requests can be served: the database takes them, and has all migrations.
+    """Say whether requests can be served: the database takes them, is migrated and fits the keys.
 
     Redis is reported and not required, since without it the service is slower and not wrong.
     """
     with Deadline(DEADLINE):
         redis = "ok" if replay_cache.is_up() else "down"
         checks = {"database": database_state(), "redis": redis}
-    ready = checks["database"] == "ok"
+        checks["keys"] = _keys_state() if checks["database"] == "ok" else "not checked"
+    ready = checks["database"] == checks["keys"] == "ok"
     response = JsonResponse(
         {"status": "ready" if ready else "not ready", "checks": checks},
         status=200 if ready else 503,
@@ -39,17 +45,41 @@ def readyz(request: HttpRequest) -> HttpResponse:
 
 def database_state() -> str:
     """Return "ok" where requests can be served, or else why not."""
-    global _migrated
     try:
-        if not _migrated:
-            executor = MigrationExecutor(connection)
-            _migrated = not executor.migration_plan(executor.loader.graph.leaf_nodes())
-        if _migrated:
+        if is_migrated():
             with connection.cursor() as cursor:
                 # Changes nothing, and is refused where nothing can be changed. A standby can read.
                 cursor.execute("UPDATE idempotency_outboxevent SET id = id WHERE false")
     except OperationalError as error:
-        return "read-only" if isinstance(error.__cause__, ReadOnlySqlTransaction) else "down"
+        return READ_ONLY if isinstance(error.__cause__, ReadOnlySqlTransaction) else DOWN
     except Error:
-        return "down"
+        return DOWN
     return "ok" if _migrated else "migrations are missing"
+
+
+def is_migrated() -> bool:
+    global _migrated
+    if not _migrated:
+        executor = MigrationExecutor(connection)
+        _migrated = not executor.migration_plan(executor.loader.graph.leaf_nodes())
+    return _migrated
+
+
+def malformed_keys() -> list[str]:
+    """Describe each entry of SARVEX_ENCRYPTION_KEYS that is not a Fernet key."""
+    problems = []
+    for number, key in enumerate(settings.SARVEX_ENCRYPTION_KEYS, start=1):
+        try:
+            Fernet(key)
+        except ValueError:
+            problems.append(f"SARVEX_ENCRYPTION_KEYS: entry {number} is not a valid Fernet key")
+    return problems
+
+
+def _keys_state() -> str:
+    if malformed := malformed_keys():
+        return malformed[0]
+    try:
+        return WRONG_KEYS if has_wrong_keys() else "ok"
+    except Error:
+        return "not checked"

@@ -10,6 +10,7 @@ import redis
 from idempotency.redis_client import redis_client
 
 BEAT = "beat"
+WEBHOOKS = "webhooks"
 _NOTES = "sarvex:last_runs"
 
 
@@ -19,6 +20,10 @@ def note(name: str) -> None:
         redis_client().hset(_NOTES, name, str(time.time()))
     except redis.RedisError:
         return  # `/metrics` tells that it is away
+
+
+def note_webhooks() -> None:
+    note(WEBHOOKS)
 
 
 def last_runs() -> dict[str, float] | None:

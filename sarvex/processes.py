@@ -5,12 +5,14 @@ from __future__ import annotations
 import os
 import sys
 from argparse import ArgumentParser
+from contextlib import ExitStack
 
 import django
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 
 from sarvex.config.garbage_collection import collect_less_often
+from sarvex.config.port import claim_port
 from sarvex.home import read_env
 from sarvex.installation import IMPORT_ROOT
 
@@ -22,15 +24,19 @@ def web(arguments: list[str]) -> None:
     parser.add_argument("--host", default="127.0.0.1", help="default: %(default)s")
     parser.add_argument("--port", type=int, help="default: PORT, or 8000")
     parser.add_argument("--workers", type=int, default=2, help="processes; default: %(default)s")
+    parser.add_argument(
+        "--share-port", action="store_true", help="start even if another server has the port"
+    )
     options, extra = parser.parse_known_args(arguments)
     if options.port is not None and not 1 <= options.port <= 65535:
         parser.error("--port must be from 1 to 65535")
     _load_settings("DATABASE_URL")
+    port = options.port or settings.PORT
     command = [
         *(sys.executable, "-P", "-m", "granian"),
         *("--interface=wsgi", "--http=1", "--no-ws", "--runtime-mode=st"),
         f"--host={options.host}",
-        f"--port={options.port or settings.PORT}",
+        f"--port={port}",
         f"--workers={options.workers}",
         f"--blocking-threads={settings.SARVEX_WEB_THREADS}",
         "--http1-header-read-timeout=10000",
@@ -41,7 +47,11 @@ def web(arguments: list[str]) -> None:
         *extra,
         f"{IMPORT_ROOT}/sarvex/wsgi.py:application",
     ]
-    os.execv(sys.executable, command)  # noqa: S606 no shell is wanted
+    with ExitStack() as held:
+        if not os.environ.get("GRANIAN_UDS") and "--uds" not in (a.split("=")[0] for a in extra):
+            wait = WEB_SHUTDOWN_TIMEOUT + 5
+            held.enter_context(claim_port(options.host, port, wait=wait, share=options.share_port))
+        os.execv(sys.executable, command)  # noqa: S606 no shell is wanted
 
 
 def worker(arguments: list[str]) -> None:

@@ -48,7 +48,16 @@ ALLOWED_HOSTS = hosts("ALLOWED_HOSTS", ",".join(LOOPBACK_HOSTS))
 
 # --- Secrets ------------------------------------------------------------------------------------
 
-_keys = read_keys(SARVEX_HOME)
+# Plain HTTP is for local development. `make run` enables it.
+SARVEX_INSECURE_HTTP = switch("SARVEX_INSECURE_HTTP")
+_database_url = url("DATABASE_URL", {"postgres", "postgresql"}) or _embedded["DATABASE_URL"]
+_keys = read_keys(
+    SARVEX_HOME,
+    is_development=SARVEX_INSECURE_HTTP
+    or _database_url == _embedded["DATABASE_URL"]
+    or bool(sandbox_url(SARVEX_HOME, database_url=_database_url)),
+)
+# If it is empty, startup stops in sarvex.apps, after a custom settings module could set it.
 SECRET_KEY = _keys.secret
 SECRET_KEY_IS_OURS = not env.str("SECRET_KEY", default="")
 # Previous secret keys, newest first. They only decrypt and verify. `rotate_secrets` reports when
@@ -93,7 +102,7 @@ if SARVEX_DIGESTS_TO and not SARVEX_DIGESTS_TO.startswith(("/", "https://")):
 # --- PostgreSQL ---------------------------------------------------------------------------------
 
 DATABASE_URL_IS_GIVEN = bool(env.str("DATABASE_URL", default=""))
-DATABASE_URL = url("DATABASE_URL", {"postgres", "postgresql"}) or _embedded["DATABASE_URL"]
+DATABASE_URL = _database_url
 # Set this when connecting through a pooler in transaction mode, such as PgBouncer.
 SARVEX_DATABASE_POOLER = env.str("SARVEX_DATABASE_POOLER", default="").strip().lower()
 if SARVEX_DATABASE_POOLER not in {"", "transaction"}:
@@ -267,6 +276,8 @@ SARVEX_WEBHOOK_ALLOW_PRIVATE = switch(
     "SARVEX_WEBHOOK_ALLOW_PRIVATE",
     default=bool(sandbox_url(SARVEX_HOME, database_url=DATABASE_URL)),
 )
+# The function that the webhook sender calls every few seconds while it runs.
+WEBHOOK_HEARTBEAT = "sarvex.heartbeats.note_webhooks"
 # How orders are sent to agents' platforms: see `orders.webhooks.platform_formats`.
 WEBHOOK_FORMATS = {
     "acp": "orders.api.acp.webhooks.OrderWebhooks",
@@ -360,6 +371,7 @@ AXES_ENABLE_ADMIN = False
 AXES_VERBOSE = False
 # The number of reverse proxies that append to X-Forwarded-For. With 0 the header is ignored.
 SARVEX_PROXIES = whole("SARVEX_PROXIES", 0, least=0, most=10)
+SARVEX_PROXIES_IS_GIVEN = bool(env.str("SARVEX_PROXIES", default=""))
 AXES_CLIENT_IP_CALLABLE = "orders.base.client_address.counted_address"
 
 # Any user can set up two-factor authentication. `staff` makes it mandatory for staff.
@@ -383,8 +395,6 @@ CONTENT_SECURITY_POLICY = {
     }
 }
 
-# Plain HTTP is for local development. `make run` enables it.
-SARVEX_INSECURE_HTTP = switch("SARVEX_INSECURE_HTTP")
 SESSION_COOKIE_SECURE = CSRF_COOKIE_SECURE = not SARVEX_INSECURE_HTTP
 SESSION_COOKIE_HTTPONLY = CSRF_COOKIE_HTTPONLY = True
 SESSION_COOKIE_AGE = 8 * 3600  # one working day, regardless of activity
@@ -393,8 +403,17 @@ SESSION_EXPIRE_AT_BROWSER_CLOSE = True
 SARVEX_SESSION_IDLE = seconds("SARVEX_SESSION_IDLE", "1h")
 SESSION_COOKIE_SAMESITE = CSRF_COOKIE_SAMESITE = "Strict"
 SECURE_SSL_REDIRECT = not SARVEX_INSECURE_HTTP
-SECURE_HSTS_SECONDS = 0 if SARVEX_INSECURE_HTTP else 365 * 24 * 3600
-SECURE_HSTS_INCLUDE_SUBDOMAINS = SECURE_HSTS_PRELOAD = not SARVEX_INSECURE_HTTP
+_YEAR = 365 * 24 * 3600
+_hsts_seconds = whole("SARVEX_HSTS_SECONDS", _YEAR, least=0, most=10 * _YEAR)
+SECURE_HSTS_SECONDS = 0 if SARVEX_INSECURE_HTTP else _hsts_seconds
+# These two bind other services of the domain, and are slow to undo.
+SECURE_HSTS_INCLUDE_SUBDOMAINS = switch("SARVEX_HSTS_SUBDOMAINS")
+SECURE_HSTS_PRELOAD = switch("SARVEX_HSTS_PRELOAD")
+if SECURE_HSTS_PRELOAD and not (SECURE_HSTS_INCLUDE_SUBDOMAINS and _hsts_seconds >= _YEAR):
+    raise invalid(
+        "SARVEX_HSTS_PRELOAD",
+        f"needs SARVEX_HSTS_SUBDOMAINS=1 and a SARVEX_HSTS_SECONDS of at least {_YEAR}",
+    )
 SECURE_PROXY_SSL_HEADER = ("HTTP_X_FORWARDED_PROTO", "https")
 X_FRAME_OPTIONS = "DENY"
 CSRF_FAILURE_VIEW = "orders.pages.errors.csrf_failed"

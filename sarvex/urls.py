@@ -12,6 +12,7 @@ from orders.api.buyer.hand_offs import hand_off
 from orders.api.problems import refusal_response
 from orders.pages import errors as pages
 from sarvex import health
+from sarvex.doctor import probe
 from sarvex.metrics.endpoint import metrics
 from sarvex.openapi import OpenApiDocument
 
@@ -29,6 +30,7 @@ def _front(request: HttpRequest) -> HttpResponse:
 
 urlpatterns = [
     path("", _front),
+    path(probe.PATH, probe.probe),
     path("", include("orders.api.urls")),
     path("", include("orders.api.mcp.urls")),
     path("", include("orders.api.oauth.urls")),

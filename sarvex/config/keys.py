@@ -30,8 +30,11 @@ class Keys:
     misread_variables: list[str]  # names and line numbers, for messages
 
 
-def read_keys(home: Path) -> Keys:
-    secret = env.str("SECRET_KEY", default="") or development_secret(home)
+def read_keys(home: Path, *, is_development: bool = True) -> Keys:
+    """Only development gets a generated secret key. Elsewhere a missing one is empty."""
+    secret = env.str("SECRET_KEY", default="")
+    if not secret and is_development:
+        secret = development_secret(home)
     fallbacks = items("SECRET_KEY_FALLBACKS")
     encryption = items("SARVEX_ENCRYPTION_KEYS")
 
@@ -39,7 +42,7 @@ def read_keys(home: Path) -> Keys:
     known = {"", secret, *fallbacks}
     known_bytes = {b"", *map(_fernet_bytes, encryption)}
     misread = {
-        "SECRET_KEY": [key for key in [old_secret] if key not in known],
+        "SECRET_KEY": [key for key in [old_secret] if secret and key not in known],
         "SECRET_KEY_FALLBACKS": [key for key in old_fallbacks if key not in known],
         "SARVEX_ENCRYPTION_KEYS": [
             key for key in old_encryption if _fernet_bytes(key) not in known_bytes

@@ -42,7 +42,8 @@ def _checks() -> dict[str, list[str | Path]]:
 def _passes(name: str, command: list[str | Path]) -> bool:
     """Run one check; its output is shown when it fails."""
     began = time.monotonic()
-    environment = _like_production() if name == "deploy" else os.environ
+    development = os.environ | {"SARVEX_INSECURE_HTTP": "1"}  # which needs no SECRET_KEY
+    environment = _like_production() if name == "deploy" else development
     result = subprocess.run(
         command,
         cwd=CHECKOUT,
@@ -68,6 +69,8 @@ def _like_production() -> dict[str, str]:
         "SARVEX_ENCRYPTION_KEYS": "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=",
         "SARVEX_METRICS_TOKEN": "only-for-this-check-0123456789",
         "ALLOWED_HOSTS": "shop.example.com",
+        "SARVEX_URL": "https://shop.example.com",
+        "SARVEX_PROXIES": "1",
         "DATABASE_URL": "postgresql://sarvex:secret@127.0.0.1:1/sarvex",
         "REDIS_URL": "redis://127.0.0.1:1/0",
     }

@@ -27,7 +27,7 @@ def execute(argv: list[str]) -> None:
     except ImproperlyConfigured as error:
         sys.exit(f"settings: {error}")
     except OperationalError as error:
-        sys.exit(_database_error_message(error))
+        sys.exit(database_error_message(error))
     except (MigrationSchemaMissing, ProgrammingError) as error:
         if not (denial := _missing_privilege(error)):
             raise
@@ -43,7 +43,7 @@ def _missing_privilege(error: BaseException | None) -> InsufficientPrivilege | N
     return _missing_privilege(error.__cause__ or error.__context__)
 
 
-def _database_error_message(error: Exception) -> str:
+def database_error_message(error: Exception) -> str:
     reason = " ".join(str(error).split()) or "no reason given"
     if "startup parameter" in reason:  # PgBouncer rejects some that PostgreSQL accepts
         reason += " (through a pooler, set SARVEX_DATABASE_POOLER=transaction)"

@@ -54,7 +54,11 @@ class TestTheCommand:
             ("webhooks", {"STRIPE_PREVIEW_VERSION": "latest"}, "STRIPE_PREVIEW_VERSION="),
             (
                 "worker --queues celery,lnog",
-                {"DATABASE_URL": "postgresql://127.0.0.1:1/x", "REDIS_URL": "redis://127.0.0.1:1"},
+                {
+                    "DATABASE_URL": "postgresql://127.0.0.1:1/x",
+                    "REDIS_URL": "redis://127.0.0.1:1",
+                    "SECRET_KEY": "key",
+                },
                 "unknown queue 'lnog'",
             ),
         ],

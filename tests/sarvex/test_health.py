@@ -94,7 +94,10 @@ class TestReadiness:
         response = quiet.call("GET", "/readyz")
 
         assert response.status == 200
-        assert response.json() == {"status": "ready", "checks": {"database": "ok", "redis": "ok"}}
+        assert response.json() == {
+            "status": "ready",
+            "checks": {"database": "ok", "redis": "ok", "keys": "ok"},
+        }
 
     def test_does_not_need_redis(
         self,
@@ -114,7 +117,7 @@ class TestReadiness:
             paid, again = shop.complete(checkout, key), shop.complete(checkout, key)
 
         assert ready.status == 200
-        assert ready.json()["checks"] == {"database": "ok", "redis": "down"}
+        assert ready.json()["checks"] == {"database": "ok", "redis": "down", "keys": "ok"}
         assert (paid.status, again.replayed) == (200, True)
         assert stripe.summary(acme.account).charges == 1
 

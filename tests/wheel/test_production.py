@@ -38,6 +38,7 @@ class Host:
         self.options = account.spawn_arguments() | {"cwd": folder, "env": BARE_ENVIRONMENT}
 
     def configure(self, **settings):
+        settings = {"SECRET_KEY": "only-for-tests"} | settings
         lines = (f"{name}={value}\n" for name, value in settings.items())
         (self.folder / ".env").write_text("".join(lines))
 
@@ -105,7 +106,7 @@ class TestWithoutExtras:
         assert 'install the "tracing" extra' in host.error_of("web")
 
     def test_the_settings_of_compose_pass_the_deployment_checks(self, host):
-        host.configure(**environment_of("web") | {"SARVEX_HOME": "home"})
+        host.configure(**environment_of("web") | {"SARVEX_HOME": "home", "SARVEX_PROXIES": 1})
 
         host.run("check", "--deploy", "--fail-level=WARNING")
 

@@ -9,7 +9,9 @@ from threading import Event, Thread
 from typing import Any
 
 import structlog
+from django.conf import settings
 from django.core.management.base import BaseCommand, CommandParser
+from django.utils.module_loading import import_string
 
 from idempotency.stopping import set_on_signals
 from orders.mails.deliver import Postman
@@ -20,6 +22,7 @@ from orders.webhooks.send import Sender
 log = structlog.get_logger(__name__)
 
 STORE_GRACE = 3.0  # seconds
+HEARTBEAT_INTERVAL = 2.0  # seconds
 
 
 class Command(BaseCommand):
@@ -43,8 +46,17 @@ class Command(BaseCommand):
             set_on_signals(stop, signals=(signal.SIGTERM, signal.SIGINT))
         sender, postman = Sender(), Postman(stop, once=options["once"])
         postman.start()
-        each_round = None if options["once"] else stores.start_if_needed
-        sent = sender.run(stop, once=options["once"], each_round=each_round)
+        heartbeat, next_heartbeat = import_string(settings.WEBHOOK_HEARTBEAT), 0.0
+
+        def each_round() -> None:
+            nonlocal next_heartbeat
+            if time.monotonic() >= next_heartbeat:
+                next_heartbeat = time.monotonic() + HEARTBEAT_INTERVAL
+                heartbeat()
+            stores.start_if_needed()
+
+        once = options["once"]
+        sent = sender.run(stop, once=once, each_round=None if once else each_round)
         postman.finish()
         if stores.is_alive():
             stores.join(STORE_GRACE)

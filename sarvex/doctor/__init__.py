@@ -1,0 +1,1 @@
+"""`sarvex doctor`: checks of a running installation."""

@@ -1,0 +1,106 @@
+"""Run every check in order. A check that fails or lacks a prerequisite stops no other."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+
+from django.core.checks import run_checks
+from django.db import Error, connection
+
+from audit.masking import error_line
+from sarvex import checks, health
+from sarvex.doctor.background import check_backlog, check_heartbeats
+from sarvex.doctor.clock import check_clock
+from sarvex.doctor.findings import Finding, Status, from_checks, not_checked, ok, problem
+from sarvex.doctor.mail import check_mail
+from sarvex.doctor.public_url import PublicUrl
+from sarvex.management.execute import database_error_message
+
+Check = Callable[[], list[Finding]]
+
+DATABASES = ["default"]
+_NOT_MIGRATED = not_checked("migrations are missing", "Run `sarvex migrate`.")
+
+
+def examine(*, wait: float, mail_to: str | None) -> Iterator[tuple[str, Finding]]:
+    """Yield each finding with its area. `wait` is in seconds, for heartbeats."""
+    public_url = PublicUrl()
+    areas: dict[str, list[Check]] = {
+        "settings": [_check_settings],
+        "database": [_check_database],
+        "migrations": [_check_migrations],
+        "privileges": [_check_privileges],
+        "keys": [_check_keys],
+        "background": [partial(check_heartbeats, wait=wait), _check_backlog],
+        "clock": [check_clock],
+        "mail": [partial(check_mail, recipient=mail_to)],
+        "url": [public_url.check],
+        "proxy": [public_url.check_proxy],
+    }
+    # Each of these uses the database, and would wait for the same timeout again.
+    dependent = {_check_migrations, _check_privileges, _check_keys, _check_backlog, check_clock}
+    for area, area_checks in areas.items():
+        findings = []
+        for check in area_checks:
+            if check in dependent and connection.connection is None:
+                findings.append(not_checked("the database is unavailable", "Fix it first."))
+            else:
+                findings += _run(check)
+        faults = [finding for finding in findings if finding.status is not Status.OK]
+        yield from ((area, finding) for finding in faults or findings)
+
+
+def _run(check: Check) -> list[Finding]:
+    try:
+        return check()
+    except Exception as error:  # noqa: BLE001 the other checks may explain it
+        fix = "Fix the other findings, then run doctor again."
+        return [not_checked(f"the check failed: {error_line(error)}", fix)]
+
+
+def _check_settings() -> list[Finding]:
+    messages = run_checks(include_deployment_checks=True)
+    return from_checks(messages, otherwise="the deployment checks pass")
+
+
+def _check_database() -> list[Finding]:
+    try:
+        timeouts = checks.statements_end_in_time(None, databases=DATABASES)
+    except Error as error:
+        connection.close()
+        fix = (
+            "Start PostgreSQL, or correct DATABASE_URL (docs/configuration.md#database-and-redis)."
+        )
+        return [problem(database_error_message(error), fix)]
+    state = health.database_state()
+    if state == health.READ_ONLY:
+        return [problem("it is read-only", "Point DATABASE_URL at the primary server.")]
+    if state == health.DOWN:
+        fix = "Run `sarvex migrate` to grant the privileges, and read PostgreSQL's log."
+        return [problem("it accepts connections, but refuses Sarvex's statements", fix)]
+    return from_checks(timeouts, otherwise="PostgreSQL accepts connections")
+
+
+def _check_migrations() -> list[Finding]:
+    if health.is_migrated():
+        return [ok("all are applied")]
+    return [problem("some are not applied", "Run `sarvex migrate`.")]
+
+
+def _check_privileges() -> list[Finding]:
+    messages = checks.role_has_the_right_privileges(None, databases=DATABASES)
+    return from_checks(
+        messages, otherwise="the role has what it needs and cannot alter the audit log"
+    )
+
+
+def _check_keys() -> list[Finding]:
+    if not health.is_migrated():
+        return [_NOT_MIGRATED]
+    messages = checks.keys_match_the_data(None, databases=DATABASES)
+    return from_checks(messages, otherwise="no stored secret or audit signature needs another key")
+
+
+def _check_backlog() -> list[Finding]:
+    return check_backlog() if health.is_migrated() else [_NOT_MIGRATED]

@@ -1,0 +1,101 @@
+"""Keys that do not match the stored data fail `/readyz` and `check --database`."""
+
+from __future__ import annotations
+
+from io import StringIO
+
+import pytest
+from cryptography.fernet import Fernet
+from django.core.management import call_command
+from django.core.management.base import SystemCheckError
+from django.db import transaction
+from django.utils import timezone
+
+from audit.chain import seal_trail
+from audit.record import record
+from orders.core.audit_lines import noted
+from orders.models import Merchant, ProviderCredential
+from orders.models.secrets import encrypt
+from tests.orders.merchants.test_set_provider import run as set_provider
+
+pytestmark = pytest.mark.usefixtures("alone")
+
+OLD, NEW = Fernet.generate_key().decode(), Fernet.generate_key().decode()
+
+
+@pytest.fixture(autouse=True)
+def stored_with_the_old_key(settings, acme, rival):
+    settings.SARVEX_ENCRYPTION_KEYS = [OLD]
+    Merchant.objects.update(
+        stripe_secret_key_sealed=encrypt("sk_test_1"), stripe_webhook_secret_sealed=""
+    )
+
+
+def check():
+    output = StringIO()
+    try:
+        call_command("check", "--database=default", "--tag=database", stdout=output, stderr=output)
+    except SystemCheckError as error:
+        return str(error)
+    return ""
+
+
+@pytest.mark.parametrize(
+    ("keys", "cause"),
+    [([NEW], "cannot decrypt"), ([], "cannot decrypt"), ([OLD, "typo"], "not a valid Fernet key")],
+)
+def test_wrong_encryption_keys_are_named(settings, acme, keys, cause):
+    settings.SARVEX_ENCRYPTION_KEYS = keys
+
+    response = acme.get("/readyz")
+
+    assert response.status == 503
+    for text in (response.json()["checks"]["keys"], check()):
+        assert "SARVEX_ENCRYPTION_KEYS" in text
+        assert cause in text
+
+
+@pytest.mark.parametrize("keys", [[OLD, NEW], [NEW, OLD]])
+def test_a_rotation_stays_ready(settings, acme, keys):
+    settings.SARVEX_ENCRYPTION_KEYS = keys
+
+    assert acme.get("/readyz").status == 200
+    assert check() == ""
+
+
+@pytest.mark.parametrize("damaged", [{"client_secret": "gAAAAAé"}, {"client_secret": 5}, ["x"]])
+def test_a_damaged_row_is_named_and_stays_ready(acme, rival, damaged):
+    row = ProviderCredential.objects.create(merchant_id=rival.id, handler="paypal", sealed=damaged)
+    try:
+        assert acme.get("/readyz").status == 200
+        assert f"{rival.id} (paypal credentials)" in check()
+    finally:
+        row.delete()
+
+
+def test_new_credentials_of_one_merchant_recover_from_a_lost_key(settings, acme, rival):
+    settings.SARVEX_ENCRYPTION_KEYS = [NEW]
+
+    set_provider(acme, {"secret_key": acme.account}, "--yes")
+
+    assert acme.get("/readyz").status == 200
+    assert f"{rival.id} (stripe credentials)" in check()
+
+
+def test_a_wrong_secret_key_is_named_and_stays_ready(settings, acme):
+    with transaction.atomic():
+        record([noted("rotate_secrets", actor="system:test", now=timezone.now(), facts={})])
+    assert seal_trail()
+    old_key, settings.SECRET_KEY = settings.SECRET_KEY, "another"
+
+    assert acme.get("/readyz").status == 200
+    assert "SECRET_KEY did not sign the audit log" in check()
+    settings.SECRET_KEY_FALLBACKS = [old_key]
+    assert check() == ""
+
+
+def test_migrate_does_not_need_the_keys(settings):
+    settings.SARVEX_ENCRYPTION_KEYS = [NEW]
+    assert check()
+
+    call_command("migrate", "--check", skip_checks=False, stdout=StringIO())
