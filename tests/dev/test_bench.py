@@ -13,10 +13,13 @@ from pathlib import Path
 
 import pytest
 
+from sarvex.dev.bench import release
 from sarvex.dev.bench.load import Result
+from sarvex.dev.bench.order_list import OrderList
 from sarvex.dev.bench.page_requests import MERCHANT_PAGES, STAFF_PAGES
 from sarvex.dev.bench.phases import Figures
 from sarvex.dev.bench.targets import targets
+from sarvex.dev.bench.whole_stack import AGENT, MERCHANT, RELEASE, Cost, Latency, Measurements
 from sarvex.dev.servers import CHECKOUT
 
 ROWS = ["naive view", "fresh keys", "replays, warm", "replays, cold"]
@@ -24,6 +27,15 @@ IDEMKIT = "naive + idemkit"
 # Name, ratio to the naive view, requests a second, p50, p99, errors; CPU of all and of each.
 ROW = r"^(\w[\w +,]*?) +[\d.]+ +\d+ +[\d.]+ +[\d.]+ +(\d+)(?: +[\d.]+){6}$"
 NOT_INSTALLED = r"^naive \+ idemkit +not installed: \.venv/bin/pip install -r (\S+)$"
+HEADLINE = (
+    "CPU, agent's purchase / 490129ab",
+    "CPU, agent's purchase / merchant-priced purchase",
+    "background's share of a merchant-priced purchase",
+    "new purchases / idemkit",
+    r"added to 300 ms, agent's purchase at \d+/s, p50 and p99",
+    "order list at 100 purchases / 490129ab",
+    r"idle memory \(PSS\), web and background",
+)
 LINES = (
     r"^idle stack: [\d.]+% of a core \(web .*, beat .*, PostgreSQL .*\)$",
     r"^burst of 50, .* 50 answers, 49 replays, 1 charge",
@@ -31,8 +43,7 @@ LINES = (
         rf"^{target}  +[+-]?\d.*  (met|missed)$"
         for target in (
             "warm replays / naive view",
-            "added to 300 ms at 50/s, p50",
-            "added to 300 ms at 50/s, p99",
+            r"added to 300 ms, merchant-priced purchase at \d+/s, p50 and p99",
             "others' p99 beside 50 duplicates / alone",
             "rate beside 10 / beside 100",
             "search among 1,000 products, p50",
@@ -42,7 +53,6 @@ LINES = (
             "web memory growth since request 20",
         )
     ),
-    r"^CPU per purchase, with workers +[\d.]+ ms +none +-$",
     r"^fresh keys +[\d.]+ +[\d.]+ +[\d.]+ +[\d.]+ +[+-][\d.]+ +[\d.]+ +[\d.]+ +[+-][\d.]+ +0$",
     r"^outbox, 2 worker processes: \d+ deliveries/s",
     r"^outbox lag under 200 completes/s: .* 0 errors\)$",
@@ -87,24 +97,62 @@ def bench(home: Path, *words: str) -> str:
     return done.stdout
 
 
-@pytest.mark.parametrize(
-    ("rounds_ms", "status", "measured", "verdicts"),
-    [
-        ([305, 310, 900], 200, "10.0 ms", ["met", "met"]),
-        ([305, 320, 330], 200, "20.0 ms", ["missed", "met"]),
-        ([305, 310, 310], 503, "10.0 ms", ["missed (3 errors)"] * 2),
-    ],
-)
-def test_a_target_is_judged_by_the_median_round_and_missed_with_errors(
-    rounds_ms: list[int], status: int, measured: str, verdicts: list[str]
-) -> None:
-    rounds = [
-        Result(latencies=array("d", [ms / 1000]), statuses=Counter([status])) for ms in rounds_ms
-    ]
+def completions(*milliseconds: int) -> Result:
+    latencies = array("d", [ms / 1000 for ms in milliseconds])
+    return Result(latencies=latencies, statuses=Counter({200: len(latencies)}))
 
-    rows = list(targets(Figures(latency=rounds)))
 
-    assert [(row.measured, row.verdict) for row in rows] == [(measured, each) for each in verdicts]
+def cost(*, web_ms: float, background_ms: float, errors: int = 0) -> Cost:
+    return Cost(completions(1), {"web": web_ms / 1000, "background": background_ms / 1000}, errors)
+
+
+COSTS = {AGENT: cost(web_ms=20, background_ms=4), MERCHANT: cost(web_ms=16, background_ms=4)}
+
+
+class TestTargets:
+    @pytest.mark.parametrize(
+        ("rounds_ms", "errors", "measured", "verdict"),
+        [
+            ([(303, 330), (309, 354), (900, 900)], 0, "3.0% (9 ms) and 18.0% (54 ms)", "met"),
+            ([(318, 330)], 0, "6.0% (18 ms) and 10.0% (30 ms)", "missed"),
+            ([(303, 363)], 0, "1.0% (3 ms) and 21.0% (63 ms)", "missed"),
+            ([(303, 330)], 3, "1.0% (3 ms) and 10.0% (30 ms)", "missed (3 errors)"),
+        ],
+    )
+    def test_judge_both_latencies_by_the_median_round(self, rounds_ms, errors, measured, verdict):
+        latency = Latency(40, [completions(p50, p50, p99) for p50, p99 in rounds_ms], errors)
+        purchases = Measurements(COSTS, {AGENT: latency, MERCHANT: latency})
+
+        rows = [row for row in targets(Figures(purchases=purchases)) if "p99" in row.name]
+
+        assert [(row.measured, row.verdict) for row in rows] == [(measured, verdict)] * 2
+
+    def test_compare_the_whole_stacks_cpu_and_are_missed_with_errors(self):
+        costs = COSTS | {RELEASE: cost(web_ms=40, background_ms=20, errors=2)}
+
+        rows = targets(
+            Figures(
+                purchases=Measurements(costs, {}, {"web": 200, "background": 251}, {"web": 857})
+            )
+        )
+
+        assert [(row.measured, row.verdict) for row in rows] == [
+            ("0.40 (24.0 ms against 60.0 ms)", "missed (2 errors)"),
+            ("1.20 (24.0 ms against 20.0 ms)", "met"),
+            ("20.0% (4.0 ms of 20.0 ms)", "missed"),
+            ("451 MiB (490129ab: 857 MiB)", "missed"),
+        ]
+
+    def test_say_what_is_not_measured_without_the_git_history(self, tmp_path, monkeypatch):
+        monkeypatch.setenv("GIT_DIR", str(tmp_path / "none"))
+        figures = Figures(
+            purchases=Measurements(COSTS, {}, {"web": 400}), listing=OrderList(100, 50.0)
+        )
+
+        rows = [row for row in targets(figures) if "490129ab not measured" in row.measured]
+
+        assert release.unpack(tmp_path) is None
+        assert [row.verdict for row in rows] == ["-", "-", "met"]
 
 
 # Many processes start, one after the other, beside other tests: no time is asserted.
@@ -123,6 +171,9 @@ class TestBench:
         assert dict(re.findall(ROW, printed, re.MULTILINE)) == expected
         for line in LINES:
             assert re.search(line, printed, re.MULTILINE), printed
+        closing = printed.partition("\nspeed target ")[2].splitlines()[1:]
+        for name, line in zip(HEADLINE, closing[:7], strict=True):
+            assert re.fullmatch(rf"{name}  +(\d.*  (met|missed)|idemkit is not installed.*)", line)
 
     def test_times_every_page_and_reuses_a_kept_database(self, tmp_path: Path) -> None:
         printed = bench(tmp_path, "--pages", "100", "--tiny", "--keep")

@@ -39,6 +39,13 @@ def main() -> None:
         help=f"only the speed targets, or only these: {', '.join(phases.TARGETS)}",
     )
     parser.add_argument(
+        "--headline",
+        action="store_const",
+        dest="targets",
+        const=phases.HEADLINE,
+        help=f"the same as --targets {' '.join(phases.HEADLINE)}",
+    )
+    parser.add_argument(
         "--seconds", type=float, metavar="S", help="the length of each row in each round"
     )
     parser.add_argument(

@@ -6,15 +6,18 @@ import json
 from collections import deque
 from collections.abc import Iterator
 from itertools import islice
+from typing import Any
 
 import psycopg
 import redis
+import urllib3
 import uuid6
 from psycopg import sql
 
 from orders.search_words import vector
 from sarvex.dev.bench.load import post
-from sarvex.dev.bench.stack import Stack
+from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.refusals import Refused
 
 MERCHANT = "bench"
 ACCOUNT = "sk_test_bench"
@@ -25,6 +28,11 @@ BUYER = {"email": "buyer@example.com", "name": "A Buyer"}
 TEXTS = [*BUYER.values(), "Black tee", "TEE-M"]  # what a checkout is searched by
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 PURCHASE = {"amount": AMOUNT, "currency": "usd", "token": "pm_card_visa"}
+# Every limit is set, and none is reached.
+MANDATE_LIMITS = {
+    f"max_{name}": 1_000_000_000
+    for name in ("per_purchase", "per_day", "per_week", "per_month", "total", "purchases")
+}
 
 FRESH, WARM, COLD = "fresh keys", "replays, warm", "replays, cold"
 MOST_PER_SECOND = 2_000  # completes that a second may take from the stock
@@ -82,6 +90,20 @@ class Goods:
         self.merchant_authorization = f"Bearer {api_keys['merchant']}"
         self._open: deque[str] = deque()
         self.sent: list[bytes] = []  # requests that completed a checkout, to be repeated
+
+    def create(self, web: Server, collection: str, body: dict[str, Any]) -> dict[str, Any]:
+        """Add an object to one of the merchant's collections through the API, and return it."""
+        headers = {
+            "Authorization": self.merchant_authorization,
+            "Idempotency-Key": uuid6.uuid7().hex,
+        }
+        url = f"{web.url}/merchants/{self.merchant}/{collection}"
+        response = urllib3.request(
+            "POST", url, json=body, headers=headers, timeout=60, retries=False
+        )
+        if response.status != 201:
+            raise Refused(f"POST {collection} returned {response.status}: {response.data.decode()}")
+        return dict(json.loads(response.data))
 
     def stock(self, count: int) -> None:
         """Have at least so many open checkouts."""

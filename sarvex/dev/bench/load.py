@@ -10,12 +10,15 @@ import asyncio
 import time
 from array import array
 from collections import Counter, deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import partial
 
 REPLAYED = b"idempotent-replayed: true"
 LOST = 0  # in place of a status: the connection ended
+
+# Returns the request that follows a whole HTTP response, or None.
+FollowUp = Callable[[bytes], bytes | None]
 
 
 @dataclass
@@ -73,13 +76,15 @@ def pour(
     connections: int = 16,
     seconds: float = 3600.0,
     rate: float | None = None,
+    then: FollowUp | None = None,
 ) -> Result:
     """Send requests until there are none left or the time is up, and return what came of them.
 
     Each connection sends its next request when it has its answer; with a `rate` requests are due
     at even distances instead, and a latency counts from the moment at which its request was due.
+    With `then`, a second request follows each response at once, and only that one is counted.
     """
-    return asyncio.run(_Pour(port, requests, seconds, rate).run(connections))
+    return asyncio.run(_Pour(port, requests, seconds, rate, then).run(connections))
 
 
 def volley(port: int, requests: list[tuple[str, bytes]]) -> dict[str, Result]:
@@ -110,10 +115,15 @@ class _Pour:
     """One run of the generator."""
 
     def __init__(
-        self, port: int, requests: Iterator[bytes], seconds: float, rate: float | None
+        self,
+        port: int,
+        requests: Iterator[bytes],
+        seconds: float,
+        rate: float | None,
+        then: FollowUp | None = None,
     ) -> None:
         self.port, self.requests = port, requests
-        self.seconds, self.rate = seconds, rate
+        self.seconds, self.rate, self.then = seconds, rate, then
         self.result = Result()
         self.deadline = 0.0
         self.open = 0
@@ -185,7 +195,7 @@ class _Lane(asyncio.Protocol):
     def __init__(self, pour: _Pour) -> None:
         self.pour = pour
         self.sent_at = 0.0
-        self.under_way = False
+        self.under_way = self.is_follow_up = False
         self.received = b""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -208,6 +218,11 @@ class _Lane(asyncio.Protocol):
         if not _is_whole(data, head, end + 4):
             return
         self.received = b""
+        if self.pour.then and not self.is_follow_up and (request := self.pour.then(data)):
+            self.is_follow_up = True
+            self.send(request, time.perf_counter())
+            return
+        self.is_follow_up = False
         self._note(int(head[9:12]), replayed=REPLAYED in head)
         self.pour.ready(self)
 

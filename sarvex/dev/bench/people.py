@@ -93,8 +93,7 @@ def measure(stack: Stack, size: Size, *, only: str = "") -> list[Wait]:
         psycopg.connect(stack.database_url, autocommit=True, row_factory=dict_row) as database,
         stack.running("web", "web") as web,
     ):
-        database.execute("VACUUM ANALYZE")
-        stack.manage("shell", "-c", WATCH_ANOMALIES)
+        catch_up(stack)
         web.wait("/readyz")
         pages = _pages(stack, web, database, _samples(database, 1)[0], only)
         waits = _time(pages, database, size)
@@ -106,6 +105,13 @@ def measure(stack: Stack, size: Size, *, only: str = "") -> list[Wait]:
             staff = {name: page for name, page in pages.items() if name.startswith("/admin/")}
             waits += _time(staff, database, size)
     return waits
+
+
+def catch_up(stack: Stack) -> None:
+    """Do what PostgreSQL and the workers would have done while the purchases were made."""
+    with psycopg.connect(stack.database_url, autocommit=True) as database:
+        database.execute("VACUUM ANALYZE")
+    stack.manage("shell", "-c", WATCH_ANOMALIES)
 
 
 def _pages(stack: Stack, web: Server, database: Database, sample: Sample, only: str) -> Pages:

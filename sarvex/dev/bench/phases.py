@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from importlib.util import find_spec
 from itertools import islice
 
 from sarvex.dev.bench import (
@@ -15,6 +13,7 @@ from sarvex.dev.bench import (
     idle,
     memory,
     oauth,
+    order_list,
     outbox,
     people,
     product_search,
@@ -23,33 +22,25 @@ from sarvex.dev.bench import (
     scale,
     spending,
     store_sync,
+    throughput,
     turns,
     webhooks,
-    workers,
+    whole_stack,
 )
-from sarvex.dev.bench.goods import ACCOUNT, COLD, FRESH, MOST_PER_SECOND, WARM, Goods
+from sarvex.dev.bench.goods import ACCOUNT, FRESH, WARM, Goods
 from sarvex.dev.bench.load import Result, pour
 from sarvex.dev.bench.progress import step
 from sarvex.dev.bench.provider import provider_delay
 from sarvex.dev.bench.sizes import Size
-from sarvex.dev.bench.stack import TWO_BY_FOUR, Process, Server, Stack
+from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.bench.throughput import IDEMKIT, NAIVE
 from sarvex.dev.console import say
 
 BURST = 50
 PROVIDER_MS = 250
-NAIVE, IDEMKIT = "naive view", "naive + idemkit"
-TARGETS = ("throughput", "latency", "duplicates", "scale", "memory", "cpu", "search", "oauth")
-
-
-@dataclass
-class Row:
-    """One way of asking, over all rounds."""
-
-    name: str
-    result: Result = field(default_factory=Result)
-    cpu: dict[str, float] = field(default_factory=lambda: defaultdict(float))  # of each process
-    errors: int = 0
-    rounds: list[Result] = field(default_factory=list)
+HEADLINE = ("cpu", "idemkit", "latency", "list", "idle-memory")
+TARGETS = (*HEADLINE, "throughput", "duplicates", "scale", "memory", "search", "oauth")
+WHOLE_STACK = {"cpu", "latency", "idle-memory"}
 
 
 @dataclass(frozen=True)
@@ -74,13 +65,13 @@ class Figures:
     """All that was measured."""
 
     idle: dict[str, float] = field(default_factory=dict)  # each process's share of a core
-    rows: list[Row] = field(default_factory=list)
+    rows: list[throughput.Row] = field(default_factory=list)
     bursts: list[Burst] = field(default_factory=list)
-    latency: list[Result] = field(default_factory=list)  # this and the next four: by round
+    purchases: whole_stack.Measurements | None = None
+    listing: order_list.OrderList | None = None
     duplicates: list[duplicates.Round] = field(default_factory=list)
     scale: tuple[scale.Side, scale.Side] | None = None
     memory: list[tuple[memory.Memory, memory.Memory]] = field(default_factory=list)
-    cpu: list[workers.CpuRound] = field(default_factory=list)
     searches: product_search.Searches | None = None
     tokens: list[oauth.Pair] = field(default_factory=list)
     without_redis: list[redis_away.Row] = field(default_factory=list)
@@ -94,11 +85,11 @@ class Figures:
 
 def measure(stack: Stack, size: Size) -> Figures:
     """Measure everything."""
-    figures = Figures()
+    figures = _whole_stack(stack, size, TARGETS)
     with _service(stack) as (goods, web, sandbox):
         with step("measuring the idle stack"):
             figures.idle = idle.measure(stack, goods, {"web": web, "sandbox": sandbox}, size)
-        _targets(figures, stack, (goods, web, sandbox), size, TARGETS, with_cold=True)
+        _targets(figures, stack, (goods, web, sandbox), size, TARGETS, compared=throughput.ROWS)
         with step("measuring bursts"):
             figures.bursts = [_burst(web, goods, sandbox) for _ in range(size.bursts)]
         with step("measuring without Redis"):
@@ -118,10 +109,20 @@ def measure(stack: Stack, size: Size) -> Figures:
 
 def measure_targets(stack: Stack, size: Size, names: Collection[str]) -> Figures:
     """Measure only these of the `TARGETS`."""
-    figures = Figures()
-    with _service(stack) as service:
-        _targets(figures, stack, service, size, names)
+    figures = _whole_stack(stack, size, names)
+    if set(names) - WHOLE_STACK:
+        with _service(stack) as service:
+            _targets(figures, stack, service, size, names)
     return figures
+
+
+def _whole_stack(stack: Stack, size: Size, names: Collection[str]) -> Figures:
+    """Measure the targets that need whole installations, while nothing else runs."""
+    if not WHOLE_STACK.intersection(names):
+        return Figures()
+    with step("measuring whole purchases"), _sandbox(stack) as sandbox:
+        measured = whole_stack.measure(stack, sandbox, size, with_latency="latency" in names)
+    return Figures(purchases=measured)
 
 
 def _targets(
@@ -131,21 +132,19 @@ def _targets(
     size: Size,
     names: Collection[str],
     *,
-    with_cold: bool = False,
+    compared: Collection[str] = (NAIVE, IDEMKIT, FRESH, WARM),
 ) -> None:
     goods, web, sandbox = service
-    if "throughput" in names:
+    if "throughput" in names or "idemkit" in names:
         with step("measuring throughput"):
-            figures.rows = _compare(stack, goods, sandbox, size, with_cold=with_cold)
+            rows = compared if "throughput" in names else (IDEMKIT, FRESH)
+            figures.rows = throughput.measure(stack, goods, sandbox, size, rows)
+    if "list" in names:
+        with step(f"measuring the order list at {size.purchases:,} purchases"):
+            figures.listing = order_list.measure(stack, size)
     if "duplicates" in names:
         with step("measuring purchases beside duplicates"):
             figures.duplicates = duplicates.measure(goods, web, sandbox, size)
-    if {"latency", "cpu"} & set(names):
-        with step("measuring with workers"), workers.running(stack) as running:
-            if "cpu" in names:
-                figures.cpu = workers.measure_cpu(running, sandbox, size)
-            if "latency" in names:
-                figures.latency = workers.measure_latency(running, web, sandbox, size)
     if "memory" in names:
         with step("measuring memory"):
             figures.memory = memory.measure(stack, goods, size)
@@ -198,16 +197,21 @@ def measure_webhooks(stack: Stack, size: Size) -> Figures:
 
 
 @contextmanager
-def _service(stack: Stack) -> Iterator[tuple[Goods, Server, Server]]:
-    """Run the web server with its own settings, and the sandbox that it charges at."""
-    goods = Goods(stack)
+def _sandbox(stack: Stack) -> Iterator[Server]:
     with stack.running("sandbox", "sandbox") as sandbox:
         sandbox.wait("/healthz")
         stack.environment["STRIPE_API_BASE"] = sandbox.url
         stack.environment["SARVEX_WEBHOOK_ALLOW_PRIVATE"] = "1"  # for the simulated stores
-        with stack.running("web", "web") as web:
-            web.wait("/readyz")
-            yield goods, web, sandbox
+        yield sandbox
+
+
+@contextmanager
+def _service(stack: Stack) -> Iterator[tuple[Goods, Server, Server]]:
+    """Run the web server with its own settings, and the sandbox that it charges at."""
+    goods = Goods(stack)
+    with _sandbox(stack) as sandbox, stack.running("web", "web") as web:
+        web.wait("/readyz")
+        yield goods, web, sandbox
 
 
 def _stores(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> Stores:
@@ -216,59 +220,6 @@ def _stores(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size
         completions=catalogue.measure_completions(stack, goods, web, size),
         imports=catalogue.measure_imports(stack, goods, size),
     )
-
-
-def _compare(
-    stack: Stack, goods: Goods, sandbox: Server, size: Size, *, with_cold: bool
-) -> list[Row]:
-    settings = {"DJANGO_SETTINGS_MODULE": "sarvex.dev.bench.naive_settings"}
-    with (
-        stack.running("web-2x4", "web", replaced=TWO_BY_FOUR) as sarvex,
-        stack.running("naive", "web", replaced=TWO_BY_FOUR, **settings) as naive,
-    ):
-        ways: dict[str, tuple[Server, Callable[[], Iterator[bytes]]]] = {
-            NAIVE: (naive, lambda: goods.purchases("/naive")),
-            IDEMKIT: (naive, lambda: goods.purchases("/idemkit")),
-            FRESH: (sarvex, goods.fresh),
-            WARM: (sarvex, goods.warm),
-            COLD: (sarvex, goods.cold),
-        }
-        if not with_cold:
-            del ways[COLD]
-        if find_spec("idemkit"):
-            stack.python("-m", "idemkit.cli", "init-pg", stack.database_url)
-        else:
-            del ways[IDEMKIT]
-        for server in (sarvex, naive):
-            server.wait("/readyz")
-        rows = {name: Row(name) for name in ways}
-        # PostgreSQL plans for a table as it was last analysed: one that was empty is read through.
-        for web, requests in ways.values():
-            goods.stock(int(MOST_PER_SECOND * size.warm_up))
-            pour(web.port, requests(), seconds=size.warm_up)
-        for number in range(size.target_rounds):
-            for name, (web, requests) in ways.items():
-                goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
-                goods.vacuum()
-                pour(web.port, requests(), seconds=size.warm_up)
-                processes = {"web": web, "sandbox": sandbox, **stack.processes}
-                result = _measured(rows[name], web.port, processes, requests(), size)
-                rate, p99 = result.per_second(), result.latency(0.99)
-                say(f"round {number + 1}: {name:15} {rate:6.0f}/s, p99 {p99:.1f} ms")
-    return list(rows.values())
-
-
-def _measured(
-    row: Row, port: int, processes: dict[str, Process], requests: Iterator[bytes], size: Size
-) -> Result:
-    before = {name: process.cpu() for name, process in processes.items()}
-    result = pour(port, requests, seconds=size.seconds)
-    for name, process in processes.items():
-        row.cpu[name] += process.cpu() - before[name]
-    row.errors += result.errors(replays=row.name in {WARM, COLD})
-    row.result.add(result)
-    row.rounds.append(result)
-    return result
 
 
 def _burst(web: Server, goods: Goods, sandbox: Server) -> Burst:

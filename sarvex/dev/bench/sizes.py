@@ -15,7 +15,10 @@ class Size:
     seconds: float  # of each row in each round
     idle: float  # seconds without a request; beat's rarest tasks but one come every minute
     bursts: int
-    lead_in: float  # seconds of load before latency counts; recovery events are due after 62
+    first_purchases: int  # in each of the two warm-ups of a new installation
+    turn_purchases: int  # in each turn that measures the whole stack's CPU
+    latency_turn: float  # seconds of each kind of purchase in each round
+    lead_in_rounds: int  # before latency counts; recovery events are due after 62 seconds
     duplicates: int  # a multiple of 50
     purchases: int  # in the larger database; the smaller has a tenth
     memory_early: int  # requests before the first look at the memory
@@ -38,7 +41,10 @@ FULL = Size(
     seconds=6.0,
     idle=60.0,
     bursts=5,
-    lead_in=65.0,
+    first_purchases=100,
+    turn_purchases=250,
+    latency_turn=10.0,
+    lead_in_rounds=3,
     duplicates=500,
     purchases=1_000_000,
     memory_early=5_000,
@@ -60,7 +66,10 @@ QUICK = Size(
     seconds=3.0,
     idle=10.0,
     bursts=2,
-    lead_in=2.0,
+    first_purchases=100,
+    turn_purchases=250,
+    latency_turn=5.0,
+    lead_in_rounds=0,
     duplicates=500,
     purchases=5_000,
     memory_early=1_000,
@@ -82,7 +91,10 @@ TINY = Size(
     seconds=0.3,
     idle=0.5,
     bursts=1,
-    lead_in=0.1,
+    first_purchases=10,
+    turn_purchases=20,
+    latency_turn=1.0,
+    lead_in_rounds=0,
     duplicates=50,
     purchases=100,
     memory_early=20,

@@ -2,35 +2,26 @@
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import product
-from typing import Any
 
-import urllib3
 import uuid6
 
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.stripe.signatures import signature
-from sarvex.dev.bench.goods import ACCOUNT, MERCHANT, WEBHOOK_SECRET, Goods
+from sarvex.dev.bench.goods import ACCOUNT, MANDATE_LIMITS, MERCHANT, WEBHOOK_SECRET, Goods
 from sarvex.dev.bench.load import Result, post, pour
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.bench.turns import SLICES, Cost, run_round
 from sarvex.dev.console import say
-from sarvex.dev.refusals import Refused
 
 CONNECTIONS = 16
 # Requests a second. None sends as fast as they are answered, so they queue for the mandate.
 RATES = (50, None)
 MAX_PER_SECOND = 1_000
-# Every limit is set, and none is reached.
-LIMITS = {
-    f"max_{name}": 1_000_000_000
-    for name in ("per_purchase", "per_day", "per_week", "per_month", "total", "purchases")
-}
 
 # Copies of the only card payment, spread over a year. Their reservations pass the real trigger.
 COPY_OPERATIONS = """
@@ -83,8 +74,8 @@ class Spending:
 
 def measure(stack: Stack, goods: Goods, web: Server, sandbox: Server, size: Size) -> Spending:
     """Run last: a worker would look for the invented authorisations at the sandbox."""
-    terms = {"agent": "default", "currency": "usd", **LIMITS}
-    new, old = (_create(web, goods, "mandates", terms)["id"] for _ in range(2))
+    terms = {"agent": "default", "currency": "usd", **MANDATE_LIMITS}
+    new, old = (goods.create(web, "mandates", terms)["id"] for _ in range(2))
     requests = _authorization_requests(web, goods, sandbox, old)
     pour(web.port, iter([next(requests)]))
     say(f"adding {size.reservations:,} reservations to a mandate")
@@ -123,8 +114,8 @@ def _authorization_requests(
 ) -> Iterator[bytes]:
     """Issue a card, and yield signed copies of the sandbox's request, each with a new id."""
     issuing = SandboxControl(sandbox.url).issuing(ACCOUNT)
-    card = _create(
-        web, goods, "cards", {"mandate": mandate, "cardholder": issuing.create_cardholder()}
+    card = goods.create(
+        web, "cards", {"mandate": mandate, "cardholder": issuing.create_cardholder()}
     )
     path = f"/handlers/stripe/{MERCHANT}/authorizations"
     issuing.configure_authorizations(url=web.url + path, secret=WEBHOOK_SECRET, delivery="manual")
@@ -135,15 +126,6 @@ def _authorization_requests(
         yield post(
             path, body, {"Stripe-Signature": signature(body, WEBHOOK_SECRET, int(time.time()))}
         )
-
-
-def _create(web: Server, goods: Goods, collection: str, body: dict[str, Any]) -> dict[str, Any]:
-    headers = {"Authorization": goods.merchant_authorization, "Idempotency-Key": uuid6.uuid7().hex}
-    url = f"{web.url}/merchants/{MERCHANT}/{collection}"
-    response = urllib3.request("POST", url, json=body, headers=headers, timeout=60, retries=False)
-    if response.status != 201:
-        raise Refused(f"POST {collection} returned {response.status}: {response.data.decode()}")
-    return dict(json.loads(response.data))
 
 
 def _approved(goods: Goods) -> int:

@@ -39,6 +39,11 @@ class Stack:
     database_url: str
     redis_url: str
     processes: dict[str, Process]  # PostgreSQL and Valkey
+    tree: Path  # the code that its commands and services run
+
+    @property
+    def logs(self) -> Path:
+        return self.home / "logs"
 
     def manage(self, *words: str) -> str:
         """Run a command of `manage.py` and return what it printed."""
@@ -110,8 +115,10 @@ class Stack:
         return replace(self, environment=self.environment | {"DATABASE_URL": url}, database_url=url)
 
     def _supervisor(self, name: str, environment: dict[str, str]) -> Supervisor:
-        marked = {**environment, MARK: f"{self.home}#{name}"}
-        return Supervisor(marked, servers.CHECKOUT, self.home / "logs", threading.Event())
+        # The virtual environment has the checkout on its import path. The tree must come first.
+        path = os.pathsep.join(filter(None, [str(self.tree), environment.get("PYTHONPATH")]))
+        marked = {**environment, "PYTHONPATH": path, MARK: f"{self.home}#{name}"}
+        return Supervisor(marked, self.tree, self.logs, threading.Event())
 
 
 @dataclass(frozen=True)
@@ -132,6 +139,14 @@ class Process:
     def memory(self) -> int:
         """Bytes that they hold, pages that they share counted for each."""
         return sum(process.memory_info().rss for process in self._family())
+
+    def pss(self) -> int:
+        """Bytes that they hold, each shared page divided among the processes that use it.
+
+        Only Linux reports that. Elsewhere, shared pages are left out.
+        """
+        readings = (process.memory_full_info() for process in self._family())
+        return sum(getattr(reading, "pss", reading.uss) for reading in readings)
 
     def _family(self) -> list[psutil.Process]:
         process = psutil.Process(self.pid)
@@ -159,7 +174,7 @@ class Server(Process):
 
 
 @contextmanager
-def stack(home: Path, *, keep_as: str = "") -> Iterator[Stack]:
+def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> Iterator[Stack]:
     """Start servers in this home, make a database anew, migrate it, and stop the servers again.
 
     With `keep_as`, the database has that suffix and is reused if it exists.
@@ -193,7 +208,7 @@ def stack(home: Path, *, keep_as: str = "") -> Iterator[Stack]:
             "Valkey": Process(started.valkey_pid),
         }
         running = Stack(
-            home, environment, started.database_url, address, started.redis_url, processes
+            home, environment, started.database_url, address, started.redis_url, processes, tree
         )
         running.manage("migrate", "--no-input")
         if not keep_as:

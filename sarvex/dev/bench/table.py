@@ -16,7 +16,8 @@ from sarvex.dev.bench import (
     webhooks,
 )
 from sarvex.dev.bench.load import Result
-from sarvex.dev.bench.phases import BURST, IDEMKIT, PROVIDER_MS, Burst, Figures, Row, Stores
+from sarvex.dev.bench.phases import BURST, PROVIDER_MS, Burst, Figures, Stores
+from sarvex.dev.bench.throughput import IDEMKIT, NAIVE, Row
 
 INSTALL_IDEMKIT = ".venv/bin/pip install -r requirements/bench.txt"
 PAGE_BUDGET = 0.3  # seconds
@@ -40,21 +41,22 @@ def lines(figures: Figures) -> list[str]:
 
 
 def _comparison(rows: list[Row]) -> list[str]:
-    """Each row's ratio to the naive view, its rate and latencies, and the CPU of one request."""
+    """Each row's ratio to the first, its rate and latencies, and the CPU of one request."""
     if not rows:
         return []
+    ratio = "/ naive" if rows[0].name == NAIVE else "ratio"
     table = [
         "2 workers x 4 threads, 16 connections, a provider without latency; CPU in ms a request",
-        f"{'':16}{'/ naive':>8}{'req/s':>8}{'p50 ms':>8}{'p99 ms':>8}{'errors':>8}{'CPU':>8}"
+        f"{'':16}{ratio:>8}{'req/s':>8}{'p50 ms':>8}{'p99 ms':>8}{'errors':>8}{'CPU':>8}"
         + "".join(f"{name:>12}" for name in rows[0].cpu)
         + f"{'generator':>12}",
     ]
-    naive = rows[0].result.per_second() or 1.0
+    baseline = rows[0].result.per_second() or 1.0
     for row in rows:
         result = row.result
         per_request = 1000 / (result.answers or 1)
         table.append(
-            f"{row.name:16}{result.per_second() / naive:>8.2f}{result.per_second():>8.0f}"
+            f"{row.name:16}{result.per_second() / baseline:>8.2f}{result.per_second():>8.0f}"
             f"{result.latency(0.5):>8.1f}{result.latency(0.99):>8.1f}{row.errors:>8}"
             f"{sum(row.cpu.values()) * per_request:>8.2f}"
             + "".join(f"{seconds * per_request:>12.2f}" for seconds in row.cpu.values())
@@ -219,11 +221,11 @@ def _waits(waits: list[people.Wait]) -> list[str]:
 
 
 def _targets(figures: Figures) -> list[str]:
-    """The closing table: each target's median, and whether it is met."""
+    """The closing table: each target's figure, and whether it is met."""
     rows = [(row.name, row.measured, row.target, row.verdict) for row in targets.targets(figures)]
     if not rows:
         return []
-    rows.insert(0, ("median of the rounds", "measured", "target", "result"))
+    rows.insert(0, ("speed target", "measured", "target", "result"))
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     table = ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
     return [*targets.notes(figures), "", *table]

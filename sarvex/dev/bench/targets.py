@@ -1,4 +1,4 @@
-"""The speed targets: the median of each one's rounds, and whether it is met."""
+"""The speed targets: each one's figure, and whether it is met."""
 
 from __future__ import annotations
 
@@ -7,14 +7,30 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from statistics import median
 
-from sarvex.dev.bench import duplicates, oauth, scale, workers
+from sarvex.dev.bench import duplicates, oauth, release, scale
 from sarvex.dev.bench.goods import FRESH, WARM
+from sarvex.dev.bench.installation import BACKGROUND
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.memory import Memory
-from sarvex.dev.bench.phases import IDEMKIT, NAIVE, Figures, Row
+from sarvex.dev.bench.order_list import OrderList
+from sarvex.dev.bench.phases import Figures
+from sarvex.dev.bench.throughput import IDEMKIT, NAIVE, Row
+from sarvex.dev.bench.whole_stack import (
+    AGENT,
+    MERCHANT,
+    PROVIDER_MS,
+    RELEASE,
+    Cost,
+    Latency,
+    Measurements,
+)
 
+MAX_CPU_RATIO = {RELEASE: 0.5, MERCHANT: 1.25}  # of an agent's purchase to each of these
+MAX_BACKGROUND_SHARE = 0.15
+MAX_ADDED_SHARE = {0.5: 0.05, 0.99: 0.2}  # of the provider's time, by quantile
+MAX_LIST_RATIO = 0.4
+MAX_IDLE_MIB = 450
 MIN_REPLAY_RATIO = 5
-MAX_ADDED_MS = {"p50": (0.5, 15), "p99": (0.99, 60)}
 MAX_DUPLICATES_RATIO = 2
 MAX_SCALE_RATIO = 1.2
 MAX_SEARCH_MS = 50
@@ -42,11 +58,31 @@ class Target:
 
 
 def targets(figures: Figures) -> Iterator[Target]:
-    """Yield a line for each target that was measured."""
-    if figures.rows:
-        yield from _throughput({row.name: row for row in figures.rows})
-    if figures.latency:
-        yield from _latency(figures.latency)
+    """Yield a line for each target that was measured, beginning with the headline's seven."""
+    rows = {row.name: row for row in figures.rows}
+    yield from _headline(figures, rows)
+    yield from _others(figures, rows)
+
+
+def _headline(figures: Figures, rows: dict[str, Row]) -> Iterator[Target]:
+    purchases = figures.purchases
+    if purchases:
+        yield from _cpu(purchases.costs)
+    if rows:
+        yield _throughput("new purchases / idemkit", rows[FRESH], rows.get(IDEMKIT), 1)
+    if purchases and purchases.latencies:
+        yield _latency(AGENT, purchases.latencies[AGENT])
+    if figures.listing:
+        yield _order_list(figures.listing)
+    if purchases:
+        yield _idle_memory(purchases)
+
+
+def _others(figures: Figures, rows: dict[str, Row]) -> Iterator[Target]:
+    if figures.purchases and figures.purchases.latencies:
+        yield _latency(MERCHANT, figures.purchases.latencies[MERCHANT])
+    if WARM in rows:
+        yield _throughput("warm replays / naive view", rows[WARM], rows[NAIVE], MIN_REPLAY_RATIO)
     if figures.duplicates:
         yield _duplicates(figures.duplicates)
     if figures.scale:
@@ -59,10 +95,6 @@ def targets(figures: Figures) -> Iterator[Target]:
     yield from map(_oauth, figures.tokens)
     if figures.memory:
         yield from _memory(figures.memory)
-    if figures.cpu:
-        cpu_ms = median(sum(each.cpu_ms.values()) for each in figures.cpu)
-        errors = _errors(each.result for each in figures.cpu)
-        yield Target("CPU per purchase, with workers", f"{cpu_ms:.2f} ms", "none", None, errors)
 
 
 def notes(figures: Figures) -> Iterator[str]:
@@ -74,33 +106,74 @@ def notes(figures: Figures) -> Iterator[str]:
     if figures.searches:
         times = sorted((each.latency(0.5), q) for q, each in figures.searches.by_query.items())
         yield f"search by query, p50 ms: {', '.join(f'{query} {ms:.0f}' for ms, query in times)}"
-    if figures.cpu:
-        shares = (
-            f"{name} {median(each.cpu_ms[name] for each in figures.cpu):.2f}"
-            for name in figures.cpu[0].cpu_ms
-        )
-        yield f"CPU per purchase with workers, ms: {', '.join(shares)}"
+    if purchases := figures.purchases:
+        for name, cost in purchases.costs.items():
+            parts = ", ".join(f"{part} {cost.cpu_ms(part):.2f}" for part in cost.cpu)
+            yield f"{name}: saturated at {cost.result.per_second():.0f}/s; CPU in ms: {parts}"
+        parts = ", ".join(f"{part} {mib:.0f}" for part, mib in purchases.idle_mib.items())
+        yield f"idle memory (PSS) in MiB: {parts}"
 
 
-def _throughput(rows: dict[str, Row]) -> Iterator[Target]:
-    for label, name, baseline, least in (
-        ("fresh purchases / idemkit", FRESH, IDEMKIT, 1),
-        ("warm replays / naive view", WARM, NAIVE, MIN_REPLAY_RATIO),
-    ):
-        if baseline not in rows:
-            yield Target(label, "idemkit is not installed", f">= {least}", None)
-            continue
-        ours, theirs = _rate(rows[name].rounds), _rate(rows[baseline].rounds)
-        measured = f"{ours / theirs:.2f} ({ours:.0f}/s against {theirs:.0f}/s)"
-        errors = rows[name].errors + rows[baseline].errors
-        yield Target(label, measured, f">= {least}", ours >= least * theirs, errors)
+def _cpu(costs: dict[str, Cost]) -> Iterator[Target]:
+    agent, merchant = costs[AGENT], costs[MERCHANT]
+    for baseline, label in ((RELEASE, release.COMMIT), (MERCHANT, MERCHANT)):
+        name, most = f"CPU, {AGENT} / {label}", MAX_CPU_RATIO[baseline]
+        if other := costs.get(baseline):
+            yield _ratio(name, agent.cpu_ms(), other.cpu_ms(), most, agent.errors + other.errors)
+        else:
+            yield Target(name, release.MISSING, f"<= {most}", None)
+    share = merchant.cpu_ms(BACKGROUND) / merchant.cpu_ms()
+    yield Target(
+        f"background's share of a {MERCHANT}",
+        f"{share:.1%} ({merchant.cpu_ms(BACKGROUND):.1f} ms of {merchant.cpu_ms():.1f} ms)",
+        f"<= {MAX_BACKGROUND_SHARE:.0%}",
+        share <= MAX_BACKGROUND_SHARE,
+        merchant.errors,
+    )
 
 
-def _latency(rounds: list[Result]) -> Iterator[Target]:
-    for label, (share, most) in MAX_ADDED_MS.items():
-        added = median(result.latency(share) for result in rounds) - workers.PROVIDER_MS
-        name = f"added to {workers.PROVIDER_MS} ms at {workers.RATE}/s, {label}"
-        yield Target(name, f"{added:.1f} ms", f"<= {most} ms", added <= most, _errors(rounds))
+def _ratio(name: str, ms: float, baseline_ms: float, most: float, errors: int = 0) -> Target:
+    measured = f"{ms / baseline_ms:.2f} ({ms:.1f} ms against {baseline_ms:.1f} ms)"
+    return Target(name, measured, f"<= {most}", ms <= most * baseline_ms, errors)
+
+
+def _throughput(name: str, row: Row, baseline: Row | None, least: float) -> Target:
+    if baseline is None:
+        return Target(name, "idemkit is not installed", f">= {least}", None)
+    ours, theirs = _rate(row.rounds), _rate(baseline.rounds)
+    measured = f"{ours / theirs:.2f} ({ours:.0f}/s against {theirs:.0f}/s)"
+    errors = row.errors + baseline.errors
+    return Target(name, measured, f">= {least}", ours >= least * theirs, errors)
+
+
+def _latency(kind: str, latency: Latency) -> Target:
+    added = {
+        quantile: median(result.latency(quantile) for result in latency.rounds) - PROVIDER_MS
+        for quantile in MAX_ADDED_SHARE
+    }
+    return Target(
+        f"added to {PROVIDER_MS} ms, {kind} at {latency.rate:.0f}/s, p50 and p99",
+        " and ".join(f"{ms / PROVIDER_MS:.1%} ({ms:.0f} ms)" for ms in added.values()),
+        "<= " + " and ".join(f"{most:.0%}" for most in MAX_ADDED_SHARE.values()),
+        all(added[quantile] <= most * PROVIDER_MS for quantile, most in MAX_ADDED_SHARE.items()),
+        latency.errors,
+    )
+
+
+def _order_list(listing: OrderList) -> Target:
+    name = f"order list at {listing.purchases:,} purchases / {release.COMMIT}"
+    if listing.release is None:
+        return Target(name, release.MISSING, f"<= {MAX_LIST_RATIO}", None)
+    return _ratio(name, listing.current, listing.release, MAX_LIST_RATIO)
+
+
+def _idle_memory(measured: Measurements) -> Target:
+    ours, theirs = sum(measured.idle_mib.values()), sum(measured.release_idle_mib.values())
+    baseline = f"{release.COMMIT}: {theirs:.0f} MiB" if theirs else release.MISSING
+    name = "idle memory (PSS), web and background"
+    return Target(
+        name, f"{ours:.0f} MiB ({baseline})", f"<= {MAX_IDLE_MIB} MiB", ours <= MAX_IDLE_MIB
+    )
 
 
 def _duplicates(rounds: list[duplicates.Round]) -> Target:

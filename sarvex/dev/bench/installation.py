@@ -1,0 +1,89 @@
+"""A whole installation: the web server and the background work, on a database of its own."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+
+from celery import Celery
+from kombu import pools
+
+from sarvex.dev.bench.goods import Goods
+from sarvex.dev.bench.memory import MIB
+from sarvex.dev.bench.stack import Process, Server, Stack
+from sarvex.dev.refusals import Refused
+
+BACKGROUND = "background"
+POLL_INTERVAL = 0.25  # seconds
+TIMEOUT = 300.0  # seconds for a backlog to drain
+
+# A purchase can leave a recovery event that is due a minute later. Its delivery is work too.
+MAKE_DUE = """
+UPDATE idempotency_outboxevent SET due_at = now()
+WHERE delivered_at IS NULL AND attempts = 0 AND due_at > now()
+"""
+# What is still to do, as queries that return a row while there is some.
+BACKLOGS = {
+    "the outbox": "SELECT FROM idempotency_outboxevent"
+    " WHERE delivered_at IS NULL AND parked_at IS NULL ORDER BY due_at LIMIT 1",
+    "search indexing": "SELECT FROM orders_order WHERE search IS NULL"
+    " ORDER BY created_at DESC LIMIT 1",
+    "audit sealing": "SELECT WHERE (SELECT max(id) FROM audit_mutationattempt)"
+    " > (SELECT coalesce(max(last_id), 0) FROM audit_link)",
+}
+
+
+@dataclass(frozen=True)
+class Installation:
+    """Its one merchant has no webhook endpoint."""
+
+    stack: Stack
+    goods: Goods
+    web: Server
+    background: list[Process]
+
+    def cpu(self) -> dict[str, float]:
+        """Return the CPU seconds of each part, without the benchmark's own queries."""
+        seconds = {
+            "web": self.web.cpu(),
+            BACKGROUND: sum(process.cpu() for process in self.background),
+            **{name: process.cpu() for name, process in self.stack.processes.items()},
+        }
+        seconds["PostgreSQL"] -= Process(self.goods.database.info.backend_pid).cpu()
+        return seconds
+
+    def pss_mib(self) -> dict[str, float]:
+        """Return the memory of Sarvex's processes. A shared page counts once in all."""
+        background = sum(process.pss() for process in self.background)
+        return {"web": self.web.pss() / MIB, BACKGROUND: background / MIB}
+
+    def drain(self) -> None:
+        """Return when all work that purchases left behind is done."""
+        database, deadline = self.goods.database, time.monotonic() + TIMEOUT
+        database.execute(MAKE_DUE)
+        with Celery(broker=self.stack.redis_url) as queue:  # beat would wait up to a minute
+            queue.send_task("audit.seal_trail", ignore_result=True)
+        pools.reset()
+        for name, query in BACKLOGS.items():
+            while database.execute(query).rowcount:
+                if time.monotonic() > deadline:
+                    raise Refused(f"the background did not finish {name}: see {self.stack.logs}")
+                time.sleep(POLL_INTERVAL)
+
+
+@contextmanager
+def running(stack: Stack, services: Sequence[str] = (BACKGROUND,)) -> Iterator[Installation]:
+    """Run `web` and these services with their default settings, on a copy of the database."""
+    with stack.copy("purchases") as copy, ExitStack() as started:
+        web = started.enter_context(copy.running("web-purchases", "web"))
+        background: list[Process] = [
+            started.enter_context(copy.running(name, name)) for name in services
+        ]
+        # The id also names its account at the sandbox, which all installations share.
+        goods = Goods(copy, f"bench-{secrets.token_hex(3)}")
+        started.enter_context(goods.database)
+        web.wait("/readyz")
+        yield Installation(copy, goods, web, background)

@@ -1,0 +1,81 @@
+"""New purchases and replays, beside a naive view with and without `idemkit`."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import dataclass, field
+from importlib.util import find_spec
+
+from sarvex.dev.bench.goods import COLD, FRESH, MOST_PER_SECOND, WARM, Goods
+from sarvex.dev.bench.load import Result, pour
+from sarvex.dev.bench.sizes import Size
+from sarvex.dev.bench.stack import TWO_BY_FOUR, Process, Server, Stack
+from sarvex.dev.console import say
+
+NAIVE, IDEMKIT = "naive view", "naive + idemkit"
+ROWS = (NAIVE, IDEMKIT, FRESH, WARM, COLD)
+
+
+@dataclass
+class Row:
+    """One way of asking, over all rounds."""
+
+    name: str
+    result: Result = field(default_factory=Result)
+    cpu: dict[str, float] = field(default_factory=lambda: defaultdict(float))  # of each process
+    errors: int = 0
+    rounds: list[Result] = field(default_factory=list)
+
+
+def measure(
+    stack: Stack, goods: Goods, sandbox: Server, size: Size, names: Collection[str]
+) -> list[Row]:
+    """Measure these of the `ROWS` in turns."""
+    settings = {"DJANGO_SETTINGS_MODULE": "sarvex.dev.bench.naive_settings"}
+    with (
+        stack.running("web-2x4", "web", replaced=TWO_BY_FOUR) as sarvex,
+        stack.running("naive", "web", replaced=TWO_BY_FOUR, **settings) as naive,
+    ):
+        ways: dict[str, tuple[Server, Callable[[], Iterator[bytes]]]] = {
+            NAIVE: (naive, lambda: goods.purchases("/naive")),
+            IDEMKIT: (naive, lambda: goods.purchases("/idemkit")),
+            FRESH: (sarvex, goods.fresh),
+            WARM: (sarvex, goods.warm),
+            COLD: (sarvex, goods.cold),
+        }
+        ways = {name: way for name, way in ways.items() if name in names}
+        if find_spec("idemkit"):
+            stack.python("-m", "idemkit.cli", "init-pg", stack.database_url)
+        else:
+            del ways[IDEMKIT]
+        for server in (sarvex, naive):
+            server.wait("/readyz")
+        rows = {name: Row(name) for name in ways}
+        # PostgreSQL plans for a table as it was last analysed: one that was empty is read through.
+        for web, requests in ways.values():
+            goods.stock(int(MOST_PER_SECOND * size.warm_up))
+            pour(web.port, requests(), seconds=size.warm_up)
+        for number in range(size.target_rounds):
+            for name, (web, requests) in ways.items():
+                goods.stock(int(MOST_PER_SECOND * (size.warm_up + size.seconds)))
+                goods.vacuum()
+                pour(web.port, requests(), seconds=size.warm_up)
+                processes = {"web": web, "sandbox": sandbox, **stack.processes}
+                result = _measured(rows[name], web.port, processes, requests(), size)
+                rate, p99 = result.per_second(), result.latency(0.99)
+                say(f"round {number + 1}: {name:15} {rate:6.0f}/s, p99 {p99:.1f} ms")
+    return list(rows.values())
+
+
+def _measured(
+    row: Row, port: int, processes: dict[str, Process], requests: Iterator[bytes], size: Size
+) -> Result:
+    before = {name: process.cpu() for name, process in processes.items()}
+    result = pour(port, requests, seconds=size.seconds)
+    for name, process in processes.items():
+        row.cpu[name] += process.cpu() - before[name]
+    row.errors += result.errors(replays=row.name in {WARM, COLD})
+    row.result.add(result)
+    row.rounds.append(result)
+    return result

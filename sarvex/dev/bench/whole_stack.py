@@ -1,0 +1,113 @@
+"""Purchases on whole installations: their CPU, their latency, and the memory left afterwards."""
+
+from __future__ import annotations
+
+import time
+from collections import defaultdict
+from dataclasses import dataclass, field
+
+from sarvex.dev.bench import installation, release
+from sarvex.dev.bench.load import Result
+from sarvex.dev.bench.provider import provider_delay
+from sarvex.dev.bench.purchases import AgentPurchases, MerchantPurchases, Purchases
+from sarvex.dev.bench.sizes import Size
+from sarvex.dev.bench.stack import Server, Stack
+from sarvex.dev.console import say
+
+AGENT, MERCHANT = "agent's purchase", "merchant-priced purchase"
+RELEASE = f"{AGENT} on {release.COMMIT}"
+PROVIDER_MS = 300
+
+
+@dataclass
+class Cost:
+    """All turns of one kind of purchase, with the CPU seconds of each part of the stack."""
+
+    result: Result = field(default_factory=Result)
+    cpu: dict[str, float] = field(default_factory=lambda: defaultdict(float))
+    errors: int = 0
+
+    def cpu_ms(self, part: str = "") -> float:
+        """Return the milliseconds per purchase of one part, or of all."""
+        seconds = self.cpu[part] if part else sum(self.cpu.values())
+        return 1000 * seconds / (self.result.answers or 1)
+
+
+@dataclass
+class Latency:
+    """Each round's completions at a slow provider, at `rate` purchases a second."""
+
+    rate: float
+    rounds: list[Result] = field(default_factory=list)
+    errors: int = 0
+
+
+@dataclass
+class Measurements:
+    """By kind of purchase. Without the git history, there is nothing of the release."""
+
+    costs: dict[str, Cost] = field(default_factory=dict)
+    latencies: dict[str, Latency] = field(default_factory=dict)
+    idle_mib: dict[str, float] = field(default_factory=dict)  # PSS by service
+    release_idle_mib: dict[str, float] = field(default_factory=dict)
+
+
+def measure(stack: Stack, sandbox: Server, size: Size, *, with_latency: bool) -> Measurements:
+    """Measure each kind of purchase, and the agent's also on the release."""
+    measured = Measurements()
+    with installation.running(stack) as current:
+        loads = {AGENT: AgentPurchases(current), MERCHANT: MerchantPurchases(current)}
+        with release.running_beside(stack) as previous:
+            compared = (loads | {RELEASE: AgentPurchases(previous)}) if previous else loads
+            measured.costs = _costs(compared, size)
+            time.sleep(size.idle / 12)
+            measured.release_idle_mib = previous.pss_mib() if previous else {}
+        # Only now, since the release's processes took a share of the libraries' pages.
+        measured.idle_mib = current.pss_mib()
+        if with_latency:
+            measured.latencies = _latencies(loads, measured.costs, sandbox, size)
+    return measured
+
+
+def _costs(loads: dict[str, Purchases], size: Size) -> dict[str, Cost]:
+    for load in loads.values():
+        load.warm_up(size.first_purchases)
+        # PostgreSQL planned for empty tables. Now every connection must plan once more.
+        load.goods.vacuum()
+    for load in loads.values():
+        load.warm_up(size.first_purchases)
+    costs = {name: Cost() for name in loads}
+    for number in range(size.target_rounds):
+        for name in reversed(loads) if number % 2 else loads:
+            load, cost = loads[name], costs[name]
+            before = load.installation.cpu()
+            result = load.buy(size.turn_purchases)
+            load.installation.drain()
+            used = {part: cpu - before[part] for part, cpu in load.installation.cpu().items()}
+            for part, seconds in used.items():
+                cost.cpu[part] += seconds
+            cost.result.add(result)
+            cost.errors = max(load.failures(), cost.result.errors(replays=False))
+            cpu_ms = Cost(result, used).cpu_ms()
+            say(f"round {number + 1}: {name}: {cpu_ms:.1f} ms of CPU, {result.per_second():.0f}/s")
+    return costs
+
+
+def _latencies(
+    loads: dict[str, Purchases], costs: dict[str, Cost], sandbox: Server, size: Size
+) -> dict[str, Latency]:
+    """Buy in turns, each kind at half the rate that it reached while its CPU was measured."""
+    latencies = {name: Latency(costs[name].result.per_second() / 2) for name in loads}
+    failures = {name: load.failures() for name, load in loads.items()}
+    with provider_delay(sandbox, PROVIDER_MS):
+        for number in range(-size.lead_in_rounds, size.target_rounds):
+            for name, latency in latencies.items():
+                result = loads[name].buy_at(latency.rate, seconds=size.latency_turn)
+                if number >= 0:
+                    latency.rounds.append(result)
+                    p50, p99 = result.latency(0.5), result.latency(0.99)
+                    say(f"round {number + 1}: {name}: p50 {p50:.1f} ms, p99 {p99:.1f} ms")
+    for name, latency in latencies.items():
+        errors = sum(result.errors(replays=False) for result in latency.rounds)
+        latency.errors = max(loads[name].failures() - failures[name], errors)
+    return latencies
