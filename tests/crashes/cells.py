@@ -78,6 +78,8 @@ HAND_OFFS = {
 SECOND_REQUEST = "hand-off continued"
 # Scenario → protocol. No protocol can queue a completion, so no worker submits one.
 PROTOCOLS = {f"protocol: {name}": name for name in ("mcp", "ucp", "ucp over mcp", "acp", "page")}
+CART = "protocol: cart under a mandate"
+PROTOCOLS[CART] = "cart"
 UNQUEUED = tuple(point for point in POINTS if point not in WORKER)
 
 

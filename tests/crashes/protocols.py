@@ -10,7 +10,8 @@ import requests
 
 from orders.models import Order
 from tests.buyer import Tab, add_public_keys
-from tests.crashes.cells import PROTOCOLS, Cell
+from tests.crashes.carts import CartBuyer
+from tests.crashes.cells import CART, PROTOCOLS, Cell
 from tests.crashes.checks import check
 from tests.crashes.intentions import AMOUNT, VERBS, Intention
 from tests.crashes.stack import CrashStack
@@ -63,8 +64,9 @@ class ProtocolPurchase(Intention):
 
 
 def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
-    add_product(shop, price=AMOUNT // 2)
-    buyer = (BUYERS | {"page": PageBuyer})[PROTOCOLS[cell.verb]](shop)
+    if cell.verb != CART:
+        add_product(shop, price=AMOUNT // 2)
+    buyer = (BUYERS | {"page": PageBuyer, "cart": CartBuyer})[PROTOCOLS[cell.verb]](shop)
     purchase = ProtocolPurchase(shop, VERBS["complete"], buyer.open(), buyer=buyer)
     die(stack, purchase, cell)
     let_time_pass(stack, shop)
@@ -76,6 +78,8 @@ def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
     come_to_rest(shop)
     stack.wait_until_up()
     check(purchase, cell, None)
+    if cell.verb == CART:
+        _check_cart(purchase, cell, outcome)
     if outcome is None:
         return "nothing" if cell.nothing_was_sent else "done"
     if outcome.meaning == TOO_LATE:
@@ -84,3 +88,15 @@ def run_protocol_cell(stack: CrashStack, shop: Shop, cell: Cell) -> str:
         order_id = Order.objects.get(merchant_id=shop.id).id
         assert (outcome.meaning, outcome.order_id) == (PAID, order_id)
     return outcome.meaning
+
+
+def _check_cart(purchase: ProtocolPurchase, cell: Cell, outcome: Outcome | None) -> None:
+    """Every key gets the same result. With those retries too, the purchase is counted once."""
+    if cell.nothing_was_sent:
+        purchase.buyer.check_counted(0)
+        return
+    retries = [purchase.send(key) for key in (purchase.key, new_key("late"))]
+    first = outcome or retries[0]
+    assert first.meaning == PAID
+    assert retries == [first, first]
+    purchase.buyer.check_counted(1)

@@ -13,7 +13,7 @@ from itertools import cycle
 
 from sarvex.dev.servers import CHECKOUT
 from tests import proof
-from tests.crashes.cells import CELLS, FOLLOW_UPS, PROTOCOLS, SECOND_REQUEST, Cell
+from tests.crashes.cells import CART, CELLS, FOLLOW_UPS, PROTOCOLS, SECOND_REQUEST, Cell
 from tests.crashes.point_names import POINTS
 from tests.crashes.spending.table import SPENDING
 
@@ -48,6 +48,8 @@ SPENDING_CELLS = (
 )
 PROTOCOL_CELLS = (
     Cell("protocol: mcp", "web: provider acted", "new key"),
+    Cell(CART, "web: accepted, not sent", "same key"),
+    Cell(CART, "web: settle not committed", "new key"),
     Cell("protocol: ucp", "web: answered, not settled", "same key"),
     Cell("protocol: ucp over mcp", "web: settled, not answered", "same key"),
     Cell("protocol: page", "web: provider acted", "new key"),

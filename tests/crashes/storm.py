@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from itertools import cycle, islice
 from pathlib import Path
 
 import psutil
@@ -22,8 +23,10 @@ import requests
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import endpoints, servers
 from sarvex.dev.servers import CHECKOUT
+from tests.crashes.carts import CartBuyer
 from tests.crashes.stack import CrashStack, crash_stack
 from tests.patience import PATIENCE
+from tests.protocols.mcp import result_of
 from tests.shop import Reply, Shop, new_key
 
 AT_ONCE_AFTERWARDS = 20
@@ -44,6 +47,47 @@ class Sea:
     stack: CrashStack
     shop: Shop
     home: Path
+    agent: CartBuyer
+    carts: int = 0  # bought in all storms so far
+
+
+@dataclass(frozen=True)
+class Purchase:
+    """A merchant-priced checkout to complete over REST, or an `agent`'s cart."""
+
+    shop: Shop
+    agent: CartBuyer | None
+    checkout: str
+    key: str
+
+    def send(self) -> Reply | None:
+        """Return the response if it has the order, and None if it is lost or asks for a retry."""
+        try:
+            if self.agent:
+                reply = self.agent.send(self.checkout, self.key, "pm_card_visa")
+            else:
+                reply = self.shop.complete(self.checkout, self.key)
+        except requests.RequestException:
+            return None
+        if self.agent and reply.status == 200:
+            result = result_of(reply)
+            if result.get("status") == "completed":
+                return reply
+            assert result.get("status") == "pending" or result["error"]["retryable"], result
+        elif self.agent:
+            assert reply.status == 503, reply.content
+        elif reply.status == 200:
+            return reply
+        else:
+            assert reply.status == 202 or reply.json()["retryable"], reply.content
+        return None
+
+    def send_until_final(self) -> Reply:
+        deadline = time.monotonic() + PATIENCE
+        while not (reply := self.send()):
+            assert time.monotonic() < deadline, f"no final response for {self.key}"
+            time.sleep(0.2)
+        return reply
 
 
 Strike = Callable[[Sea, random.Random], None]
@@ -96,7 +140,8 @@ def open_sea(folder: Path, stripe_url: str) -> Iterator[Sea]:
             stripe=stripe_url,
             durations=DURATIONS,
         ) as stack:
-            yield Sea(stack, Shop(name, told["api_keys"], stack.url, {"account": key}), home)
+            shop = Shop(name, told["api_keys"], stack.url, {"account": key})
+            yield Sea(stack, shop, home, CartBuyer(shop))
     finally:
         servers.stop(home)
 
@@ -148,29 +193,35 @@ def blow(
 ) -> Aftermath:
     """Make so many purchases at once while something dies, and send every key twice afterwards.
 
+    Half of them are an agent's carts, all of one product and under one mandate.
     Must be called by the main thread: servers end with the thread that started them.
 
     Raises:
-        AssertionError: a key gets no final answer, or one that is neither success nor "try again".
+        AssertionError: a key gets no final answer, or one that is neither success nor "try again";
+            or the stock or the mandate does not count each cart once.
     """
     began = time.monotonic()
     shop, account, struck = sea.shop, sea.shop.headers["account"], 0
     sea.stack.wait_until_up()
     before = stripe.summary(account).charges
-    purchases = [(shop.checkout(), new_key("storm")) for _ in range(requests)]
+    purchases = [
+        Purchase(shop, agent, agent.open() if agent else shop.checkout(), new_key("storm"))
+        for agent in islice(cycle([sea.agent, None]), requests)
+    ]
     with ThreadPoolExecutor(requests) as pool:
-        sent = [pool.submit(_send, shop, *one) for one in purchases]
+        sent = [pool.submit(purchase.send) for purchase in purchases]
         while not all(one.done() for one in sent):
             time.sleep(0.3 + dice.random() / 2)
             strike(sea, dice)
             struck += 1
-    during = [one.result() for one in sent]
+    heard = [one.result() for one in sent]
     sea.stack.wait_until_up()
     with ThreadPoolExecutor(AT_ONCE_AFTERWARDS) as pool:
-        after = list(pool.map(lambda one: _ask_until_final(shop, *one), purchases))
-        again = list(pool.map(lambda one: _ask_until_final(shop, *one), purchases))
-    heard = [one if one is not None and one.status == 200 else None for one in during]
-    orders = _orders(shop, {checkout for checkout, _ in purchases})
+        after = list(pool.map(Purchase.send_until_final, purchases))
+        again = list(pool.map(Purchase.send_until_final, purchases))
+    sea.carts += sum(purchase.agent is not None for purchase in purchases)
+    sea.agent.check_counted(sea.carts)
+    orders = _orders(shop, {purchase.checkout for purchase in purchases})
     answers = zip(heard, after, again, strict=True)
     return Aftermath(
         requests=requests,
@@ -181,27 +232,6 @@ def blow(
         equal=sum(len({one.content for one in told if one}) == 1 for told in answers),
         seconds=time.monotonic() - began,
     )
-
-
-def _send(shop: Shop, checkout: str, key: str) -> Reply | None:
-    """Send one completion whose answer may never come."""
-    try:
-        return shop.complete(checkout, key)
-    except requests.RequestException:
-        return None
-
-
-def _ask_until_final(shop: Shop, checkout: str, key: str) -> Reply:
-    """Send the same request again until its answer is final."""
-    deadline = time.monotonic() + PATIENCE
-    told = None
-    while time.monotonic() < deadline:
-        told = _send(shop, checkout, key)
-        if told is not None and told.status == 200:
-            return told
-        assert told is None or told.status == 202 or told.json()["retryable"], told.content
-        time.sleep(0.2)
-    raise AssertionError(f"no final answer for {key}: {told and told.content!r}")
 
 
 def _orders(shop: Shop, checkouts: set[str]) -> list[str]:

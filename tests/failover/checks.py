@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import json
 from collections import Counter
 from collections.abc import Iterator
 
-from tests.failover.records import Document, Records, in_flight
+from tests.failover.carts import SHIPPING, STOCK
+from tests.failover.records import Counts, Document, Records, in_flight
 
 MAX_OUTAGE = 45.0  # seconds
 FAULTS = KILL, CUT, WIPE, FREEZE = (
@@ -50,7 +50,7 @@ def orders_survived(records: Records) -> Iterator[str]:
     for purchase in records.purchases:
         if purchase.response is None:
             continue
-        acknowledged = json.loads(purchase.response)
+        acknowledged = purchase.order()
         order_id = acknowledged["order_id"]
         if (order := orders.get(order_id)) is None:
             yield f"{order_id} is lost"
@@ -80,6 +80,16 @@ def charges_match_orders(records: Records) -> Iterator[str]:
     )
     yield from (f"the charge {reference} has no order" for reference, _ in charged - ordered)
     yield from (f"an order has no charge of its own: {name}" for name, _ in ordered - charged)
+
+
+def carts_counted_once(records: Records) -> Iterator[str]:
+    amounts = [purchase.amount for purchase in records.purchases if purchase.is_cart]
+    if not amounts:
+        yield "no purchase was a cart"
+    left = STOCK - sum(amount - SHIPPING for amount in amounts)
+    expected = Counts(stock=left, available=left, spent=sum(amounts), held=0)
+    if records.counts != expected:
+        yield f"{records.counts} in place of {expected}"
 
 
 def events_are_complete(records: Records) -> Iterator[str]:
@@ -125,6 +135,7 @@ CHECKS = {
     "no purchase was charged twice": charged_once,
     "every charge was sent once": sent_once,
     "every charge has one order": charges_match_orders,
+    "the stock and the mandate count each cart once": carts_counted_once,
     "events have no gap and kept their numbers": events_are_complete,
     "every event arrived as a webhook": webhooks_match_events,
     "the audit log verifies": audit_log_verifies,

@@ -19,6 +19,11 @@ class Response:
     def json(self) -> Any:
         return json.loads(self.body)
 
+    def tool_result(self) -> dict[str, Any]:
+        """Return an MCP tool's result, or an empty one for any other response."""
+        result = self.json().get("result", {}) if self.status == 200 else {}
+        return result.get("structuredContent", {})
+
 
 def request(
     port: int,
@@ -32,7 +37,8 @@ def request(
     method, content = ("GET", None) if body is None else ("POST", json.dumps(body))
     try:
         with closing(HTTPConnection(HOST, port, timeout=timeout)) as connection:
-            headers = {"Content-Type": "application/json", **(headers or {})}
+            # Behind a load balancer, every node gets the same `Host` and builds the same links.
+            headers = {"Host": HOST, "Content-Type": "application/json", **(headers or {})}
             connection.request(method, path, content, headers)
             response = connection.getresponse()
             return Response(response.status, response.read())

@@ -110,9 +110,10 @@ class Faults:
         ports = [self.nodes.port(node) for node in NODES]
         for when, card in HELD_CARDS.items():
             sandbox.gate(gate, when=when, payment_method=card)
-            self.traffic.buy_now(ports, card)
-            self.traffic.buy_now(ports[::-1], card)
-        held = len(HELD_CARDS) * len(ports)
+            for is_cart in (True, False):
+                self.traffic.buy_now(ports, card, is_cart=is_cart)
+                self.traffic.buy_now(ports[::-1], card, is_cart=is_cart)
+        held = 2 * len(HELD_CARDS) * len(ports)
         # Count arrivals: on a slow machine the first can time out before the last has come.
         self.rig.wait_for(
             "charges at the provider", lambda: sum(row["hits"] for row in sandbox.faults()) >= held

@@ -22,10 +22,26 @@ class Purchase:
     retries: int = 0
     checkout_id: str = ""
     token: str = ""
+    is_cart: bool = False  # an agent's, over MCP under the mandate
     is_async: bool = False
     response: bytes | None = None  # the body of the 200
     replay: bytes | None = None  # the body for the same key after all faults
     error: str = ""
+
+    def order(self) -> Document:
+        """Return the order in the response."""
+        document = json.loads(self.response or b"")
+        return document["result"]["structuredContent"]["order"] if self.is_cart else document
+
+
+@dataclass
+class Counts:
+    """What the carts' product and mandate show after all faults."""
+
+    stock: int
+    available: int  # the stock without the held items
+    spent: int
+    held: int
 
 
 @dataclass
@@ -56,6 +72,7 @@ class Records:
     final_events: list[Document]  # from the API, read again after all faults
     webhooks: list[Document]  # from the receiver, with the `webhook-id` header as `id`
     audit: Audit
+    counts: Counts
     server_errors: list[str] = field(default_factory=list)  # responses with status 500
 
 

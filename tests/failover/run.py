@@ -42,6 +42,7 @@ class Run:
             stack.callback(traffic.stop)
             webhooks = stack.enter_context(webhook_receiver(self._rig.port("receiver")))
             self._subscribe(traffic)
+            traffic.prepare_carts()
             stack.callback(self._show_progress(traffic).set)
             faults = self._inject_faults(traffic, redis_url)
             return self._collect(traffic, faults, webhooks)
@@ -116,6 +117,7 @@ class Run:
             final_events=events,
             webhooks=list(webhooks),
             audit=audit,
+            counts=traffic.read_counts(),
             server_errors=traffic.server_errors,
         )
 

@@ -8,24 +8,27 @@ import pytest
 
 from tests.failover import checks
 from tests.failover.__main__ import report
+from tests.failover.carts import SHIPPING, STOCK
 from tests.failover.cluster import Leader
-from tests.failover.records import Audit, Fault, Purchase, Records
+from tests.failover.records import Audit, Counts, Fault, Purchase, Records
 
 
 def clean_records():
     amounts = (1, 2, 3)
+    totals = (1, 2, SHIPPING + 3)  # the last is a cart of three items
     orders = [
         {
             "order_id": f"order-{n}",
             "checkout_session_id": f"cs_{n}",
             "status": "confirmed",
-            "amount_total": n,
+            "amount_total": totals[n - 1],
             "created_at": "2026-01-01T00:00:00Z",
             "payment": {"reference": f"pi_{n}"},
         }
         for n in amounts
     ]
-    bodies = [json.dumps(order).encode() for order in orders]
+    cart = {"result": {"structuredContent": {"order": orders[2]}}}
+    bodies = [json.dumps(document).encode() for document in (*orders[:2], cart)]
 
     def events():
         return [
@@ -39,19 +42,22 @@ def clean_records():
 
     return Records(
         purchases=[
-            Purchase(amount, started_at=0, ended_at=2, response=body, replay=body)
-            for amount, body in zip(amounts, bodies, strict=True)
+            Purchase(
+                amount, started_at=0, ended_at=2, response=body, replay=body, is_cart=amount > 2
+            )
+            for amount, body in zip(totals, bodies, strict=True)
         ],
         faults=[
             Fault(name, 1, 45.0, True, Leader("db1", 1), Leader("db2", 2)) for name in checks.FAULTS
         ],
-        charges=[{"amount": n, "payment_intent": f"pi_{n}"} for n in amounts],
-        charge_requests=[{"params": {"amount": str(n)}} for n in amounts],
+        charges=[{"amount": totals[n - 1], "payment_intent": f"pi_{n}"} for n in amounts],
+        charge_requests=[{"params": {"amount": str(n)}} for n in totals],
         orders=orders,
         polled_events=events(),
         final_events=events(),
         webhooks=events() + events(),
         audit=Audit(True, "0 broken", [order["order_id"] for order in orders]),
+        counts=Counts(stock=STOCK - 3, available=STOCK - 3, spent=SHIPPING + 3, held=0),
     )
 
 
@@ -92,6 +98,12 @@ DAMAGE = {
         "a charge without an order": lambda r: r.orders.pop(),
         "an order without a charge": lambda r: r.charges.pop(),
         "two orders for a charge": lambda r: r.orders.append(r.orders[0] | {"order_id": "twin"}),
+    },
+    checks.carts_counted_once: {
+        "stock deducted twice": lambda r: change(r.counts, stock=STOCK - 6, available=STOCK - 6),
+        "items still held": lambda r: change(r.counts, available=STOCK - 6),
+        "a spend counted twice": lambda r: change(r.counts, spent=2 * r.counts.spent),
+        "a leaked reservation": lambda r: change(r.counts, held=1),
     },
     checks.events_are_complete: {
         "a gap": skip_a_number,

@@ -12,15 +12,17 @@ from itertools import count, cycle
 from threading import Event, Thread
 from typing import Any
 
+from tests.failover import carts
 from tests.failover.client import Response, request
 from tests.failover.nodes import MERCHANT
-from tests.failover.records import Document, Purchase
+from tests.failover.records import Counts, Document, Purchase
 from tests.failover.rig import HOST, TIMEOUT
 
 CLIENT_TIMEOUT = 10.0  # seconds; then the client retries on the other node
 RETRY_PAUSE = 0.5
 CARD = "pm_card_visa"
 ASYNC_EVERY = 10  # a worker sends these purchases
+MERCHANT_PRICED_EVERY = 5  # the others are carts, which MCP cannot queue
 
 
 class Traffic:
@@ -33,6 +35,7 @@ class Traffic:
         self.polled_events: list[Document] = []
         self.server_errors: list[str] = []
         self.queued = 0
+        self._mandate = ""
 
     def stop(self) -> None:
         self._stopped.set()
@@ -47,6 +50,7 @@ class Traffic:
 
         def buy(ports: list[int]) -> None:
             purchase = self._new_purchase(CARD)
+            purchase.is_cart = purchase.amount % MERCHANT_PRICED_EVERY != 0
             purchase.is_async = purchase.amount % ASYNC_EVERY == 0
             self._buy(purchase, ports)
             self._stopped.wait(pause)
@@ -55,10 +59,11 @@ class Traffic:
         for number in range(purchases):
             self._buyers.submit(buy, self._ports[:: 1 if number % 2 else -1])
 
-    def buy_now(self, ports: Sequence[int], token: str = CARD) -> Purchase:
+    def buy_now(self, ports: Sequence[int], token: str = CARD, *, is_cart: bool = True) -> Purchase:
         """Start an additional purchase that tries these nodes in turn."""
         self.queued += 1
         purchase = self._new_purchase(token)
+        purchase.is_cart = is_cart
         _in_background(lambda: self._buy(purchase, ports))
         return purchase
 
@@ -95,9 +100,25 @@ class Traffic:
             query = f"limit=100&cursor={page['next_cursor']}"
 
     def add_endpoint(self, url: str) -> None:
-        path = f"/merchants/{MERCHANT}/webhook-endpoints"
-        response = self._merchant_call(path, {"url": url}, key="endpoint")
+        self._add("webhook-endpoints", {"url": url})
+
+    def prepare_carts(self) -> None:
+        added = {name: self._add(name, body) for name, body in carts.SETUP.items()}
+        self._mandate = added["mandates"]["id"]
+
+    def read_counts(self) -> Counts:
+        product, listed, mandate = (
+            self._merchant_call(f"/merchants/{MERCHANT}/{path}").json()
+            for path in (f"products/{carts.SKU}", "products", f"mandates/{self._mandate}")
+        )
+        return Counts(
+            product["stock"], listed["data"][0]["stock"], mandate["spent"], mandate["held"]
+        )
+
+    def _add(self, collection: str, body: Document) -> Document:
+        response = self._merchant_call(f"/merchants/{MERCHANT}/{collection}", body, key=collection)
         assert response.status == 201, response
+        return response.json()
 
     def _events_after(self, events: list[Document], port: int) -> list[Document] | None:
         response = request(port, _events_path(events), headers=self._headers("merchant"))
@@ -109,20 +130,36 @@ class Traffic:
         return purchase
 
     def _buy(self, purchase: Purchase, ports: Sequence[int]) -> None:
+        response = self._create(purchase, ports)
+        if purchase.checkout_id:
+            response = self._complete(purchase, ports)
+        is_paid = response.tool_result().get("status") == "completed"
+        if is_paid or (response.status == 200 and not purchase.is_cart):
+            purchase.response = response.body
+        else:
+            purchase.error = str(response)
+        purchase.ended_at = time.monotonic()
+
+    def _create(self, purchase: Purchase, ports: Sequence[int]) -> Response:
+        if purchase.is_cart:
+            response = self._call_tool(carts.creation(purchase), purchase, ports)
+            purchase.checkout_id = response.tool_result().get("checkout_id", "")
+            return response
         item = {"sku": "TEE", "name": "Tee", "quantity": 1, "unit_amount": purchase.amount}
         basket = {"currency": "usd", "line_items": [item]}
         headers = self._headers("merchant", f"checkout-{purchase.amount}")
         response = self._until_final(ports, "/checkout", basket, headers, purchase)
         if response.status == 201:
             purchase.checkout_id = response.json()["id"]
-            response = self._complete(purchase, ports)
-        if response.status == 200:
-            purchase.response = response.body
-        else:
-            purchase.error = str(response)
-        purchase.ended_at = time.monotonic()
+        return response
+
+    def _call_tool(self, call: Document, purchase: Purchase, ports: Sequence[int]) -> Response:
+        headers = self._headers("agent") | {"MCP-Protocol-Version": "2025-11-25"}
+        return self._until_final(ports, "/mcp", call, headers, purchase)
 
     def _complete(self, purchase: Purchase, ports: Sequence[int]) -> Response:
+        if purchase.is_cart:
+            return self._call_tool(carts.completion(purchase, self._mandate), purchase, ports)
         path = f"/checkout/{purchase.checkout_id}/complete"
         body = {"payment": {"handler": "stripe", "token": purchase.token}}
         headers = self._headers("agent", f"purchase-{purchase.amount}")
@@ -145,7 +182,8 @@ class Traffic:
         deadline, turns = time.monotonic() + TIMEOUT, cycle(ports)
         while True:
             response = request(next(turns), path, body, headers=headers, timeout=CLIENT_TIMEOUT)
-            if response.status == 500:
+            error = response.tool_result().get("error", {})
+            if response.status == 500 or error.get("code") == "internal_error":
                 self.server_errors.append(f"{path}: {response}")
             if _is_final(response) or time.monotonic() > deadline:
                 return response
@@ -162,6 +200,10 @@ class Traffic:
 def _is_final(response: Response) -> bool:
     if response.status in {0, 202, 500}:
         return False
+    if result := response.tool_result():
+        return result.get("status") != "pending" and not result.get("error", {}).get("retryable")
+    if "jsonrpc" in response.json():
+        return response.status != 503
     return response.status < 400 or not response.json().get("retryable")
 
 

@@ -118,13 +118,17 @@ class McpBuyer:
     def open(self) -> str:
         return self.client.create()
 
-    def complete(self, checkout_id: str, key: str, token: str) -> Outcome:
-        reply = self.client.send(
+    def send(self, checkout_id: str, key: str, token: str, **arguments) -> Reply:
+        return self.client.send(
             "complete_checkout",
             checkout_id=checkout_id,
             idempotency_key=key,
             payment={"handler": self.handler, "token": token},
+            **arguments,
         )
+
+    def complete(self, checkout_id: str, key: str, token: str) -> Outcome:
+        reply = self.send(checkout_id, key, token)
         document = result_of(reply)
         if document.get("status") == "completed":
             return Outcome(PAID, document, document["order_id"])
