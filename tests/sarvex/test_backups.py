@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from datetime import timedelta
 from io import StringIO
 
 import psycopg
@@ -12,19 +13,23 @@ from django.conf import settings
 from django.core.management import CommandError, call_command
 from django.db import connection
 from django.db.migrations.exceptions import InconsistentMigrationHistory
+from redis import Redis
 
 from audit.chain import seal_trail
+from idempotency import replay_cache
 from idempotency.redis_client import redis_client
 from idempotency.replay_cache import PREFIX
+from orders.management.commands import after_restore
 from orders.models import Merchant, Order
 from sarvex.database import privileges
+from sarvex.management.backups import programs
 from tests.audit.lines import a_written_line, days_ago
 from tests.audit.rules import sql
 from tests.database_roles import documented_roles
 from tests.databases import database_url_of, own_database
 from tests.operators import new_operator
 from tests.processes import api_bases
-from tests.shop import open_shop
+from tests.shop import new_key, open_shop
 
 
 @pytest.fixture
@@ -117,6 +122,21 @@ class TestBackup:
             assert "pg_dump failed" in refusal("backup", file)
         assert list(file.parent.iterdir()) == []
 
+    def test_shows_progress_and_puts_no_password_on_a_command_line(self, own, file, monkeypatch):
+        real = programs.find_programs(server_version=connection.pg_version // 10_000)
+        for name in programs.PROGRAMS:
+            wrapper = file.with_name(name)
+            wrapper.write_text(f'#!/bin/sh\necho "$@" >> "$0.log"\nexec "{real / name}" "$@"')
+            wrapper.chmod(0o700)
+        monkeypatch.setenv("SARVEX_POSTGRES_BIN", str(file.parent))
+        monkeypatch.setattr(programs, "PROGRESS_INTERVAL", 0.001)
+
+        assert "MB written" in command("backup", file)
+
+        arguments = file.with_name("pg_dump.log").read_text()
+        assert "--dbname=" in arguments
+        assert connection.settings_dict["PASSWORD"] not in arguments
+
     def test_names_the_programs_to_install(self, own, file, monkeypatch):
         monkeypatch.setenv("SARVEX_POSTGRES_BIN", str(file.parent))
 
@@ -130,6 +150,10 @@ class TestBackup:
 
 
 class TestRestore:
+    @pytest.fixture(autouse=True)
+    def no_wait(self, monkeypatch):
+        monkeypatch.setattr(after_restore, "time_to_wait", timedelta)
+
     def test_keeps_the_data_whenever_it_refuses(self, own, shop, file, monkeypatch):
         shop.bought()
         seal_trail()
@@ -146,6 +170,11 @@ class TestRestore:
             error = refusal("restore", file, "--replace")
             assert f"cannot decrypt the secrets of {shop.id}" in error
             assert "signed with a different SECRET_KEY" in error
+        with monkeypatch.context() as patch:
+            patch.setattr(
+                replay_cache, "redis_client", lambda: Redis.from_url("redis://127.0.0.1:1")
+            )
+            assert "Redis does not respond" in refusal("restore", file, "--replace")
         file.write_text("not a backup")
         assert "it is damaged" in refusal("restore", file, "--replace")
         file.write_bytes(content[:-5])
@@ -153,6 +182,14 @@ class TestRestore:
 
         assert Order.objects.filter(id=later).exists()
         assert shop.bought()
+
+    def test_keeps_merchants_paused_without_their_keys(self, shop, file, monkeypatch):
+        shop.bought()
+        command("backup", file)
+        monkeypatch.setattr(settings, "SECRET_KEY", "another")
+        monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [])
+
+        assert f"still closed: {shop.id}" in refusal("restore", file, "--replace", "--ignore-keys")
 
     def test_refuses_the_backup_of_a_newer_version(self, own, file):
         sql("INSERT INTO django_migrations (app, name, applied) VALUES ('orders', '9999', now())")
@@ -179,4 +216,4 @@ class TestRestore:
 
         assert [merchant.id for merchant in Merchant.objects.all()] == [shop.id]
         assert "added_later" not in connection.introspection.table_names()
-        assert shop.complete(checkout).status == 503
+        assert shop.complete(checkout, new_key()).status == 503

@@ -75,7 +75,7 @@ class Command(BaseCommand):
             self._write(f"Backing up {address_of(database)}…")
             with (
                 reporting(lambda: f"{_size(draft)} written", self._write),
-                running(command, env=environment, stdout=descriptor) as pg_dump,
+                running([*command, f"--file={draft}"], env=environment) as pg_dump,
             ):
                 pass
             if pg_dump.returncode:

@@ -118,10 +118,12 @@ class Command(BaseCommand):
         with connection.cursor() as cursor:
             cursor.execute(f"SELECT {LAST_ACTIVITY}")
             since: datetime = cursor.fetchone()[0]
-        self._write(f"The backup's last activity was at {since:%F %T} UTC. Migrating…")
+        self._write("Migrating the database…")
         call_command(migrate.Command(grants=False), verbosity=0, stdout=self.stdout)
         self._seal_audit_log()
         paused = close_merchants(since, actor=ACTOR, now=timezone.now())
+        if paused:
+            self._write(f"Merchants are paused. Payments since {since:%F %T} UTC will be checked.")
         if not _forget_replays():
             raise CommandError("Redis does not respond.")
         for role in app_roles:
@@ -145,7 +147,6 @@ class Command(BaseCommand):
             self._write("Start a new digest file: see docs/security.md#export-digests.")
 
     def _reconcile(self, options: dict[str, Any]) -> None:
-        self._write("Each merchant is paused until its payments since the backup are reconciled.")
         names = [name for name in ("suspend_mandates", "sign_out_assistants") if options[name]]
         flags = [f"--{name.replace('_', '-')}" for name in names]
         try:
