@@ -9,6 +9,7 @@ from drf_spectacular.views import SpectacularSwaggerSplitView
 
 from orders.admin.office import back_office
 from orders.api.buyer.hand_offs import hand_off
+from orders.api.mcp import urls as mcp_urls
 from orders.api.problems import refusal_response
 from orders.pages import errors as pages
 from sarvex import health
@@ -29,10 +30,10 @@ def _front(request: HttpRequest) -> HttpResponse:
 
 
 urlpatterns = [
+    *mcp_urls.urlpatterns,  # first, or each tool call would try every REST route
+    path("", include("orders.api.urls")),
     path("", _front),
     path(probe.PATH, probe.probe),
-    path("", include("orders.api.urls")),
-    path("", include("orders.api.mcp.urls")),
     path("", include("orders.api.oauth.urls")),
     path("", include("orders.api.acp.urls")),
     path("", include("orders.api.ucp.urls")),

@@ -7,6 +7,7 @@ from operator import or_
 from typing import Any, cast
 
 from django.conf import settings
+from django.db import connection
 from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.utils.module_loading import import_string
 
@@ -72,10 +73,20 @@ def merchants_using(name: str) -> QuerySet[Merchant]:
 
 def configured_handlers(merchant_id: str) -> list[str]:
     """Return the names of a merchant's configured handlers, with one query."""
-    names = known_handlers()
-    merchant = Merchant.objects.filter(id=merchant_id)
-    flags = merchant.values_list(*(_is_configured(name) for name in names)).first()
-    return [name for name, is_set in zip(names, flags or (), strict=False) if is_set]
+    sql, parameters = _configured_statement(*sorted(settings.PAYMENT_HANDLERS.items()))
+    with connection.cursor() as cursor:
+        cursor.execute(sql, [*parameters[:-1], merchant_id])
+        flags = cursor.fetchone() or ()
+    return [name for name, is_set in zip(known_handlers(), flags, strict=False) if is_set]
+
+
+@cache
+def _configured_statement(*handlers: tuple[str, str]) -> tuple[str, tuple[Any, ...]]:
+    """Compiling takes far longer than running it. The last parameter is the merchant's id."""
+    flags = Merchant.objects.filter(id="?").values_list(
+        *(_is_configured(name) for name, _ in handlers)
+    )
+    return flags.query.sql_with_params()
 
 
 def for_configured_handler() -> Q:

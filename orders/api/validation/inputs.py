@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Any, ClassVar
@@ -12,8 +12,10 @@ from django.core.exceptions import ValidationError
 from django.core.validators import URLValidator
 from django.utils.dateparse import parse_datetime
 from django.utils.encoding import iri_to_uri
+from django.utils.functional import cached_property
 from drf_spectacular.utils import extend_schema_field
 from rest_framework import serializers
+from rest_framework.fields import empty, get_error_detail
 
 from orders.api.validation.card_data import has_card_data
 from orders.base.emails import validate_email
@@ -106,6 +108,12 @@ class Text(Messages, serializers.CharField):
 
     def __init__(self, *, most: int = 500, **options: Any) -> None:
         super().__init__(max_length=most, trim_whitespace=False, **options)
+        self._most = most
+
+    def run_validators(self, value: str) -> None:
+        """They check only the length, NUL and surrogates, the last in a slow loop."""
+        if len(value) > self._most or not value.isprintable():
+            super().run_validators(value)
 
     def to_internal_value(self, data: Any) -> str:
         """Return the text, or refuse what is not text."""
@@ -240,10 +248,40 @@ class Members(Messages, serializers.Serializer[Any]):
         """Return the validated members, refusing those that nobody knows."""
         if not isinstance(data, dict):
             raise serializers.ValidationError(NO_OBJECT)
-        unknown = [name for name in data if name not in self.fields or self.fields[name].read_only]
-        if unknown:
+        known = self._known
+        if unknown := [name for name in data if name not in known]:
             raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
-        return super().to_internal_value(data)
+        members, errors = {}, {}
+        for name, (field, is_optional, check) in known.items():
+            if is_optional and name not in data:  # DRF's own loop raises an exception for each
+                continue
+            try:
+                value = field.run_validation(data.get(name, empty))
+                members[field.source] = check(value) if check else value
+            except serializers.ValidationError as error:
+                errors[name] = error.detail
+            except ValidationError as error:
+                errors[name] = get_error_detail(error)
+        if errors:
+            raise serializers.ValidationError(errors)
+        return members
+
+    def run_validators(self, value: Any) -> None:
+        if self.validators:  # DRF would first collect the defaults of read-only fields
+            super().run_validators(value)
+
+    @cached_property
+    def _known(self) -> dict[str, tuple[Any, bool, Callable[[Any], Any] | None]]:
+        """Each writable field, whether it stays absent if it is not sent, and its own check."""
+        return {
+            name: (
+                field,
+                not field.required and field.default is empty,
+                getattr(self, f"validate_{name}", None),
+            )
+            for name, field in self.fields.items()
+            if not field.read_only
+        }
 
 
 class Buyer(Members):
