@@ -6,6 +6,7 @@ The method is read after the charge has settled, however its outcome became know
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from functools import cache
 
 import structlog
 from django.db import connection as database
@@ -13,6 +14,7 @@ from django.db.models import QuerySet
 
 from orders.buyers.consents import activate, vault_of
 from orders.clock import Stopwatch, database_now
+from orders.core.compiled import Statement, first_row
 from orders.handlers.modes import provider_mode
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
 from orders.models import Consent, Operation
@@ -42,10 +44,23 @@ def sync_due(*, at_most: timedelta) -> None:
 
 def activate_pending(connection_id: str) -> None:
     """Grant the budgets whose payments have just succeeded, without waiting for the worker."""
-    pending = Consent.objects.filter(connection=connection_id, mandate=None, ended_at=None)
-    for consent in pending.filter(checkout__status="completed").order_by("given_at"):
+    if first_row(_pending_statement(), {":connection": connection_id}) is None:
+        return
+    for consent in _pending(connection_id).order_by("given_at"):
         if consent.has_fresh_charge():
             _sync(consent, now=database_now())
+
+
+def _pending(connection_id: str) -> QuerySet[Consent]:
+    return Consent.objects.filter(
+        connection=connection_id, mandate=None, ended_at=None, checkout__status="completed"
+    )
+
+
+@cache
+def _pending_statement() -> Statement:
+    """Each of an assistant's purchases runs this twice, and almost always finds nothing."""
+    return _pending(":connection").values_list("id").query.sql_with_params()
 
 
 def _sync(consent: Consent, *, now: datetime) -> None:

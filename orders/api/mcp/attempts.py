@@ -12,37 +12,62 @@ from dataclasses import replace
 from datetime import datetime
 
 from django.conf import settings
-from django.db import connection
 
 from idempotency.models import IdempotencyRecord
 from idempotency.responses import Answer, Claim
+from idempotency.statements import fetch_row
 from orders.api.mcp.advice import AdvisedError
+from orders.core import access
+from orders.core.compiled import column_list, next_object
 from orders.core.rules.checkout_rules import CheckoutInProgress
+from orders.models import CheckoutSession
 from orders.payments.retries import keys
 
 State = IdempotencyRecord.State
 
 # Every payment runs this, and the ORM would take longer to compile it than PostgreSQL to run it.
 ATTEMPTS = """
-SELECT subject, key, sent_key, fingerprint, state FROM idempotency_idempotencyrecord
-WHERE merchant = %(merchant)s AND route = %(route)s AND actor = %(actor)s AND (
-    subject = %(subject)s OR (
-        sent_key = %(sent_key)s AND sent_key <> '' AND platform LIKE 'MCP%%'
-        AND (expires_at IS NULL OR expires_at > now())
+SELECT array_agg(ARRAY[subject, key, sent_key, fingerprint, state]::text[]) FROM (
+    SELECT subject, key, sent_key, fingerprint, state FROM idempotency_idempotencyrecord
+    WHERE merchant = $1 AND route = $2 AND actor = $3 AND (
+        subject = $4 OR (
+            sent_key = $5 AND sent_key <> '' AND platform LIKE 'MCP%'
+            AND (expires_at IS NULL OR expires_at > now())
+        )
     )
-)
-UNION ALL  -- a retry under a new key gets an earlier attempt's result, and has no record
-SELECT subject, key, sent_key, '', '' FROM idempotency_arrival
-WHERE sent_key = %(sent_key)s AND sent_key <> '' AND platform LIKE 'MCP%%'
-    AND merchant = %(merchant)s AND route = %(route)s AND actor = %(actor)s
-    AND subject <> %(subject)s AND arrived_at > now() - %(window)s AND outcome IN (
-        'replayed', 'waited', 'in_progress', 'indeterminate',
-        'refused:checkout_in_progress', 'refused:checkout_already_completed'
-    )
+    UNION ALL  -- a retry under a new key gets an earlier attempt's result, and has no record
+    SELECT subject, key, sent_key, '', '' FROM idempotency_arrival
+    WHERE sent_key = $5 AND sent_key <> '' AND platform LIKE 'MCP%'
+        AND merchant = $1 AND route = $2 AND actor = $3
+        AND subject <> $4 AND arrived_at > now() - $6::interval AND outcome IN (
+            'replayed', 'waited', 'in_progress', 'indeterminate',
+            'refused:checkout_in_progress', 'refused:checkout_already_completed'
+        )
+) AS attempts
 """
+_DEFERRED = ("search", "client_data")
+_CHECKOUT_AND_ATTEMPTS = f"""
+SELECT {column_list(CheckoutSession, "c", defer=_DEFERRED)}, ({ATTEMPTS})
+FROM orders_checkoutsession AS c WHERE c.merchant_id = $1 AND c.id = $4
+"""  # noqa: S608 (only constants are inserted)
+
+Attempts = list[list[str]]
 
 
-def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: datetime) -> Answer:
+def read_checkout_and_attempts(claim: Claim) -> tuple[CheckoutSession, Attempts]:
+    """Return the claim's checkout, and `attempts` for `complete_once`. Raises `NotFound`."""
+    row = fetch_row(_CHECKOUT_AND_ATTEMPTS, _parameters(claim))
+    checkout = next_object(CheckoutSession, iter(row), defer=_DEFERRED) if row else None
+    return access.visible_checkout(checkout, actor=claim.actor), row[-1] or []
+
+
+def complete_once(
+    claim: Claim,
+    complete: Callable[[Claim], Answer],
+    *,
+    attempts: Attempts | None = None,
+    now: datetime,
+) -> Answer:
     """Call `complete` with the claim under the right key, or without one for the core to choose.
 
     Raises:
@@ -53,7 +78,9 @@ def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: dat
         return complete(claim)
     if cached := keys.cached_answer(claim, now=now):
         return cached
-    key = _key_for(claim)
+    if attempts is None:
+        attempts = fetch_row(ATTEMPTS, _parameters(claim))[0] or []
+    key = _key_for(claim, attempts)
     if key:
         try:
             return complete(replace(claim, key=key))
@@ -64,17 +91,17 @@ def complete_once(claim: Claim, complete: Callable[[Claim], Answer], *, now: dat
     return complete(replace(claim, key=""))
 
 
-def _key_for(claim: Claim) -> str:
+def _parameters(claim: Claim) -> list[str]:
+    window = f"{settings.SARVEX_REPLAY_WINDOW.total_seconds()} seconds"
+    return [claim.merchant, claim.route, claim.actor, claim.subject, claim.sent_key, window]
+
+
+def _key_for(claim: Claim, attempts: Attempts) -> str:
     """Return the key of a first attempt or of an exact retry, whose result is final; else "".
 
     Raises:
         AdvisedError: a later attempt or a retry for another checkout was sent with this key.
     """
-    names = ("merchant", "route", "actor", "subject", "sent_key")
-    values = {name: getattr(claim, name) for name in names}
-    with connection.cursor() as cursor:
-        cursor.execute(ATTEMPTS, values | {"window": settings.SARVEX_REPLAY_WINDOW})
-        attempts: list[tuple[str, str, str, str, str]] = cursor.fetchall()
     for _, key, sent_key, fingerprint, state in attempts:
         if (sent_key, fingerprint, state) == (claim.sent_key, claim.fingerprint, State.ANSWERED):
             return key

@@ -6,6 +6,7 @@ This only predicts: `complete_checkout` applies the same rules under the mandate
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
 from orders.api.mcp import advice
@@ -17,6 +18,7 @@ from orders.checkouts.saved_payment import BuyerRequired
 from orders.core import access
 from orders.core.api_objects.mandate_documents import mandate_document
 from orders.core.charge_details import SAVED
+from orders.core.compiled import Statement, first_row, next_object
 from orders.core.mandate_usage import read_usage
 from orders.core.rules import mandate_rules
 from orders.core.rules.mandate_rules import MandateError, Spend
@@ -66,7 +68,8 @@ def budget_for(caller: Caller, document: dict[str, Any]) -> Budget:
     """Return what a connected assistant's budget can do for an open checkout."""
     actor, checkout = caller.principal.actor, access.checkout(caller.principal, document["id"])
     saved = saved_payment.read_saved_payment(checkout, actor)
-    mandate = Mandate.objects.filter(id=saved.mandate_id).first()
+    values = saved.mandate_id and first_row(_mandate_statement(), {":mandate": saved.mandate_id})
+    mandate = next_object(Mandate, values) if values else None
     if mandate and (stopped := mandate_rules.why_unusable(mandate, now=caller.now)):
         return Budget(next_step=_explained(stopped))
     reason = saved_payment.why_unapproved(
@@ -112,6 +115,11 @@ def budgets_step(budgets: list[dict[str, Any]]) -> str:
     if statuses:
         return PAUSED if Mandate.Status.SUSPENDED in statuses else REVOKED
     return f"You have no budget. To buy, give the buyer a checkout's `buyer_url`. {CAN_SET}"
+
+
+@cache
+def _mandate_statement() -> Statement:
+    return Mandate.objects.filter(id=":mandate").query.sql_with_params()
 
 
 def _explained(error: MandateError) -> str:

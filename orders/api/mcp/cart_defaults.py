@@ -2,10 +2,17 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any
+
+import orjson
+from django.db.models import JSONField, Value
+from django.db.models.fields.json import KeyTextTransform
+from django.db.models.functions import Cast
 
 from orders.checkouts.saved_payment import approved_addresses
 from orders.core import access
+from orders.core.compiled import Statement, first_row
 from orders.models import Connection
 
 NOTICES = {
@@ -17,10 +24,10 @@ NOTICES = {
 
 def defaults_for(connection_id: str, fields: dict[str, Any]) -> dict[str, Any]:
     """Return values for the email, address and shipping option that `fields` lacks."""
-    connection = Connection.objects.select_related("buyer").get(id=connection_id)
+    connection = Connection(id=connection_id)
     defaults: dict[str, Any] = {}
     if "email" not in (buyer := fields.get("buyer", {})):
-        defaults["buyer"] = buyer | {"email": connection.buyer.email}
+        defaults["buyer"] = buyer | {"email": account_email(connection_id)}
     if "shipping_address" not in fields and (addresses := approved_addresses(connection)):
         defaults["shipping_address"] = addresses[0]
         if "shipping_option" not in fields and (option := _last_option(connection, addresses[0])):
@@ -29,7 +36,8 @@ def defaults_for(connection_id: str, fields: dict[str, Any]) -> dict[str, Any]:
 
 
 def account_email(connection_id: str) -> str:
-    return Connection.objects.values_list("buyer__email", flat=True).get(id=connection_id)
+    (email,) = first_row(_email_statement(), {":connection": connection_id}) or ()
+    return str(email)
 
 
 def defaults_notice(defaults: dict[str, Any], checkout: dict[str, Any]) -> str:
@@ -41,7 +49,21 @@ def defaults_notice(defaults: dict[str, Any], checkout: dict[str, Any]) -> str:
 
 
 def _last_option(connection: Connection, address: dict[str, str]) -> str:
-    orders = access.orders_of_connection(connection.actor)
-    paid_by_buyer = orders.filter(mandate=None, checkout__shipping_address=address)
-    pricing = paid_by_buyer.order_by("-created_at").values_list("checkout__pricing").first()
-    return str(pricing[0]["shipping_option"]) if pricing and pricing[0] else ""
+    values = {":actor": connection.actor, ":address": orjson.dumps(address).decode()}
+    (option,) = first_row(_option_statement(), values) or (None,)
+    return option or ""
+
+
+@cache
+def _email_statement() -> Statement:
+    emails = Connection.objects.filter(id=":connection").values_list("buyer__email")
+    return emails.query.sql_with_params()
+
+
+@cache
+def _option_statement() -> Statement:
+    paid_by_buyer = access.orders_of_connection(":actor").filter(
+        mandate=None, checkout__shipping_address=Cast(Value(":address"), JSONField())
+    )
+    options = paid_by_buyer.values_list(KeyTextTransform("shipping_option", "checkout__pricing"))
+    return options.order_by("-created_at")[:1].query.sql_with_params()

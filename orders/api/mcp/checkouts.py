@@ -24,7 +24,7 @@ from orders.base.actor_names import connection_id_of
 from orders.buyers.saved_methods import activate_pending
 from orders.checkouts import store_checkout
 from orders.checkouts.cancel_checkout import cancel_checkout as cancel
-from orders.checkouts.repeats import repeat_by_key
+from orders.checkouts.repeats_by_key import repeat_by_key
 from orders.core import access
 from orders.models import CheckoutSession
 

@@ -12,7 +12,7 @@ from rest_framework.exceptions import ValidationError
 from idempotency.responses import Answer, Claim
 from orders.api.mcp import advice
 from orders.api.mcp.arguments import Arguments, Caller, pop_checkout_id, pop_key
-from orders.api.mcp.attempts import complete_once
+from orders.api.mcp.attempts import complete_once, read_checkout_and_attempts
 from orders.api.mcp.budgets import step_after
 from orders.api.mcp.checkout_results import payment_advice, payment_handlers
 from orders.api.mcp.order_details import number_step, with_indexes, with_requests
@@ -105,7 +105,7 @@ def pending(checkout_id: str, *, next_action: dict[str, Any] | None = None) -> d
 
 
 def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
-    checkout = access.checkout(caller.principal, claim.subject)
+    checkout, attempts = read_checkout_and_attempts(claim)
     complete = partial(
         pay,
         caller.request,
@@ -116,7 +116,7 @@ def _pay(caller: Caller, claim: Claim, fields: dict[str, Any]) -> Answer:
         now=caller.now,
     )
     try:
-        return complete_once(claim, complete, now=caller.now)
+        return complete_once(claim, complete, attempts=attempts, now=caller.now)
     except TotalNotSeen as error:
         raise advice.AdvisedError(
             error.code, error.detail, advice.NEW_TOTAL, **error.members
