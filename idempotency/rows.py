@@ -13,7 +13,7 @@ from django.db.models.base import ModelState
 
 from idempotency.models import OutboxEvent
 from idempotency.statements import GuardShape, Later, Part, fetch_row, identity, layout, statement
-from idempotency.wake_ups import nudge_later
+from idempotency.wake_ups import is_for_workers, nudge_later
 
 Row = TypeVar("Row", bound=models.Model)
 # The rows that one phase has created or changed.
@@ -116,7 +116,7 @@ def run_write(
         if isinstance(row, OutboxEvent):
             if isinstance(row.payload, _Deferred):
                 row.payload = row.payload.build()
-            is_due = is_due or row.due_at == later()
+            is_due = is_due or (row.due_at == later() and is_for_workers(row.topic))
         names, values = _to_write(row)
         if names:
             plan = layout(type(row), row._state.adding, names, tuple(map(type, values)))

@@ -29,6 +29,11 @@ def _send(batch: Sequence[None]) -> None:
 _wake_ups: LaterWriter[None] = LaterWriter("nudges", _send, gather=0, rest=0.25)
 
 
+def is_for_workers(topic: str) -> bool:
+    """Whether the workers deliver a topic. The webhook sender polls for the others."""
+    return not topic.startswith("sync.") and topic not in settings.OUTBOX_APART
+
+
 def nudge_later() -> None:
     """Schedule a wake-up for the outbox workers, without I/O."""
     if settings.OUTBOX_NUDGE:

@@ -99,3 +99,18 @@ class TestAnEventThatIsWritten:
             assert sent == []
 
         assert len(sent) == nudges
+
+    @pytest.mark.parametrize("topic", ["sync.order.created", "mail.due"])
+    def test_wakes_no_worker_if_the_webhook_sender_delivers_it(
+        self, acme, monkeypatch, settings, topic
+    ):
+        settings.OUTBOX_APART = ["mail.due"]
+        sent = []
+        monkeypatch.setattr(rows, "nudge_later", lambda: sent.append(None))
+        row = event(acme, topic=topic, due_at=later())
+
+        with transaction.atomic():
+            write([row])
+        OutboxEvent.objects.filter(event_id=row.event_id).delete()
+
+        assert sent == []
