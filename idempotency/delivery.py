@@ -70,11 +70,16 @@ def deliver_due(
 
     `apart=True` selects only the topics in `OUTBOX_APART`, and `apart=False` only the others.
     `only_one` stops after the first event; `one` is its 0.1.0 name. A failing subscriber delays
-    only its own event. Merchants with slow deliveries are served last.
+    only its own event. Merchants with slow deliveries are served last. `OUTBOX_SWEEP` first clears
+    the events that need no work, many at a time.
     """
     deadline = time.monotonic() + at_most.total_seconds()
     delivered = failed = 0
+    is_sweeping = bool(settings.OUTBOX_SWEEP) and not (only_one or one or apart)
     while time.monotonic() < deadline:
+        if is_sweeping:
+            swept = import_string(settings.OUTBOX_SWEEP)()
+            delivered, is_sweeping = delivered + swept, swept > 0
         slow_merchants = _turns.last()
         event = claim_one(excluded=slow_merchants, apart=apart)
         if event is None and slow_merchants:

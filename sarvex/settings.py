@@ -261,6 +261,8 @@ OUTBOX_SUBSCRIBERS = {
     "mail.due": ["orders.mails.automatic.write_due_mail"],
     "mail.queued": ["orders.subscribers.mailer.deliver_mail"],
 }
+# Marks a batch of due events as delivered if their subscriber would have nothing to do.
+OUTBOX_SWEEP = "orders.subscribers.recovery.sweep_finished"
 # Topics that the webhook process delivers, so that a hung mail server blocks no Celery worker.
 OUTBOX_APART = ["mail.due", "mail.queued"] if SENDS_MAIL else []
 # The function that wakes the workers when an event is due. Empty disables wake-ups.

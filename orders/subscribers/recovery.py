@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import structlog
+from django.conf import settings
+from django.db import connection
 from django.utils import timezone
 
 from idempotency.models import OutboxEvent
 from orders.cards import follow_up as cards
 from orders.checkouts.recover_charge import take_up_charge
 from orders.clock import database_now
+from orders.core.events import ORDER_INTENT
 from orders.core.rules.checkout_rules import CheckoutAlreadyCompleted, CheckoutCanceled
 from orders.models import Operation, Order
 from orders.payments import look_up, submit
@@ -20,6 +23,42 @@ from orders.payouts import follow_up as payouts
 log = structlog.get_logger(__name__)
 
 ACTOR = "system:guardian"
+SWEEP_BATCH_SIZE = 500
+
+# Matches a subset of the events for which `guard_intention` does nothing: change them together.
+# The subquery keeps the plan on the operations' primary key, and NOT LIKE on `events_to_claim`.
+_SWEEP = """
+UPDATE idempotency_outboxevent
+SET attempts = attempts + 1, delivered_at = statement_timestamp(), lease_until = NULL,
+    last_error = ''
+WHERE id = ANY(ARRAY(
+    SELECT id FROM idempotency_outboxevent AS event
+    WHERE delivered_at IS NULL AND parked_at IS NULL AND due_at <= statement_timestamp()
+        AND topic NOT LIKE 'sync.%%' AND topic = %(topic)s AND sequence = 0
+        AND (
+            SELECT status = ANY(%(final)s::text[]) AND checkout_id IS NOT NULL
+                AND contradicted_by = '' AND looks = 0 AND root_id = operation.id
+            FROM orders_operation AS operation WHERE operation.id = event.subject
+        )
+    ORDER BY due_at, id
+    LIMIT %(limit)s
+    FOR UPDATE SKIP LOCKED
+))
+"""
+
+
+def sweep_finished() -> int:
+    """Mark the due recovery events of uneventful payments as delivered, and return their count.
+
+    Those are first attempts that reached a final status without a lookup or a contradiction.
+    Whatever changes one of them later writes its own `payment_check`.
+    """
+    if settings.OUTBOX_SUBSCRIBERS.get(ORDER_INTENT) != [f"{__name__}.guard_intention"]:
+        return 0  # a custom subscriber must see every event
+    with connection.cursor() as cursor:
+        final = [status.value for status in Operation.FINAL]
+        cursor.execute(_SWEEP, {"topic": ORDER_INTENT, "final": final, "limit": SWEEP_BATCH_SIZE})
+        return int(cursor.rowcount)
 
 
 def guard_intention(event: OutboxEvent) -> None:
