@@ -35,6 +35,8 @@ FAILING_THREADS = 16  # for endpoints that fail
 BUSY, IDLE = 0.05, 0.5  # seconds between two looks at what is due
 # A round costs about as much for one event as for ten, so let events collect after a small one.
 BATCH_DELAY = 0.1  # seconds
+# A round that leaves events behind publishes more than this, however `BATCH` is split.
+FEW_EVENTS = 32
 # Seconds for what is in hand when the process is to end. What takes longer is sent again.
 LAST_PATIENCE = 2.0
 
@@ -86,7 +88,8 @@ class Sender:
             sent += len(claimed)
             if once and not (published or self._in_hand):
                 break
-            is_busy = published or any(not one.is_slow for one in self._in_hand.values())
+            is_sending = any(not one.is_slow for one in self._in_hand.values())
+            is_busy = is_sending or published > FEW_EVENTS
             is_small = 0 < len(self._in_hand) < SHARE and published < SHARE
             self._wait(stop, BUSY if is_busy else IDLE)
             if is_small and not (self._in_hand or once):

@@ -19,7 +19,7 @@ from orders.models import Merchant, MerchantEvent, WebhookAttempt, WebhookDelive
 from orders.webhooks import retry_schedule
 from orders.webhooks.claims import SHARE, claim_due
 from orders.webhooks.publish import publish_events
-from orders.webhooks.send import BATCH_DELAY, Sender
+from orders.webhooks.send import BATCH_DELAY, IDLE, Sender
 from orders.webhooks.webhook_endpoints import enable_endpoint, rotate_secret
 from tests.audit.rules import sql
 from tests.orders.models.rows import a_merchant, a_name
@@ -318,6 +318,22 @@ def test_the_sender_waits_for_more_events_only_once_its_backlog_is_sent(events):
     [(seconds, received)] = waits
     assert received == events
     assert events > 1 or seconds == BATCH_DELAY
+
+
+@pytest.mark.parametrize(("events", "is_idle"), [(3, True), (501, False)])
+def test_events_without_an_endpoint_keep_the_sender_busy_only_as_a_backlog(events, is_idle):
+    waits = []
+
+    class StopAtFirstWait(Event):
+        def wait(self, timeout=None):
+            waits.append(timeout)
+            self.set()
+
+    tell(a_merchant(), events)
+    Sender().run(StopAtFirstWait())
+    publish_events()
+
+    assert (waits == [IDLE]) == is_idle
 
 
 class TestASenderThatIsToEnd:
