@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import multiprocessing
 import os
+import signal
 import socket
 import sys
 from argparse import ArgumentParser
-from collections.abc import Callable
+from contextlib import closing
 from functools import partial
 from importlib import import_module
+from threading import Event, Thread
 
+import structlog
 from django.conf import settings
 from django.core.management.base import BaseCommand, SystemCheckError
 
@@ -17,17 +21,19 @@ from sarvex import processes
 from sarvex.management.execute import execute
 from sarvex.supervisor import Supervisor
 
-QUEUES = {"urgent": "celery", "long": "long"}
+log = structlog.get_logger(__name__)
+
 # Seconds for a task to finish at shutdown, beyond the provider call that it may have just begun.
 SHUTDOWN_MARGIN = 30
+SCHEDULER_GRACE = 2.0  # seconds to save the schedule; without a broker, the scheduler blocks
 # Loaded before the fork, so that the parts share them.
 SHARED_MODULES = (
-    "celery.apps.beat",
     "celery.apps.worker",
     "celery.worker.consumer",
     "celery.worker.strategy",
     "kombu.transport.redis",
     "orders.management.commands.deliver_webhooks",
+    "orders.subscribers.recovery",
 )
 
 
@@ -42,49 +48,55 @@ def background(arguments: list[str]) -> None:
         "--concurrency",
         type=int,
         default=2,
-        help="worker processes for each of the two queues; default: %(default)s",
+        help="worker threads for each of the two queues; default: %(default)s",
     )
     options = parser.parse_args(arguments)
     if options.concurrency < 1:
         parser.error("--concurrency must be at least 1")
     processes._load_settings("DATABASE_URL", "REDIS_URL")
     _load_application()
-    parts: dict[str, Callable[[], object]] = {
-        f"{name}-{number}": partial(_work, name, queue)
-        for name, queue in QUEUES.items()
-        for number in range(1, options.concurrency + 1)
+    parts = {
+        "urgent": partial(_work, "urgent", queue="celery", threads=options.concurrency),
+        "long": partial(_work_and_schedule, threads=options.concurrency),
+        "webhooks": partial(execute, ["sarvex", "deliver_webhooks", "--skip-checks"]),
     }
-    parts["webhooks"] = partial(execute, ["sarvex", "deliver_webhooks", "--skip-checks"])
-    parts["beat"] = _schedule
     timeout = settings.SARVEX_PROVIDER_TIMEOUT.total_seconds() + SHUTDOWN_MARGIN
     sys.exit(Supervisor(parts, stop_timeout=timeout).run())
 
 
 def _load_application() -> None:
-    """Import and check everything once. This must open no connection: the parts would share it."""
+    """Import what the parts share. This must open no connection: they would share that too."""
     from sarvex.celery import app
     from sarvex.logging import mask_standard_error
 
     mask_standard_error()
-    try:
-        BaseCommand().check()
-    except SystemCheckError as error:
-        sys.exit(str(error))
+    # The checks import every view, which the parts do not need, so they run in their own process.
+    checks = multiprocessing.get_context("fork").Process(target=_check)
+    checks.start()
     os.environ["CELERY_SKIP_CHECKS"] = "1"
     app.loader.import_default_modules()
     for name in SHARED_MODULES:
         import_module(name)
+    checks.join()
+    if checks.exitcode:
+        sys.exit(1)
 
 
-def _work(name: str, queue: str) -> None:
-    """Run one task at a time in this process. A busy worker reserves no other task."""
+def _check() -> None:
+    try:
+        BaseCommand().check()
+    except SystemCheckError as error:
+        sys.exit(str(error))
+
+
+def _work(name: str, *, queue: str, threads: int) -> None:
     from sarvex.celery import app
 
     worker = app.Worker(
         hostname=f"{name}-{os.getpid()}@{socket.gethostname()}",
         queues=[queue],
-        pool_cls="solo",
-        concurrency=1,
+        pool_cls="threads",
+        concurrency=threads,
         without_gossip=True,
         without_mingle=True,
         without_heartbeat=True,
@@ -95,8 +107,29 @@ def _work(name: str, queue: str) -> None:
     sys.exit(worker.exitcode)
 
 
-def _schedule() -> None:
+def _work_and_schedule(*, threads: int) -> None:
+    """Run the long worker, and the scheduler in a thread beside it, which saves a process."""
+    stop = Event()
+    scheduler = Thread(target=_schedule, args=[stop], name="beat", daemon=True)
+    scheduler.start()
+    try:
+        _work("long", queue="long", threads=threads)
+    finally:
+        stop.set()
+        scheduler.join(SCHEDULER_GRACE)
+
+
+def _schedule(stop: Event) -> None:
+    from celery.beat import Service
+
     from sarvex.celery import app
 
-    schedule = settings.SARVEX_HOME / "celerybeat-schedule"
-    app.Beat(schedule=str(schedule), loglevel="INFO", quiet=True).run()
+    file = str(settings.SARVEX_HOME / "celerybeat-schedule")
+    try:
+        service = Service(app, scheduler_cls=app.conf.beat_scheduler, schedule_filename=file)
+        with closing(service.scheduler) as scheduler:
+            while not stop.wait(scheduler.tick()):
+                pass
+    except Exception:
+        log.exception("scheduler_crashed")
+        os.kill(os.getpid(), signal.SIGTERM)  # the supervisor restarts this process

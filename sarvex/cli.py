@@ -17,17 +17,17 @@ HELP = """\
 usage: sarvex COMMAND [options]
 
 Development:
-  run        start everything on this machine, with a demo merchant and simulated providers
+  run         start everything on this machine, with a demo merchant and simulated providers
 
 Production setup:
   init       write the settings, create the database and its roles, and migrate
 
 Production processes:
-  web        serve the API, the order pages and the back office
-  background run the next three as one service
-  worker     run background tasks
-  beat       schedule periodic tasks
-  webhooks   deliver webhooks and email
+  web         serve the API, the order pages and the back office
+  background  run the next three as one service
+  worker      run background tasks
+  beat        schedule periodic tasks
+  webhooks    deliver webhooks and email
 
 Management commands:
 {commands}

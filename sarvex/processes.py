@@ -33,7 +33,7 @@ def web(arguments: list[str]) -> None:
     _load_settings("DATABASE_URL")
     port = options.port or settings.PORT
     command = [
-        *(sys.executable, "-P", "-m", "granian"),
+        *(sys.executable, "-P", f"{IMPORT_ROOT}/sarvex/preloaded_granian.py"),
         *("--interface=wsgi", "--http=1", "--no-ws", "--runtime-mode=st"),
         f"--host={options.host}",
         f"--port={port}",

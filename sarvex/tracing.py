@@ -5,7 +5,7 @@ The SDK reads its own variables. It sends from a thread, and drops what a collec
 
 from __future__ import annotations
 
-from multiprocessing.util import Finalize
+from multiprocessing.util import Finalize, register_after_fork
 
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest, HttpResponseBase
@@ -36,8 +36,13 @@ def send_traces() -> None:
     provider = TracerProvider(resource=named)
     provider.add_span_processor(BatchSpanProcessor(OTLPSpanExporter()))
     trace.set_tracer_provider(provider)
-    # Not atexit alone: a web process ends without it, as all of multiprocessing's do.
-    Finalize(None, provider.shutdown, exitpriority=0)
+
+    def flush_at_exit(provider: TracerProvider) -> None:
+        # Not atexit alone: a web process ends without it, as all of multiprocessing's do.
+        Finalize(None, provider.shutdown, exitpriority=0)
+
+    flush_at_exit(provider)
+    register_after_fork(provider, flush_at_exit)
 
 
 class RequestSpans:

@@ -45,6 +45,13 @@ def broken():
 parts = {name: globals()[name] for name in sys.argv[1:]}
 sys.exit(supervisor.Supervisor(parts, stop_timeout=0.2).run())
 """
+TRACED_PART = """
+import django, multiprocessing
+from opentelemetry import trace
+django.setup()
+span = lambda: trace.get_tracer("test").start_span("last words").end()
+multiprocessing.get_context("fork").Process(target=span).start()
+"""
 
 
 @contextmanager
@@ -85,7 +92,7 @@ def logged(log, event):
 
 
 def part_pids(log):
-    eventually(lambda: "beat" in [line["part"] for line in logged(log, "part_started")])
+    eventually(lambda: "webhooks" in [line["part"] for line in logged(log, "part_started")])
     return {line["part"]: line["part_pid"] for line in logged(log, "part_started")}
 
 
@@ -110,7 +117,7 @@ def test_pays_while_long_tasks_hang_and_finishes_its_payment_on_sigterm(
 
     with python(*BACKGROUND, "--concurrency=1", log=log, **environment) as service:
         pids = part_pids(log)
-        os.kill(pids["urgent-1"], signal.SIGKILL)
+        os.kill(pids["urgent"], signal.SIGKILL)
         assert stripe.waiting_at(rival.id, at_least=1, timeout=PATIENCE) == 1
 
         queue_purchase(acme)
@@ -121,13 +128,13 @@ def test_pays_while_long_tasks_hang_and_finishes_its_payment_on_sigterm(
         queue_purchase(acme)
         assert stripe.waiting_at(acme.id, at_least=1, timeout=PATIENCE) == 1
         service.terminate()
-        eventually(lambda: not is_running(pids["beat"]))
+        eventually(lambda: not is_running(pids["webhooks"]))
         stripe.open_gate(acme.id)
         stripe.open_gate(rival.id)
 
         assert service.wait(PATIENCE) == 0
         assert (len(acme.orders()), len(rival.orders())) == (2, 1)
-        assert [line["part"] for line in logged(log, "part_exited")] == ["urgent-1"]
+        assert [line["part"] for line in logged(log, "part_exited")] == ["urgent"]
         assert not any(map(is_running, part_pids(log).values()))
 
 
@@ -154,8 +161,18 @@ def test_two_instances_pay_and_notify_once_and_leave_no_process_when_killed(
         eventually(lambda: not any(map(is_running, pids)))
 
     charges = stripe.requests(account=acme.account, method="POST", path="/v1/payment_intents")
-    assert (len(pids), len(charges), len(acme.orders()), len(shop.received)) == (12, 4, 4, 4)
+    assert (len(pids), len(charges), len(acme.orders()), len(shop.received)) == (6, 4, 4, 4)
     assert [logged(log, "part_exited") for log in logs] == [[], []]
+
+
+def test_restarts_the_scheduler_if_it_crashes(environment, tmp_path):
+    log, obstacle = tmp_path / "log", tmp_path / "celerybeat-schedule.lock"
+    obstacle.mkdir()
+    with python(*BACKGROUND, log=log, SARVEX_HOME=str(tmp_path), **environment):
+        eventually(lambda: logged(log, "part_exited"))
+
+    assert logged(log, "scheduler_crashed")
+    assert logged(log, "part_exited")[0]["part"] == "long"
 
 
 def test_fails_if_a_part_keeps_exiting(tmp_path):
@@ -175,6 +192,15 @@ def test_kills_a_part_that_does_not_stop_and_fails(tmp_path):
         assert service.wait(PATIENCE) == 1
 
     assert "part_killed" in log.read_text()
+
+
+def test_a_forked_process_sends_its_last_spans_when_it_exits(tmp_path):
+    with receiver(status=200) as collector:
+        env = {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url, "OTEL_BSP_SCHEDULE_DELAY": "3600000"}
+        with python("-c", TRACED_PART, log=tmp_path / "log", **env) as process:
+            assert process.wait(PATIENCE) == 0
+
+    assert [b"last words" in request.body for request in collector.received] == [True]
 
 
 def test_refuses_to_run_without_workers(tmp_path):

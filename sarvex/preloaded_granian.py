@@ -1,0 +1,38 @@
+"""Run granian with Sarvex already imported, so that its forked workers share that memory.
+
+`sarvex web` runs this file by its path, and passes granian's arguments.
+"""
+
+from __future__ import annotations
+
+import gc
+import multiprocessing
+import sys
+from pathlib import Path
+
+# With these, each worker must read the code and the settings itself.
+RELOADING_OPTIONS = ("--reload", "--env-files")
+
+
+def _preload() -> None:
+    """Import the application. This must open no connection: the workers would share it."""
+    sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
+    import django
+    from django.urls import get_resolver
+
+    from sarvex.config.garbage_collection import collect_less_often
+
+    collect_less_often()
+    django.setup()
+    get_resolver().reverse_dict  # noqa: B018 (imports every view, and compiles the patterns)
+    gc.freeze()
+    multiprocessing.set_start_method("fork")
+
+
+if __name__ == "__main__":
+    from granian.cli import entrypoint
+
+    # On macOS, granian starts its workers without forking.
+    if sys.platform == "linux" and not any(word.startswith(RELOADING_OPTIONS) for word in sys.argv):
+        _preload()
+    entrypoint()
