@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import structlog
 from cryptography.fernet import Fernet
 from django.conf import settings
 from django.db import Error, OperationalError, connection
@@ -12,6 +13,8 @@ from psycopg.errors import ReadOnlySqlTransaction
 from idempotency import replay_cache
 from orders.merchants.unreadable_secrets import has_wrong_keys
 from sarvex.database.deadlines import Deadline
+
+log = structlog.get_logger(__name__)
 
 DEADLINE = 5.0  # seconds
 DOWN, READ_ONLY = "down", "read-only"
@@ -77,9 +80,11 @@ def malformed_keys() -> list[str]:
 
 
 def _keys_state() -> str:
-    if malformed := malformed_keys():
-        return malformed[0]
     try:
-        return WRONG_KEYS if has_wrong_keys() else "ok"
+        causes = malformed_keys() or ([WRONG_KEYS] if has_wrong_keys() else [])
     except Error:
         return "not checked"
+    if not causes:
+        return "ok"
+    log.error("keys_unusable", cause=causes[0])  # a load balancer discards the response's body
+    return causes[0]

@@ -6,6 +6,7 @@ import errno
 import socket
 import sys
 import time
+from contextlib import suppress
 
 _LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "::1"}  # noqa: S104
 
@@ -26,10 +27,11 @@ def claim_port(host: str, port: int, *, wait: float, share: bool = False) -> soc
         return marker
     print(f"{in_use}: waiting up to {wait:g} seconds for it to stop", file=sys.stderr)
     deadline = time.monotonic() + wait
-    while time.monotonic() < deadline:
-        time.sleep(0.1)
-        if _take(marker, host, port):
-            return marker
+    with suppress(KeyboardInterrupt):
+        while time.monotonic() < deadline:
+            time.sleep(0.1)
+            if _take(marker, host, port):
+                return marker
     marker.close()
     sys.exit(f"{in_use}: stop it, choose another --port, or pass --share-port to run both")
 

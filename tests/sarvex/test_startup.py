@@ -10,6 +10,7 @@ import pytest
 import requests
 
 from sarvex.config import port as ports
+from sarvex.dev.ports import reserve
 from tests.dev.test_cli import sarvex
 from tests.dev.test_run import eventually
 from tests.patience import PATIENCE
@@ -80,6 +81,12 @@ class TestAUsedPort:
 
         with ports.claim_port("127.0.0.1", port, wait=0), pytest.raises(SystemExit):
             ports.claim_port("127.0.0.1", port, wait=0)
+
+    def test_is_not_the_port_that_sarvex_run_reserves(self):
+        port = free_port()
+
+        with reserve(port):
+            ports.claim_port("127.0.0.1", port, wait=0).close()
 
     def test_is_shared_on_request(self, capsys):
         port = free_port()

@@ -44,13 +44,13 @@ def check():
     ("keys", "cause"),
     [([NEW], "cannot decrypt"), ([], "cannot decrypt"), ([OLD, "typo"], "not a valid Fernet key")],
 )
-def test_wrong_encryption_keys_are_named(settings, acme, keys, cause):
+def test_wrong_encryption_keys_are_named(settings, acme, caplog, keys, cause):
     settings.SARVEX_ENCRYPTION_KEYS = keys
 
     response = acme.get("/readyz")
 
     assert response.status == 503
-    for text in (response.json()["checks"]["keys"], check()):
+    for text in (response.json()["checks"]["keys"], caplog.text, check()):
         assert "SARVEX_ENCRYPTION_KEYS" in text
         assert cause in text
 
