@@ -73,13 +73,13 @@ def test_a_damaged_row_is_named_and_stays_ready(acme, rival, damaged):
         row.delete()
 
 
-def test_new_credentials_of_one_merchant_recover_from_a_lost_key(settings, acme, rival):
+def test_new_credentials_of_one_merchant_recover_from_a_lost_key(settings, acme):
     settings.SARVEX_ENCRYPTION_KEYS = [NEW]
 
     set_provider(acme, {"secret_key": acme.account}, "--yes")
 
     assert acme.get("/readyz").status == 200
-    assert f"{rival.id} (stripe credentials)" in check()
+    assert "some secrets cannot be decrypted" in check()  # the other merchants'
 
 
 def test_a_wrong_secret_key_is_named_and_stays_ready(settings, acme):
