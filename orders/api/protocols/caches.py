@@ -8,6 +8,8 @@ from threading import Lock
 from time import monotonic
 from typing import Any, Generic, TypeVar
 
+from idempotency.refresh_lock import refreshing
+
 K = TypeVar("K", bound=Hashable)
 V = TypeVar("V")
 
@@ -22,7 +24,7 @@ class ExpiringCache(Generic[K, V]):
 
     def __init__(self, *, size: int = 10_000, seconds: float = SECONDS) -> None:
         self._size, self._seconds = size, seconds
-        self._entries: OrderedDict[K, tuple[V, float]] = OrderedDict()
+        self._entries: OrderedDict[K, tuple[V, float, Lock]] = OrderedDict()
         self._lock = Lock()
         _caches.append(self)
 
@@ -31,17 +33,23 @@ class ExpiringCache(Generic[K, V]):
         return entry[0] if entry and monotonic() < entry[1] else None
 
     def load(self, key: K, read: Callable[[K], V]) -> V:
-        """Return the cached value, or read it. Its age counts from before the read."""
-        value = self.get(key)
-        if value is None:
-            read_at = monotonic()
-            value = read(key)
-            self.put(key, value, read_at=read_at)
+        """Return the cached value, or read it. One thread reads an expired value again.
+
+        Its age counts from before the read.
+        """
+        if (value := self.get(key)) is not None:
+            return value
+        expired = self._entries.get(key)
+        with refreshing(expired[2] if expired else Lock()):
+            if (value := self.get(key)) is None:
+                read_at = monotonic()
+                value = read(key)
+                self.put(key, value, read_at=read_at)
         return value
 
     def put(self, key: K, value: V, *, read_at: float | None = None) -> None:
         with self._lock:
-            self._entries[key] = value, (read_at or monotonic()) + self._seconds
+            self._entries[key] = value, (read_at or monotonic()) + self._seconds, Lock()
             self._entries.move_to_end(key)
             if len(self._entries) > self._size:
                 self._entries.popitem(last=False)
