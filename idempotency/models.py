@@ -7,13 +7,15 @@ from django.db import models
 from django.db.models import ExpressionWrapper, F, Q
 from django.db.models.functions import Now
 
+from idempotency.quick_init import QuickInit
+
 
 def new_event_id() -> str:
     """Return a new event id. An event keeps its id across deliveries."""
     return f"evt_{uuid6.uuid7().hex}"
 
 
-class IdempotencyRecord(models.Model):
+class IdempotencyRecord(QuickInit):
     """One use of an idempotency key at one merchant, with its stored response (`answer_*`).
 
     The transaction that accepts the request inserts the row, and the transaction that settles it
@@ -130,7 +132,7 @@ class Arrival(models.Model):
         return f"{self.key} {self.outcome}"
 
 
-class OutboxEvent(models.Model):
+class OutboxEvent(QuickInit):
     """An event to deliver, written in the same transaction as the change that it reports.
 
     `event_id` is stable across deliveries. `sequence` numbers the events of one subject, so that a

@@ -15,6 +15,7 @@ from django.db.models.functions import Now
 from django.db.models.lookups import Exact, IsNull
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
+from idempotency.quick_init import QuickInit
 from orders.currencies import MAX_AMOUNT
 from orders.models.buyers import BuyerEmail
 from orders.models.merchants import Merchant
@@ -38,7 +39,7 @@ AWAITS_INDEXING = Q(
 )
 
 
-class CheckoutSession(ConcurrentTransitionMixin, models.Model):
+class CheckoutSession(ConcurrentTransitionMixin, QuickInit):
     """A priced cart and the status of its purchase.
 
     The price changes only if the store sets it, and only while the session is open. Amounts are

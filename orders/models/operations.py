@@ -15,6 +15,7 @@ from django.db.models.lookups import IsNull
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
 from idempotency.models import IdempotencyRecord
+from idempotency.quick_init import QuickInit
 from orders.models.buyers import RequestedBuyerEmail
 from orders.models.cards import Card
 from orders.models.checkouts import CheckoutSession
@@ -67,7 +68,7 @@ def handler_key(*, merchant: str, key: str, generation: int, step: str = "", lon
     return name if len(name) <= longest else sha256(name.encode()).hexdigest()[:longest]
 
 
-class Operation(ConcurrentTransitionMixin, models.Model):
+class Operation(ConcurrentTransitionMixin, QuickInit):
     """One intended write at one provider, under a key that never changes.
 
     Its subject is a checkout, card, beneficiary or payout, depending on its type.

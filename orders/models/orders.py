@@ -15,6 +15,7 @@ from django.db.models.functions import Now
 from django.db.models.lookups import IsNull
 from django_fsm import ConcurrentTransitionMixin, FSMField, transition
 
+from idempotency.quick_init import QuickInit
 from orders.base.actor_names import CONNECTIONS
 from orders.base.order_items import ItemRefund, Parcel
 from orders.models.buyers import BuyerEmail, name_key, phone_key
@@ -69,7 +70,7 @@ def all_money_is_back(order: Any) -> bool:
 CAPTURE_FAILED = "capture failed"
 
 
-class Order(ConcurrentTransitionMixin, models.Model):
+class Order(ConcurrentTransitionMixin, QuickInit):
     """One purchase. Amounts are integers in minor units of `currency`.
 
     Transitions and their conditions read and write only this row. `orders.core.rules.transitions`

@@ -5,6 +5,7 @@ from __future__ import annotations
 from django.db import models
 from django.db.models import F, Q
 
+from idempotency.quick_init import QuickInit
 from orders.models.mandates import Mandate
 from orders.models.operations import Operation
 
@@ -12,7 +13,7 @@ from orders.models.operations import Operation
 UNCHECKED = Q(is_unapproved=True) | Q(late__gt=0) | Q(spent__gt=F("amount"))
 
 
-class Reservation(models.Model):
+class Reservation(QuickInit):
     """One operation's use of a mandate, in minor units. The operation's subject lock guards it.
 
     No constraint keeps spending within the limits: money that has moved is always recorded.

@@ -9,6 +9,7 @@ from hashlib import sha256
 from django.db import models
 from django.db.models import Q, Sum
 
+from idempotency.quick_init import QuickInit
 from orders.models.checkouts import CheckoutSession
 from orders.models.merchants import Merchant
 from orders.models.stores import Store
@@ -16,7 +17,7 @@ from orders.models.stores import Store
 BUYER_PREFIX = "\tbuyer:"
 
 
-class StockHold(models.Model):
+class StockHold(QuickInit):
     """Items of a checkout that is being paid for, or whose store has not deducted them yet.
 
     `store` is null for the built-in catalogue. `taken_at` is when the store's own count went down.

@@ -1,0 +1,49 @@
+"""Create the models that every purchase writes, at a fraction of Django's cost."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cache
+from typing import Any, NamedTuple
+
+from django.db import models
+from django.db.models.base import ModelState
+
+
+class QuickInit(models.Model):
+    """Copy the defaults in one step, where Django sets each field. No init signals are sent."""
+
+    class Meta:
+        abstract = True
+
+    def __init__(self, *args: Any, **fields: Any) -> None:
+        constants, factories, relations, names = _defaults(type(self))
+        if args or not fields.keys() <= names:
+            super().__init__(*args, **fields)
+            return
+        related = [(name, fields.pop(name)) for name in relations if name in fields]
+        made = {name: make() for name, make in factories if name not in fields}
+        vars(self).update(constants, **made, **fields, _state=ModelState())
+        for name, row in related:
+            setattr(self, name, row)
+
+
+class _Defaults(NamedTuple):
+    constants: dict[str, Any]
+    factories: list[tuple[str, Callable[[], Any]]]
+    relations: list[str]
+    names: set[str]
+
+
+@cache
+def _defaults(model: type[models.Model]) -> _Defaults:
+    defaults = _Defaults({}, [], [], set())
+    for field in model._meta.concrete_fields:
+        defaults.names.update((field.name, field.attname))
+        if field.is_relation:
+            defaults.relations.append(field.name)
+        if field.has_default() and callable(field.default):
+            defaults.factories.append((field.attname, field.default))
+        else:
+            defaults.constants[field.attname] = field.get_default()
+    return defaults
