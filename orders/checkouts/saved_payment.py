@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
-from django.db.models import F
+import orjson
+from django.db.models import F, QuerySet
+from django.db.models.fields.json import KeyTextTransform
 
 from orders.base.actor_names import connection_id_of
 from orders.base.addresses import normalized
@@ -14,6 +17,7 @@ from orders.base.countries import fold
 from orders.base.emails import spellings
 from orders.core import access
 from orders.core.charge_details import SAVED, Payment
+from orders.core.compiled import Statement, all_rows, first_row, next_object
 from orders.core.rules.mandate_rules import MandateError
 from orders.handlers.modes import provider_mode
 from orders.handlers.registry import default_method_of
@@ -49,11 +53,8 @@ def read_saved_payment(checkout: CheckoutSession, actor: str) -> SavedPayment:
 
     It never raises, because a retry must replay its result whatever has changed since.
     """
-    consents = Consent.objects.filter(
-        connection=connection_id_of(actor), currency=checkout.currency, mandate__isnull=False
-    )
-    newest_first = consents.order_by(F("ended_at").desc(nulls_first=True))
-    consent = newest_first.select_related("connection__buyer").first()
+    ids = {":connection": connection_id_of(actor), ":currency": checkout.currency}
+    consent, email = _read_consent(_newest_statement(), ids)
     if consent is None:
         return SavedPayment(payment=Payment(handler=SAVED, token="", is_saved=True))
     payment = Payment(
@@ -64,7 +65,6 @@ def read_saved_payment(checkout: CheckoutSession, actor: str) -> SavedPayment:
         consent_id=consent.id,
         customer=consent.customer,
     )
-    email = consent.connection.buyer.email
     return SavedPayment(payment=payment, mandate_id=consent.mandate_id or "", email=email)
 
 
@@ -77,36 +77,70 @@ def why_unapproved(
     buyer: dict[str, Any] | None,
 ) -> str:
     """Return why the consent does not cover the checkout, or "". The mandate must be locked."""
-    consents = Consent.objects.filter(connection=connection_id_of(actor), ended_at=None)
-    consent = consents.select_related("connection__buyer").filter(id=consent_id).first()
+    ids = {":connection": connection_id_of(actor), ":consent": consent_id}
+    consent, email = _read_consent(_current_statement(), ids)
     if consent is None or mandate is None or consent.mandate_id != mandate.id:
-        pending = consents.filter(mandate=None, currency=checkout.currency)
+        pending = _current(connection_id_of(actor)).filter(mandate=None, currency=checkout.currency)
         is_pending = any(row.has_fresh_charge() for row in pending)
         return PENDING if is_pending else CHANGED if consent_id else NO_BUDGET
     if provider_mode(consent.handler, checkout.merchant) != consent.livemode:
         return CHANGED
     # A download is delivered to the email.
     emails = {fields.get("email", "").lower() for fields in (checkout.buyer, buyer or {})}
-    if emails - {"", *spellings(consent.connection.buyer.email)}:
+    if emails - {"", *spellings(email)}:
         return OTHER_EMAIL
     place = _place(checkout.shipping_address)
-    is_known = not place or place in map(_place, approved_addresses(consent.connection))
+    connection = Connection(id=consent.connection_id)
+    is_known = not place or place in map(_place, approved_addresses(connection))
     return "" if is_known else NEW_ADDRESS
 
 
 def approved_addresses(connection: Connection) -> list[dict[str, str]]:
     """Return the addresses of the purchases that the buyer paid while signed in, newest first."""
+    rows = all_rows(_addresses_statement(), {":actor": connection.actor})
+    # A checkout that was reopened can have been changed since.
+    addresses = (address for address, version, paid in rows if version == int(paid or 0))
+    return list(filter(None, map(orjson.loads, addresses)))
+
+
+@cache
+def _addresses_statement() -> Statement:
     charges = Operation.objects.filter(
-        order__in=access.orders_of_connection(connection.actor),
+        order__in=access.orders_of_connection(":actor"),
         status=Operation.Status.SUCCEEDED,
         handler_request__signed_in=True,
         checkout__shipping_address__isnull=False,
     )
-    rows = charges.order_by("-created_at").values_list(
-        "checkout__shipping_address", "checkout__version", "handler_request__checkout_version"
+    paid_version = KeyTextTransform("checkout_version", "handler_request")
+    rows = charges.values_list("checkout__shipping_address", "checkout__version", paid_version)
+    return rows.order_by("-created_at").query.sql_with_params()
+
+
+def _read_consent(statement: Statement, ids: dict[str, str]) -> tuple[Consent | None, str]:
+    """Return a consent, if any, and its buyer's email."""
+    values = first_row(statement, ids)
+    return (None, "") if values is None else (next_object(Consent, values), next(values))
+
+
+def _current(connection_id: str) -> QuerySet[Consent]:
+    return Consent.objects.filter(connection=connection_id, ended_at=None)
+
+
+@cache
+def _current_statement() -> Statement:
+    return _with_email(_current(":connection").filter(id=":consent"))
+
+
+@cache
+def _newest_statement() -> Statement:
+    consents = Consent.objects.filter(
+        connection=":connection", currency=":currency", mandate__isnull=False
     )
-    # A checkout that was reopened can have been changed since.
-    return [address for address, version, paid in rows if address and version == (paid or 0)]
+    return _with_email(consents.order_by(F("ended_at").desc(nulls_first=True)))
+
+
+def _with_email(consents: QuerySet[Consent]) -> Statement:
+    return consents.annotate(email=F("connection__buyer__email"))[:1].query.sql_with_params()
 
 
 def _place(address: dict[str, str] | None) -> dict[str, list[str]]:

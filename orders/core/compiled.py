@@ -21,11 +21,16 @@ Statement = tuple[str, tuple[Any, ...]]
 
 def first_row(statement: Statement, replacements: dict[str, str]) -> Iterator[Any] | None:
     """Run a compiled statement with its placeholders replaced. Return the first row, or None."""
+    rows = all_rows(statement, replacements)
+    return iter(rows[0]) if rows else None
+
+
+def all_rows(statement: Statement, replacements: dict[str, str]) -> list[tuple[Any, ...]]:
+    """Like `first_row`, for every row. JSON values are text."""
     sql, parameters = statement
     with connection.cursor() as cursor:
         cursor.execute(sql, [replacements.get(parameter, parameter) for parameter in parameters])
-        row = cursor.fetchone()
-    return None if row is None else iter(row)
+        return cursor.fetchall()
 
 
 def next_object(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import datetime
+from functools import cache
 from typing import Annotated, Any, Literal
 
 from orders.base.json_documents import GIVEN, Document, source
@@ -12,8 +13,9 @@ from orders.core.api_objects.documents import (
     OperationDocument,
     operation_document,
 )
+from orders.core.compiled import Statement, first_row, next_object
 from orders.core.mandate_usage import STATUSES, Usage, amount_left, limits_of, status_of
-from orders.models import Mandate, Reservation
+from orders.models import Consent, Mandate, Reservation
 from orders.models.mandates import LIMITS
 
 Cap = Annotated[int | None, "In minor units of the currency. Null means no limit."]
@@ -97,9 +99,10 @@ def mandate_document(mandate: Mandate, usage: Usage) -> dict[str, Any]:
 
 
 def _saved_method(mandate: Mandate) -> dict[str, Any] | None:
-    consent = mandate.consents.filter(ended_at=None).first()
-    if consent is None:
+    values = first_row(_consent_statement(), {":mandate": mandate.id})
+    if values is None:
         return None
+    consent = next_object(Consent, values)
     method = consent.payment_method
     return SavedMethodDocument.of(
         consent,
@@ -107,6 +110,12 @@ def _saved_method(mandate: Mandate) -> dict[str, Any] | None:
         brand=method.get("brand"),
         last4=method.get("last4"),
     )
+
+
+@cache
+def _consent_statement() -> Statement:
+    consents = Consent.objects.filter(mandate=":mandate", ended_at=None)
+    return consents.order_by("id")[:1].query.sql_with_params()
 
 
 class MandateChangeDocument(Document):
