@@ -5,10 +5,10 @@ A lost race writes nothing, and the caller decides again under locks. See decisi
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple
 
 from django.db import IntegrityError, OperationalError, models, transaction
 from django.db.transaction import TransactionManagementError
@@ -86,8 +86,12 @@ def without_queries() -> Iterator[None]:
         _deferred.reset(token)
 
 
-def _reject_query(*_: Any) -> NoReturn:
-    raise NeedsLocks
+def _reject_query(
+    execute: Callable[..., Any], sql: str, parameters: Any, many: bool, context: dict[str, Any]
+) -> Any:
+    if not context.get("is_guarded"):
+        raise NeedsLocks
+    return execute(sql, parameters, many, context)
 
 
 def write_guarded(rows: Rows, guard: Guard, *, new_key: IdempotencyRecord | None = None) -> None:

@@ -125,7 +125,9 @@ def run_write(
     if not written:
         return
     sql = statement(tuple([part for _, part in written]), guard)
-    count, version, *results = fetch_row(sql, [*parameters, *guard_values])
+    count, version, *results = fetch_row(
+        sql, [*parameters, *guard_values], is_guarded=guard is not None
+    )
     if count != len(written):
         raise RowLost(f"{len(written) - count} of {len(written)} rows were not written")
     if guard and guard.key_constraint:

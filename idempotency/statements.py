@@ -10,7 +10,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timedelta
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import count, islice
 from typing import Any, NamedTuple
 
@@ -264,9 +264,24 @@ def _encode_datetime(value: datetime) -> str:
     return value.isoformat()
 
 
-def fetch_row(sql: str, parameters: Sequence[str | None]) -> tuple[Any, ...]:
-    """Run a statement with `$1` placeholders, with Django's errors and log; `()` without a row."""
+def fetch_row(
+    sql: str, parameters: Sequence[str | None], *, is_guarded: bool = False
+) -> tuple[Any, ...]:
+    """Run a statement with `$1` placeholders; `()` without a row.
+
+    It has Django's errors, query log and execute wrappers, whose context includes `is_guarded`.
+    """
     connection: Any = transaction.get_connection()
+    execute: Callable[..., tuple[Any, ...]] = _fetch_row
+    for wrapper in reversed(connection.execute_wrappers):
+        execute = partial(wrapper, execute)
+    return execute(sql, parameters, False, {"connection": connection, "is_guarded": is_guarded})
+
+
+def _fetch_row(
+    sql: str, parameters: Sequence[str | None], _many: bool, context: dict[str, Any]
+) -> tuple[Any, ...]:
+    connection = context["connection"]
     started = time.monotonic()
     with connection.wrap_database_errors, connection.raw_cursor() as cursor:
         row = cursor.execute(sql, parameters).fetchone()

@@ -9,6 +9,7 @@ from django.db.models.expressions import RawSQL
 from idempotency.guarded import Guard, NeedsLocks, without_queries, write_guarded
 from idempotency.models import OutboxEvent
 from idempotency.rows import remembered, write
+from idempotency.statements import fetch_row
 from orders.models import CheckoutSession
 from tests.idempotency.test_rows import event
 
@@ -45,6 +46,7 @@ def test_needs_the_version_of_every_row(acme):
         lambda: CheckoutSession.objects.exists(),
         lambda: CheckoutSession.objects.select_for_update().first(),
         lambda: write([]),
+        lambda: fetch_row("SELECT 1", []),
     ],
 )
 def test_a_decision_that_uses_the_database_needs_locks(database, use):

@@ -125,7 +125,7 @@ class TestAMerchantThatTakesManyPayments:
 
             def look(execute: Any, sql: str, *rest: Any) -> Any:
                 answer = execute(sql, *rest)
-                if "merchant_order_id" in sql and not first.done():
+                if connection.in_atomic_block and "merchant_order_id" in sql and not first.done():
                     stripe.open_gate(gate)
                     first.result(PATIENCE)
                 return answer
