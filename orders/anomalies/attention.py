@@ -6,14 +6,13 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
-from django.db import connection, transaction
 from django.db.models import Count, Exists, Min, OuterRef, QuerySet
 from django.db.models.functions import Now
 
 from idempotency.models import OutboxEvent
 from orders.anomalies.anomalies import anomalies
 from orders.anomalies.anomaly_kinds import KINDS
-from orders.base.inline import Inline
+from orders.base.inline import Inline, planned_for_a_page
 from orders.core.pending import IS_UNKNOWN
 from orders.handlers.registry import for_configured_handler
 from orders.models import Operation, ProviderComparison
@@ -114,11 +113,8 @@ def queue_of(rows: QuerySet[Any], column: str) -> Queue:
     They are so few that PostgreSQL's statistics may not know of them; then it takes them for a
     share of all rows, and would rather read the whole table.
     """
-    with transaction.atomic(), connection.cursor() as cursor:
-        cursor.execute("SET LOCAL enable_seqscan = off")
-        queue = Queue(**rows.aggregate(count=Count("pk"), oldest_at=Min(column)))
-        transaction.set_rollback(True)  # or the setting would last for an enclosing transaction
-    return queue
+    with planned_for_a_page():
+        return Queue(**rows.aggregate(count=Count("pk"), oldest_at=Min(column)))
 
 
 def count_anomalies(merchant_id: str | None, *, now: datetime) -> dict[str, int]:

@@ -7,7 +7,7 @@ these words) that plan can be a walk through everything, so the value is spelt o
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import lru_cache
 from typing import Any
@@ -18,6 +18,39 @@ from django.db.models import Q, QuerySet, Subquery, Value
 from django.db.models.lookups import Exact
 from django.db.models.sql.compiler import SQLCompiler
 
+_PAGE_SETTINGS = {
+    "plan_cache_mode": "force_custom_plan",
+    "jit": "off",  # subqueries that rarely run inflate the cost
+    "enable_seqscan": "off",
+    "enable_hashjoin": "off",
+    "enable_mergejoin": "off",
+}
+_SET = "SELECT " + ", ".join(
+    f"set_config('{name}', '{value}', true)" for name, value in _PAGE_SETTINGS.items()
+)
+_RESET = "; ".join(f"SET LOCAL {name} TO DEFAULT" for name in _PAGE_SETTINGS)
+
+
+class PlannedOnce(str):
+    """A statement that keeps one plan for all values, even inside `planned_for_a_page`."""
+
+    __slots__ = ()
+
+
+class _PlanCacheMode:
+    """Switches the mode before a statement that needs the other one."""
+
+    is_generic = False
+
+    def __call__(
+        self, execute: Callable[..., Any], sql: str, params: Any, many: bool, context: Any
+    ) -> Any:
+        if isinstance(sql, PlannedOnce) != self.is_generic:
+            self.is_generic = not self.is_generic
+            plan = "generic" if self.is_generic else "custom"
+            execute(f"SET LOCAL plan_cache_mode = force_{plan}_plan", None, False, context)
+        return execute(sql, params, many, context)
+
 
 @contextmanager
 def planned_for_a_page() -> Iterator[None]:
@@ -27,20 +60,18 @@ def planned_for_a_page() -> Iterator[None]:
     low how many rows meet them, and would rather read all of a table and sort it.
     The block must not write.
     """
+    if any(isinstance(wrapper, _PlanCacheMode) for wrapper in connection.execute_wrappers):
+        yield
+        return
     is_nested = connection.in_atomic_block
     with transaction.atomic(), connection.cursor() as cursor:
-        cursor.execute(
-            "SELECT set_config('plan_cache_mode', 'force_custom_plan', true),"
-            " set_config('jit', 'off', true),"  # subqueries that rarely run inflate the cost
-            " set_config('enable_seqscan', 'off', true),"
-            " set_config('enable_hashjoin', 'off', true),"
-            " set_config('enable_mergejoin', 'off', true)"
-        )
-        yield
-        # The settings must not last for an enclosing transaction. Otherwise commit, because psycopg
-        # drops all of the connection's prepared statements on a rollback, those of purchases too.
+        cursor.execute(_SET)
+        with connection.execute_wrapper(_PlanCacheMode()):
+            yield
+        # The settings must not last for an enclosing transaction. A rollback would end them too,
+        # but psycopg then drops all of the connection's prepared statements.
         if is_nested:
-            transaction.set_rollback(True)
+            cursor.execute(_RESET)
 
 
 def exists_per_row(rows: QuerySet[Any]) -> Q:

@@ -1,8 +1,12 @@
 """Planner settings for a page end with their block, and leave the connection as it was."""
 
+from contextlib import nullcontext
+
+import pytest
 from django.db import connection, transaction
 
 from orders.base.inline import planned_for_a_page
+from orders.base.statements import fetch
 
 
 def value_of(query):
@@ -11,11 +15,12 @@ def value_of(query):
         return cursor.fetchone()[0]
 
 
-def test_a_page_keeps_the_connections_prepared_statements():
+@pytest.mark.parametrize("enclosing", [nullcontext, transaction.atomic])
+def test_a_page_keeps_the_connections_prepared_statements(enclosing):
     for _ in range(5):
         value_of("SELECT 'recurring'")
 
-    with planned_for_a_page():
+    with enclosing(), planned_for_a_page():
         assert value_of("SHOW enable_seqscan") == "off"
 
     prepared = value_of("SELECT array_agg(statement) FROM pg_prepared_statements")
@@ -29,3 +34,12 @@ def test_the_settings_do_not_last_for_an_enclosing_transaction():
             pass
 
         assert value_of("SHOW enable_seqscan") == "on"
+
+
+def test_only_compiled_statements_keep_one_plan_for_all_values():
+    mode = "SELECT current_setting('plan_cache_mode')"
+    with planned_for_a_page():
+        assert fetch(mode, []) == [("force_generic_plan",)]
+        with planned_for_a_page():
+            assert value_of(mode) == "force_custom_plan"
+        assert value_of("SHOW enable_seqscan") == "off"
