@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from datetime import datetime
 from functools import partial
+from typing import Any
 
 from django.contrib.postgres.expressions import ArraySubquery
 from django.db.models import Exists, F, OuterRef, Q, QuerySet, Subquery
@@ -47,13 +48,8 @@ from orders.anomalies.anomaly_kinds import (
 from orders.anomalies.duplicate_anomalies import likely_duplicates
 from orders.anomalies.duplicate_payouts import likely_duplicate_payouts
 from orders.anomalies.findings import checked_until, compared, without_closed, without_intended
-from orders.anomalies.likely_duplicates import (
-    DAY,
-    IN_CURRENT_STORE,
-    MONEY_IS_THERE,
-    NUMBERED_BY_MERCHANT,
-    paying_for,
-)
+from orders.anomalies.likely_duplicates import IN_CURRENT_STORE, MONEY_IS_THERE, paying_for
+from orders.anomalies.matching_orders import DAY, NUMBERED_BY_MERCHANT
 from orders.anomalies.operation_anomalies import (
     charges_without_orders,
     indeterminate_for_long,
@@ -72,13 +68,14 @@ from orders.anomalies.spending_anomalies import (
 )
 from orders.anomalies.store_anomalies import negative_stock, stores_not_syncing, unsynced_orders
 from orders.base.inline import Inline
+from orders.base.statements import rows_of, time_parameter
 from orders.core.mode_filters import IS_COUNTED
 from orders.core.pending import amounts_unfunded, unfunded_refunds
 from orders.core.purchase_status.warnings import top_up
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Finding, Operation, Order, OrphanCharge
-from orders.search.merchant_scope import IsAnyOf, owned_by
+from orders.search.merchant_scope import IsAnyOf, Merchants, is_among, owned_by
 
 
 def anomalies(
@@ -136,6 +133,28 @@ def _two_orders(page: Page) -> list[Anomaly]:
 
 
 def _two_payments(page: Page) -> list[Anomaly]:
+    since = page.now - LOOKED_BACK
+    if checked := checked_until(page, TWO_PAYMENTS):
+        merchants = [page.merchant_id] if page.merchant_id else None
+        ids = rows_of(_known_or_new_payments, merchants, since=since, checked=checked)
+        if not ids:
+            return []
+        rows = Order.objects.filter(is_among("pk", [pk for (pk,) in ids]))
+    else:
+        rows = _further_payments(since)
+    return [_payments_for(order) for order in page.of(rows, kind=TWO_PAYMENTS, time="created_at")]
+
+
+def _known_or_new_payments(merchants: Merchants) -> QuerySet[Order, Any]:
+    own = owned_by(merchants)
+    known = Finding.present().filter(own, kind=Inline(TWO_PAYMENTS)).values("subject")
+    newer = Order.objects.filter(own, created_at__gt=time_parameter("checked")).values("pk")
+    rows = _further_payments(time_parameter("since"))
+    is_candidate = IsAnyOf(F("pk"), ArraySubquery(known.union(newer, all=True)))
+    return rows.filter(is_candidate).order_by().values_list("pk")
+
+
+def _further_payments(since: datetime) -> QuerySet[Order]:
     earlier = Order.objects.filter(
         MONEY_IS_THERE,
         NUMBERED_BY_MERCHANT | IN_CURRENT_STORE,
@@ -148,16 +167,10 @@ def _two_payments(page: Page) -> list[Anomaly]:
         MONEY_IS_THERE,
         NUMBERED_BY_MERCHANT,
         merchant_order_id__isnull=False,
-        created_at__gt=page.now - LOOKED_BACK,
+        created_at__gt=since,
     )
-    if checked := checked_until(page, TWO_PAYMENTS):
-        known = Finding.present().filter(kind=Inline(TWO_PAYMENTS)).values("subject")
-        own = owned_by([page.merchant_id] if page.merchant_id else None)
-        newer = Order.objects.filter(own, created_at__gt=checked).values("pk")
-        rows = rows.filter(IsAnyOf(F("pk"), ArraySubquery(known.union(newer, all=True))))
     # Looked up for each of them: as a join it would read every order that has such an id.
-    rows = rows.alias(before_id=Subquery(earlier.values("pk")[:1])).exclude(before_id=None)
-    return [_payments_for(order) for order in page.of(rows, kind=TWO_PAYMENTS, time="created_at")]
+    return rows.alias(before_id=Subquery(earlier.values("pk")[:1])).exclude(before_id=None)
 
 
 def _payments_for(order: Order) -> Anomaly:

@@ -159,6 +159,10 @@ class Page:
 
     def of(self, rows: QuerySet[Row], *, kind: str, time: str, key: str = "pk") -> list[Row]:
         """Return one kind's rows for this page, newest first; `key` holds the anomaly's subject."""
+        return list(self.query(rows, kind=kind, time=time, key=key))
+
+    def query(self, rows: QuerySet[Row], *, kind: str, time: str, key: str) -> QuerySet[Row]:
+        """Return the query that `of` runs."""
         if self.merchant_id is not None:
             rows = rows.filter(Q(merchant_id=self.merchant_id))
         if self.before is not None:
@@ -170,4 +174,4 @@ class Page:
             elif kind < last_kind:
                 edge |= Q(**{time: moment})
             rows = rows.filter(edge, **{f"{time}__lte": moment})
-        return list(rows.order_by(f"-{time}", f"-{key}")[: self.limit])
+        return rows.order_by(f"-{time}", f"-{key}")[: self.limit]

@@ -2,20 +2,28 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from datetime import datetime
+from itertools import starmap
 from typing import Any
 
-from django.db.models import QuerySet
+import orjson
+from django.db.models import QuerySet, TextField
+from django.db.models.functions import Cast
 
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE, LOOKED_BACK, Anomaly, Page
-from orders.anomalies.findings import checked_until
+from orders.anomalies.findings import checked_until, without_intended
 from orders.anomalies.likely_duplicates import (
     buyer_name,
     known_repeats,
-    repeated_lately,
     repeated_purchases,
+    repeating,
 )
+from orders.anomalies.matching_orders import repeats_after, repeats_within
+from orders.base.statements import rows_of, time_parameter
 from orders.currencies import format_amount
-from orders.models import Order
+from orders.models import Finding, Order
+from orders.search.merchant_scope import Merchants
 
 
 def likely_duplicates(page: Page) -> list[Anomaly]:
@@ -24,27 +32,50 @@ def likely_duplicates(page: Page) -> list[Anomaly]:
     checked = checked_until(page, LIKELY_DUPLICATE)
     if checked is None:
         return _repeats(page, repeated_purchases(since=since, merchant_id=page.merchant_id))
-    known = page.of(
-        known_repeats().filter(occurred_at__gt=since),
-        kind=LIKELY_DUPLICATE,
-        time="occurred_at",
-        key="subject",
-    )
-    anomalies = {
-        finding.subject: Anomaly(
-            id=f"{LIKELY_DUPLICATE}:{finding.subject}",
-            kind=LIKELY_DUPLICATE,
-            merchant_id=finding.merchant_id,
-            key=finding.evidence["idempotency_key"],
-            at=finding.occurred_at,
-            detail=finding.detail,
-            order_ids=finding.evidence["order_ids"],
-            checkout_ids=finding.evidence["checkout_session_ids"],
-        )
-        for finding in known
-    }
-    latest = _repeats(page, repeated_lately(since=checked, merchant_id=page.merchant_id))
+    if page.before is None:
+        merchants = None if page.merchant_id is None else [page.merchant_id]
+        known = rows_of(_first_known, merchants, page.limit, since=since)
+    else:
+        known = list(_known(page, since))
+    anomalies = {anomaly.subject: anomaly for anomaly in starmap(_of_finding, known)}
+    repeats = repeats_after(since=checked, merchant_id=page.merchant_id)
+    latest = _repeats(page, repeating(repeats)) if repeats else []
     return list({**anomalies, **{anomaly.subject: anomaly for anomaly in latest}}.values())
+
+
+def _first_known(merchants: Merchants, limit: int) -> QuerySet[Finding, Any]:
+    merchant_id, now = merchants[0] if merchants else None, time_parameter("now")
+    page = Page(merchant_id=merchant_id, now=now, before=None, limit=limit)
+    return _known(page, time_parameter("since"))
+
+
+def _known(page: Page, since: datetime) -> QuerySet[Finding, Any]:
+    rows = known_repeats().filter(occurred_at__gt=since)
+    rows = page.query(rows, kind=LIKELY_DUPLICATE, time="occurred_at", key="subject")
+    evidence = Cast("evidence", TextField())
+    return rows.values_list("subject", "merchant", "occurred_at", "detail", evidence)
+
+
+def _of_finding(subject: str, merchant_id: str, at: datetime, detail: str, text: str) -> Anomaly:
+    evidence = orjson.loads(text)
+    return Anomaly(
+        id=f"{LIKELY_DUPLICATE}:{subject}",
+        kind=LIKELY_DUPLICATE,
+        merchant_id=merchant_id,
+        key=evidence["idempotency_key"],
+        at=at,
+        detail=detail,
+        order_ids=evidence["order_ids"],
+        checkout_ids=evidence["checkout_session_ids"],
+    )
+
+
+def all_likely_duplicates(*, now: datetime, size: int) -> Iterator[list[Anomaly]]:
+    """Yield those of the last week in batches, closed ones too. The orders are matched once."""
+    repeats = list(repeats_within(since=now - LOOKED_BACK, merchant_id=None).items())
+    page = Page(merchant_id=None, now=now, before=None, limit=size)
+    for start in range(0, len(repeats), size):
+        yield without_intended(_repeats(page, repeating(dict(repeats[start : start + size]))))
 
 
 def _repeats(page: Page, rows: QuerySet[Order]) -> list[Anomaly]:

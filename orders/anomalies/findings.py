@@ -4,21 +4,42 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from datetime import datetime, timedelta
+from typing import Any, cast
+
+from django.db.models import F, QuerySet
 
 from orders.anomalies.anomaly_kinds import EXTRA_COPIES, LIKELY_DUPLICATE, Anomaly, Page
+from orders.base.statements import fetch, ids_parameter, rows_of
 from orders.models import AnomalyRun, Finding, IntendedRepeat
+from orders.search.merchant_scope import IsAnyOf
 
 # An order's time is when its transaction began, so a run can miss one that had not committed yet.
 LONGEST_COMMIT = timedelta(minutes=1)
 # After this, checking the orders since the run one by one costs more than checking a whole week.
 MAX_RUN_AGE = timedelta(days=1)
+_CLOSED = """
+SELECT closed.*
+FROM unnest(%s::text[], %s::text[], %s::text[]) AS anomaly (merchant, kind, subject),
+LATERAL (
+    SELECT merchant_id, kind, subject, detail FROM orders_finding
+    WHERE (merchant_id, kind, subject) = (anomaly.merchant, anomaly.kind, anomaly.subject)
+        AND ended_at IS NULL AND closed_at IS NOT NULL
+    LIMIT 1
+) closed
+"""
 
 
 def checked_until(page: Page, kind: str) -> datetime | None:
     """Return the time up to which the findings cover orders, or None if all must be checked."""
-    runs = AnomalyRun.objects.filter(kind=kind, began_at__gt=page.now - MAX_RUN_AGE)
-    run = None if page.anew else runs.first()
-    return run.began_at - LONGEST_COMMIT if run else None
+    if not page.anew:
+        for (began_at,) in rows_of(_last_run, None, kind):
+            if began_at > page.now - MAX_RUN_AGE:
+                return cast("datetime", began_at - LONGEST_COMMIT)
+    return None
+
+
+def _last_run(_merchants: None, kind: str) -> QuerySet[AnomalyRun, Any]:
+    return AnomalyRun.objects.filter(kind=kind).values_list("began_at")
 
 
 def compared(kind: str) -> Callable[[Page], list[Anomaly]]:
@@ -51,16 +72,8 @@ def without_closed(anomalies: list[Anomaly]) -> list[Anomaly]:
     """Leave out what a person has closed, for as long as it is there and says the same."""
     if not anomalies:
         return []
-    closed = set(
-        Finding.present()
-        .exclude(closed_at=None)
-        .filter(
-            merchant__in={anomaly.merchant_id for anomaly in anomalies},
-            kind__in={anomaly.kind for anomaly in anomalies},
-            subject__in=[anomaly.subject for anomaly in anomalies],
-        )
-        .values_list("merchant_id", "kind", "subject", "detail")
-    )
+    columns = zip(*((each.merchant_id, each.kind, each.subject) for each in anomalies), strict=True)
+    closed = set(fetch(_CLOSED, [list(column) for column in columns]))
     return [
         anomaly
         for anomaly in anomalies
@@ -77,10 +90,10 @@ def without_intended(anomalies: list[Anomaly]) -> list[Anomaly]:
     }
     if not pairs:
         return anomalies
-    intended = set(
-        IntendedRepeat.objects.filter(
-            first__in={first for first, _ in pairs.values()},
-            second__in={second for _, second in pairs.values()},
-        ).values_list("first", "second")
-    )
+    intended = set(rows_of(_intended, None, firsts=list({first for first, _ in pairs.values()})))
     return [anomaly for anomaly in anomalies if pairs.get(anomaly.id) not in intended]
+
+
+def _intended(_merchants: None) -> QuerySet[IntendedRepeat, Any]:
+    repeats = IntendedRepeat.objects.filter(IsAnyOf(F("first"), ids_parameter("firsts")))
+    return repeats.values_list("first", "second")

@@ -2,31 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from datetime import datetime, timedelta
+from collections.abc import Iterable, Mapping
+from datetime import datetime
 from functools import cache
-from typing import Any
 
 from django.contrib.postgres.expressions import ArraySubquery
 from django.db import connection
-from django.db.models import (
-    Case,
-    Exists,
-    F,
-    Func,
-    OuterRef,
-    Q,
-    QuerySet,
-    Subquery,
-    When,
-    Window,
-)
+from django.db.models import Exists, F, Func, JSONField, OuterRef, Q, QuerySet, TextField, Value
 from django.db.models.fields.json import KT
-from django.db.models.functions import Coalesce, Lag
-from django.db.models.lookups import Exact, IsNull
+from django.db.models.lookups import Exact
 
 from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
-from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
+from orders.anomalies.matching_orders import (
+    DAY,
+    MONEY_IS_BACK,
+    NUMBERED_BY_MERCHANT,
+    STANDING,
+    Earlier,
+    matches_of,
+    order_identity,
+    repeats_after,
+    repeats_within,
+)
+from orders.anomalies.same_buyer import same_buyer
 from orders.base.erased import is_known_address
 from orders.base.inline import Inline, sql_of
 from orders.core.mode_filters import IS_COUNTED
@@ -36,8 +34,8 @@ from orders.models import (
     IntendedRepeat,
     Order,
 )
+from orders.search.merchant_scope import is_among
 
-MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)
 # Whose dispute is open may have the money back, and was charged all the same.
 _MAY_BE_WON = Exists(
     ExternalMovement.objects.filter(
@@ -52,33 +50,8 @@ MONEY_IS_THERE = IS_COUNTED & (
     | Q(amount_captured__gt=F("amount_refunded") + F("amount_disputed"))
     | (Q(amount_disputed__gt=0, amount_captured__gt=F("amount_refunded")) & Q(_MAY_BE_WON))
 )
-# A store numbers a new order, so such an order never pays for an earlier one. A merchant's own
-# `merchant_order_id` can refer to an order in its current store, but not in a former one.
-NUMBERED_BY_MERCHANT = Q(metadata__has_key="merchant_order_id") & ~Q(metadata__merchant_order_id="")
 IN_CURRENT_STORE = Q(store_order__store=F("merchant__store"))
-_PURCHASE = Coalesce(Case(When(NUMBERED_BY_MERCHANT, then="merchant_order_id")), "id")
-DAY = timedelta(days=1)
 MAX_MATCHES = 50  # of one order, for each indexed key and on each side of its time
-
-# Orders whose money is, or may be, with the merchant, and is not being refunded in full.
-_STANDING = (
-    Order.objects.filter(IS_COUNTED)
-    .exclude(status__in=MONEY_IS_BACK)
-    .exclude(
-        amount_captured__gt=0,
-        amount_captured__lte=F("amount_refunded") + F("amount_refund_pending"),
-    )
-    .exclude(amount_total=0)
-)
-
-
-def _identity(field: Any = F) -> Identity:
-    """Return an order's identity; with `OuterRef`, that of the outer query's order."""
-    return Identity.of(
-        buyer=field("buyer"),
-        address=field("shipping_address"),
-        payment_method=PaymentMethod(field("pk")),
-    )
 
 
 def _matches(orders: QuerySet[Order]) -> list[QuerySet[Order]]:
@@ -94,7 +67,8 @@ def _matches(orders: QuerySet[Order]) -> list[QuerySet[Order]]:
         line_items__contains=OuterRef("line_items"),  # in any order
         line_items__contained_by=OuterRef("line_items"),
     ).exclude(idempotency_key=OuterRef("idempotency_key"))
-    return [alike.filter(condition) for condition in same_buyer(_identity(), _identity(OuterRef))]
+    conditions = same_buyer(order_identity(), order_identity(OuterRef))
+    return [alike.filter(condition) for condition in conditions]
 
 
 def _in_day_before(orders: QuerySet[Order]) -> QuerySet[Order]:
@@ -115,6 +89,8 @@ def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]
     """Return the ids of each order's nearest matches, if it has any, in one query."""
     if not order_ids:
         return {}
+    if standing and len(order_ids) > 1:
+        return matches_of(order_ids, limit=MAX_MATCHES)
     with connection.cursor() as cursor:
         cursor.execute(_matching_statement(standing=standing), [order_ids])
         return {order_id: set().union(*ids) for order_id, *ids in cursor.fetchall() if any(ids)}
@@ -122,7 +98,7 @@ def _matching_ids(order_ids: list[str], *, standing: bool) -> dict[str, set[str]
 
 @cache
 def _matching_statement(*, standing: bool) -> str:
-    orders = _STANDING if standing else Order.objects.filter(IS_COUNTED)
+    orders = STANDING if standing else Order.objects.filter(IS_COUNTED)
     arrays = [
         ArraySubquery(side(matches).values("id")[:MAX_MATCHES])
         for matches in _matches(orders)
@@ -142,9 +118,12 @@ def unresolved_duplicates(orders: Iterable[Order]) -> dict[str, list[Order]]:
     ids = _matching_ids(list(by_id), standing=True)
     if not ids:
         return {}
-    others = Order.objects.defer("search").in_bulk(set().union(*ids.values()))
+    rows = Order.objects.filter(is_among("id", set().union(*ids.values()))).defer("search")
+    others = {other.id: other for other in rows}
     checkouts = [by_id[order_id].checkout_id for order_id in ids]
-    repeats = IntendedRepeat.objects.filter(Q(first__in=checkouts) | Q(second__in=checkouts))
+    repeats = IntendedRepeat.objects.filter(
+        is_among("first", checkouts) | is_among("second", checkouts)
+    )
     intended = {frozenset(pair) for pair in repeats.values_list("first_id", "second_id")}
     duplicates = {}
     for order_id, other_ids in ids.items():
@@ -162,79 +141,41 @@ def repeated_purchases(*, since: datetime, merchant_id: str | None = None) -> Qu
     """Return the orders that repeat a purchase of the 24 hours before; both are after `since`.
 
     Each has the one before it as `before_id` and `before_checkout_id`.
-
-    One sort for each indexed key finds the candidates, and only those are compared in full.
     """
-    recent = _STANDING.filter(created_at__gt=since)
-    if merchant_id is not None:
-        recent = recent.filter(merchant=merchant_id)
-    first, *others = (_following_their_like(recent, key) for key in _identity().indexed)
-    return _repeats_among(Order.objects.filter(id__in=first.union(*others)), recent)
-
-
-def _following_their_like(orders: QuerySet[Order], key: Func) -> QuerySet[Order, Any]:
-    """Return the ids of orders within a day after one of the same key and price."""
-    previous = Window(
-        Lag("created_at"),
-        partition_by=["merchant_id", "amount_total", key],
-        order_by=["created_at", "id"],
-    )
-    rows = orders.filter(IsNull(key, False)).annotate(previous=previous)
-    return rows.filter(previous__gt=F("created_at") - DAY).values("id")
+    return repeating(repeats_within(since=since, merchant_id=merchant_id))
 
 
 def repeated_lately(*, since: datetime, merchant_id: str | None = None) -> QuerySet[Order]:
-    """Return the orders after `since` that repeat a purchase of the 24 hours before.
-
-    This costs a few index look-ups for each of those orders.
-    """
-    with connection.cursor() as cursor:
-        cursor.execute(_repeats_statement(), {"since": since, "merchant": merchant_id})
-        ids = [order_id for (order_id,) in cursor.fetchall()]
-    return _repeats_among(_STANDING.filter(id__in=ids), _STANDING) if ids else Order.objects.none()
+    """Return the orders after `since` that repeat a purchase of the 24 hours before."""
+    return repeating(repeats_after(since=since, merchant_id=merchant_id))
 
 
-@cache
-def _repeats_statement() -> str:
-    repeats = _repeats_among(_STANDING, _STANDING).order_by()
-    text = sql_of(repeats.values_list("id", "merchant", "created_at"))
-    return (
-        f"SELECT id FROM ({text}) AS purchase (id, merchant, created_at)"  # noqa: S608 (ours)
-        " WHERE created_at > %(since)s AND (%(merchant)s::text IS NULL OR merchant = %(merchant)s)"
+def repeating(repeats: Mapping[str, Earlier]) -> QuerySet[Order]:
+    """Return these orders, with the ones before them as `before_id` and `before_checkout_id`."""
+    columns = {
+        "before_id": {order_id: each.order_id for order_id, each in repeats.items()},
+        "before_checkout_id": {order_id: each.checkout_id for order_id, each in repeats.items()},
+    }
+    rows = Order.objects.filter(is_among("id", repeats)).defer("search")
+    return rows.annotate(
+        **{name: _Field(Value(by_id, JSONField()), "id") for name, by_id in columns.items()}
     )
 
 
-class _Latest(Func):
-    """A column of the latest of the orders whose ids are given; some ids can be NULL."""
+class _Field(Func):
+    """The text that a JSON object has under a key."""
 
-    template = (
-        "(SELECT latest.%(column)s FROM orders_order latest"
-        " WHERE latest.order_id = ANY(ARRAY[%(expressions)s])"
-        " ORDER BY latest.created_at DESC, latest.order_id DESC LIMIT 1)"
-    )
-
-
-def _repeats_among(orders: QuerySet[Order], earlier: QuerySet[Order]) -> QuerySet[Order]:
-    # Two payments for one merchant order are an anomaly of their own.
-    earlier = earlier.exclude(Exact(_PURCHASE, OuterRef("purchase")))
-    nearest = [Subquery(_in_day_before(matches).values("id")[:1]) for matches in _matches(earlier)]
-    return (
-        orders.alias(purchase=_PURCHASE)
-        .annotate(
-            before_id=_Latest(*nearest, column="order_id"),
-            before_checkout_id=_Latest(*nearest, column="checkout_id"),
-        )
-        .filter(before_id__isnull=False)
-        .defer("search")
-    )
+    template = "(%(expressions)s)"
+    arg_joiner = "::jsonb ->> "
+    output_field = TextField()
 
 
 def known_repeats() -> QuerySet[Finding]:
     """Return the findings of likely duplicates that need a person, of which both still stand."""
     findings = Finding.still_open().filter(kind=Inline(LIKELY_DUPLICATE))
     return findings.annotate(before_id=KT("evidence__order_ids__0")).filter(
-        Exists(_STANDING.filter(pk=OuterRef("subject"))),
-        Exists(_STANDING.filter(pk=OuterRef("before_id"))),
+        Exists(STANDING.filter(pk=OuterRef("subject"))),
+        Exists(STANDING.filter(pk=OuterRef("before_id"))),
     )
 
 

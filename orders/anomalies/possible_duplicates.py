@@ -13,7 +13,8 @@ from django.db.models.lookups import Exact, IsNull
 
 from audit.models import MutationAttempt
 from orders.anomalies.double_charge_rules import STILL_COMPARED
-from orders.anomalies.likely_duplicates import DAY, buyer_name, can_be_compared
+from orders.anomalies.likely_duplicates import buyer_name, can_be_compared
+from orders.anomalies.matching_orders import DAY
 from orders.anomalies.same_buyer import Identity, PaymentMethod, same_buyer
 from orders.base.erased import ERASED
 from orders.base.inline import Inline

@@ -14,12 +14,31 @@ A card alone is not enough: only its brand and last four digits are known, and s
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from functools import reduce
+from operator import and_, or_
+from typing import Any, NamedTuple
 
 from django.db.models import BooleanField, Field, Func, Q, TextField
+from django.db.models.functions import NullIf
 from django.db.models.lookups import Exact
 
 from orders.models.buyers import BuyerEmail, name_key, phone_key, street_key
+
+
+class Rule(NamedTuple):
+    """The `Identity` attributes that must be known and equal. The first one is indexed."""
+
+    details: tuple[str, ...]
+    allows_other_email: bool = True
+
+
+RULES = (
+    Rule(("email",)),
+    Rule(("phone",), allows_other_email=False),
+    Rule(("name", "street_beside_name")),
+    Rule(("name", "card"), allows_other_email=False),
+)
+INDEXED_KEYS = ("email", "phone", "name")
 
 
 class Card(Func):
@@ -75,15 +94,24 @@ class Identity:
         """The keys by which orders are indexed. Every match has one of them in common."""
         return self.email, self.phone, self.name
 
+    @property
+    def street_beside_name(self) -> Func:
+        """The street, unless it stands in for a missing name."""
+        return NullIf(self.street, self.name)
+
 
 def same_buyer(one: Identity, other: Identity) -> tuple[Q, Q, Q]:
     """Return one condition for each indexed key; any of them is enough."""
-    no_other_email = ~Q(_Differ(one.email, other.email))
-    has_name = Q(_Differ(one.name, one.street))
-    same_street = Q(Exact(one.street, other.street))
-    same_card = Q(Exact(one.card, other.card))
-    return (
-        Q(Exact(one.email, other.email)),
-        Q(Exact(one.phone, other.phone)) & no_other_email,
-        Q(Exact(one.name, other.name)) & ((has_name & same_street) | (no_other_email & same_card)),
+
+    def equal(name: str) -> Q:
+        return Q(Exact(getattr(one, name), getattr(other, name)))
+
+    def beside_key(rule: Rule) -> Q:
+        emails = Q() if rule.allows_other_email else ~Q(_Differ(one.email, other.email))
+        return reduce(and_, map(equal, rule.details[1:]), emails)
+
+    email, phone, name = (
+        equal(key) & reduce(or_, [beside_key(rule) for rule in RULES if rule.details[0] == key])
+        for key in INDEXED_KEYS
     )
+    return email, phone, name

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from datetime import datetime
 
 import structlog
@@ -17,13 +18,13 @@ from orders.anomalies.anomaly_kinds import (
     TWO_PAYMENTS,
     Anomaly,
 )
+from orders.anomalies.duplicate_anomalies import all_likely_duplicates
 from orders.anomalies.record import see
 from orders.clock import database_now
 from orders.models import AnomalyRun, Finding
 
 log = structlog.get_logger(__name__)
 
-# Likely duplicates are sorted anew for each page.
 PAGE = 10_000
 # Nobody waits for it, so it may take longer than what a request asks.
 STATEMENT_TIMEOUT = "2min"
@@ -58,23 +59,32 @@ def _watch(kind: str) -> None:
     with connection.cursor() as cursor:
         cursor.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         cursor.execute(f"SET LOCAL statement_timeout = '{STATEMENT_TIMEOUT}'")
+        cursor.execute("SET LOCAL jit = off")  # subqueries that rarely run inflate the cost
         cursor.execute("SELECT pg_try_advisory_xact_lock(hashtext('sarvex watch anomalies'))")
         if not cursor.fetchone()[0]:
             return
     now = database_now()
-    before: tuple[datetime, str] | None = None
-    is_last = False
-    while not is_last:
-        page = anomalies(now=now, kinds=(kind,), before=before, limit=PAGE, anew=True)
+    for page in _pages(kind, now):
         see({anomaly.id: _finding(anomaly) for anomaly in page}.values(), now=now)
-        is_last = len(page) < PAGE
-        before = None if is_last else (page[-1].at, page[-1].id)
     unseen = Finding.present().filter(kind=kind).exclude(last_seen_at=now)
     if kind in LAPSING:
         too_old = unseen.filter(occurred_at__lte=now - LOOKED_BACK)
         too_old.update(ended_at=now, ended_as=Finding.End.LAPSED)
     unseen.update(ended_at=now, ended_as=Finding.End.GONE)
     AnomalyRun.objects.update_or_create(kind=kind, defaults={"began_at": now})
+
+
+def _pages(kind: str, now: datetime) -> Iterator[list[Anomaly]]:
+    if kind == LIKELY_DUPLICATE:
+        yield from all_likely_duplicates(now=now, size=PAGE)
+        return
+    before: tuple[datetime, str] | None = None
+    while True:
+        page = anomalies(now=now, kinds=(kind,), before=before, limit=PAGE, anew=True)
+        yield page
+        if len(page) < PAGE:
+            return
+        before = (page[-1].at, page[-1].id)
 
 
 def _finding(anomaly: Anomaly) -> Finding:

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from datetime import datetime, timedelta
 from typing import Any, NamedTuple
 
 from django.db.models import Q, QuerySet
 
-from orders.core import access
+from orders.checkouts.equal_charges import equal_charges_of_connection
 from orders.errors import Refusal
 from orders.models import CheckoutSession, Operation
 
@@ -59,19 +58,6 @@ def unnamed_repeat(
     return RepeatedPurchase(repeat) if repeat and is_unnamed else None
 
 
-def repeat_by_key(actor: str, checkout: dict[str, Any], *, now: datetime) -> Repeat | None:
-    """An API key serves many buyers, so the buyer and the total must be equal too."""
-    charges = _charges(checkout["merchant_id"], actor).filter(
-        created_at__gt=now - RECENT,
-        amount=checkout["amount_total"],
-        checkout__line_items=checkout["line_items"],
-        checkout__buyer=checkout["buyer"],
-    )
-    live = charges.exclude(status__in=[Status.FAILED, Status.CANCELLED])
-    checkout_id = live.order_by("-created_at").values_list("checkout_id", flat=True).first()
-    return Repeat(checkout_id) if checkout_id else None
-
-
 def repeat_by_connection(
     merchant_id: str,
     actor: str,
@@ -81,38 +67,21 @@ def repeat_by_connection(
     now: datetime,
 ) -> Repeat | None:
     """A connection has one buyer, so only the items count. An unknown outcome counts at any age."""
-    # The charges first, or one that settles between the two queries would be in neither.
-    charges = unfinished_charges(merchant_id, actor)
-    orders = access.orders_of_connection(actor).filter(created_at__gt=now - RECENT_FOR_CONNECTION)
-    columns = ("created_at", "checkout_id", "mandate_id", "checkout__line_items")
-    # Ranked by when each payment began: a late settlement must not make an earlier one the latest.
-    paid = Operation.objects.filter(order__in=orders, type=Operation.Type.CHARGE)
-    purchases = [*charges.values_list(*columns), *paid.values_list(*columns)]
-    equal = [
-        (created_at, str(other_id), bool(mandate_id))
-        for created_at, other_id, mandate_id, items in purchases
-        if other_id != checkout_id and _quantities(items) == _quantities(line_items)
-    ]
-    if not equal:
+    charges = equal_charges_of_connection(
+        merchant_id, actor, checkout_id, line_items, since=now - RECENT_FOR_CONNECTION
+    )
+    if not charges:
         return None
-    return Repeat(max(equal)[1], must_be_named=any(used_budget for *_, used_budget in equal))
+    # Ranked by when each payment began: a late settlement must not make an earlier one the latest.
+    used_budget = any(charge.used_budget for charge in charges)
+    return Repeat(max(charges).checkout_id, must_be_named=used_budget)
 
 
 def unfinished_charges(merchant_id: str, actor: str) -> QuerySet[Operation]:
     """Return the caller's charges that have no outcome yet. Each condition has a partial index."""
-    return _charges(merchant_id, actor).filter(
-        Q(status=Status.INDETERMINATE) | Q(status__in=[Status.ACCEPTED, Status.SUBMITTING])
-    )
-
-
-def _charges(merchant_id: str, actor: str) -> QuerySet[Operation]:
     return Operation.objects.filter(
-        merchant_id=merchant_id, actor=actor, type=Operation.Type.CHARGE
+        Q(status=Status.INDETERMINATE) | Q(status__in=[Status.ACCEPTED, Status.SUBMITTING]),
+        merchant_id=merchant_id,
+        actor=actor,
+        type=Operation.Type.CHARGE,
     )
-
-
-def _quantities(line_items: list[dict[str, Any]]) -> Counter[str]:
-    quantities: Counter[str] = Counter()
-    for item in line_items:
-        quantities[item.get("sku") or item.get("name", "")] += item["quantity"]
-    return quantities

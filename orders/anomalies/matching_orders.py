@@ -1,0 +1,242 @@
+"""Match many orders with their likely duplicates, in time proportional to their number.
+
+No index holds the cart. A look-up for each order would read its buyer's whole day each time, and a
+purchasing agent places tens of thousands of orders under one email. So PostgreSQL reads a buyer's
+orders once, and they are grouped here by what they must have in common.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Collection, Iterator
+from datetime import datetime, timedelta
+from functools import cache
+from typing import Any, NamedTuple
+
+from django.db.models import Case, F, Func, Q, TextField, When
+from django.db.models.functions import Coalesce
+from psycopg.types.json import Jsonb
+
+from orders.anomalies.same_buyer import INDEXED_KEYS, RULES, Identity, PaymentMethod
+from orders.base.inline import sql_of
+from orders.base.statements import fetch
+from orders.core.mode_filters import IS_COUNTED
+from orders.models import Order
+
+DAY = timedelta(days=1)
+MONEY_IS_BACK = (Order.Status.CANCELLED, Order.Status.REFUNDED)
+# Orders whose money is, or may be, with the merchant, and is not being refunded in full.
+STANDING = (
+    Order.objects.filter(IS_COUNTED)
+    .exclude(status__in=MONEY_IS_BACK)
+    .exclude(
+        amount_captured__gt=0,
+        amount_captured__lte=F("amount_refunded") + F("amount_refund_pending"),
+    )
+    .exclude(amount_total=0)
+)
+# A store numbers a new order, so such an order never pays for an earlier one. A merchant's own
+# `merchant_order_id` can refer to an order in its current store, but not in a former one.
+NUMBERED_BY_MERCHANT = Q(metadata__has_key="merchant_order_id") & ~Q(metadata__merchant_order_id="")
+# When so many orders resemble the new ones, most have a match within the last minutes.
+CROWD = 1_000
+MINUTES = timedelta(minutes=10)
+_DETAILS = tuple(dict.fromkeys(name for rule in RULES for name in rule.details))
+
+
+def order_identity(field: Any = F) -> Identity:
+    """Return an order's identity; with `OuterRef`, that of the outer query's order."""
+    return Identity.of(
+        buyer=field("buyer"),
+        address=field("shipping_address"),
+        payment_method=PaymentMethod(field("pk")),
+    )
+
+
+class Earlier(NamedTuple):
+    """The order that another one repeats."""
+
+    order_id: str
+    checkout_id: str
+
+
+def repeats_within(*, since: datetime, merchant_id: str | None) -> dict[str, Earlier]:
+    """Return the latest match of the day before, by order id, where both are after `since`."""
+    statement = _alike_statement(_after(merchant_id))
+    return _Orders(fetch(statement, {"since": since, "merchant": merchant_id})).repeats(since, DAY)
+
+
+def repeats_after(*, since: datetime, merchant_id: str | None) -> dict[str, Earlier]:
+    """Return the latest match of the day before, by the id of each order after `since`."""
+    statement = _neighbours_statement(f"{_after(merchant_id)} AND NOT %(matched)s::jsonb ? id")
+
+    def read(span: timedelta, matched: Collection[str] = (), limit: int | None = None) -> _Orders:
+        values = {"since": since, "merchant": merchant_id, "span": span, "limit": limit}
+        return _Orders(fetch(statement, values | {"matched": Jsonb(dict.fromkeys(matched))}))
+
+    orders = read(DAY, limit=CROWD)
+    if len(orders.rows) < CROWD:
+        return orders.repeats(since, DAY)
+    close = read(MINUTES).repeats(since, MINUTES)
+    return read(DAY, matched=close).repeats(since, DAY) | close
+
+
+def matches_of(order_ids: Collection[str], *, limit: int) -> dict[str, set[str]]:
+    """Return each order's matches, if any: the nearest `limit` for each rule and side."""
+    values = {"ids": list(order_ids), "span": DAY, "limit": None}
+    orders = _Orders(fetch(_neighbours_statement("id = ANY(%(ids)s::text[])"), values))
+    wanted = set(order_ids)
+    matches = {row.id: orders.around(row, limit) for row in orders.rows if row.id in wanted}
+    return {order_id: ids for order_id, ids in matches.items() if ids}
+
+
+class _Row(NamedTuple):
+    place: int
+    id: str
+    checkout_id: str
+    created_at: datetime
+    key: str
+    purchase: str
+    # The groups in which its matches are.
+    groups: list[list[int]]
+
+
+class _Orders:
+    """Orders by time. A group lists the places of those with equal goods and buyer details."""
+
+    def __init__(self, rows: list[tuple[Any, ...]]) -> None:
+        self.rows: list[_Row] = []
+        groups: dict[tuple[Any, ...], list[int]] = defaultdict(list)
+        for place, (order_id, checkout_id, at, key, purchase, *rest) in enumerate(rows):
+            goods, buyer = tuple(rest[:4]), dict(zip(_DETAILS, rest[4:], strict=True))
+            sought = []
+            for rule in RULES:
+                details = tuple(buyer[name] for name in rule.details)
+                if None in details:
+                    continue
+                group = groups[goods, rule, details]
+                group.append(place)
+                if not rule.allows_other_email:
+                    without_email = groups[goods, rule, details, None]
+                    if buyer["email"] is None:
+                        without_email.append(place)
+                    else:  # the first rule finds those with the same email
+                        group = without_email
+                sought.append(group)
+            self.rows.append(_Row(place, order_id, checkout_id, at, key, purchase, sought))
+
+    def repeats(self, since: datetime, span: timedelta) -> dict[str, Earlier]:
+        repeats = {}
+        for row in self.rows:
+            if row.created_at > since and (earlier := self._latest_before(row, span)):
+                repeats[row.id] = Earlier(earlier.id, earlier.checkout_id)
+        return repeats
+
+    def around(self, row: _Row, limit: int) -> set[str]:
+        places: set[int] = set()
+        for group in row.groups:
+            start, end = bisect_left(group, row.place), bisect_right(group, row.place)
+            places.update(group[max(start - limit, 0) : end + limit])
+        first, last = row.created_at - DAY, row.created_at + DAY
+        others = (self.rows[place] for place in places)
+        return {
+            each.id for each in others if each.key != row.key and first < each.created_at < last
+        }
+
+    def _latest_before(self, row: _Row, span: timedelta) -> _Row | None:
+        nearest = (next(self._before(row, group, span), None) for group in row.groups)
+        return max(filter(None, nearest), default=None, key=lambda other: other.place)
+
+    def _before(self, row: _Row, group: list[int], span: timedelta) -> Iterator[_Row]:
+        for index in reversed(range(bisect_left(group, row.place))):
+            other = self.rows[group[index]]
+            if other.created_at <= row.created_at - span:
+                return
+            # Two payments for one merchant order are an anomaly of their own.
+            if other.key != row.key and other.purchase != row.purchase:
+                yield other
+
+
+class _Cart(Func):
+    """A 64-bit hash of line items, whatever their order."""
+
+    template = (
+        "(SELECT coalesce(sum(DISTINCT jsonb_hash_extended(line, 0)), 0)::text"
+        " FROM jsonb_array_elements(%(expressions)s) line)"
+    )
+    output_field = TextField()
+
+
+@cache
+def _orders() -> str:
+    """Return the standing orders as a table. PostgreSQL computes only the columns that are used."""
+    buyer = order_identity()
+    rows = STANDING.order_by().values_list(
+        *("id", "checkout", "created_at", "idempotency_key"),
+        Coalesce(Case(When(NUMBERED_BY_MERCHANT, then="merchant_order_id")), "id"),
+        *("merchant", "currency", "amount_total", _Cart("line_items")),
+        *(getattr(buyer, name) for name in _DETAILS),
+    )
+    return (
+        f"({sql_of(rows)}) AS orders (id, checkout, created_at, key, purchase,"
+        f" merchant, currency, amount, cart, {', '.join(_DETAILS)})"
+    )
+
+
+def _after(merchant_id: str | None) -> str:
+    return "created_at > %(since)s" + (
+        "" if merchant_id is None else " AND merchant = %(merchant)s"
+    )
+
+
+@cache
+def _alike_statement(condition: str) -> str:
+    """Select the orders that share their price and an indexed key with another of them."""
+    is_shared = " OR ".join(
+        f"{key} IS NOT NULL AND count(*) OVER (PARTITION BY merchant, amount, {key}) > 1"
+        for key in INDEXED_KEYS
+    )
+    return f"""
+        SELECT * FROM {_orders()} WHERE id = ANY(ARRAY(
+            SELECT id FROM (
+                SELECT id, {is_shared} AS is_shared FROM (
+                    SELECT id, merchant, amount, email, phone, name FROM {_orders()}
+                    WHERE {condition} OFFSET 0
+                ) recent
+            ) counted WHERE is_shared
+        )) ORDER BY created_at, id
+    """  # noqa: S608 (ours)
+
+
+@cache
+def _neighbours_statement(condition: str) -> str:
+    """Select some orders and those within `span` that may match them; `limit` is for each buyer.
+
+    The price and the cart are looked up in JSON objects, because PostgreSQL scans an array.
+    """
+    neighbours = " UNION ".join(
+        f"""
+        SELECT unnest(ids) FROM (
+            SELECT ARRAY(
+                SELECT id FROM {_orders()}
+                WHERE merchant = buyer.merchant AND {key} = buyer.{key}
+                    AND created_at > buyer.first - %(span)s AND created_at < buyer.last + %(span)s
+                    AND CASE WHEN buyer.amounts ? amount::text THEN buyer.carts ? cart END
+                LIMIT %(limit)s
+            ) AS ids FROM (
+                SELECT merchant, {key}, min(created_at) AS first, max(created_at) AS last,
+                    jsonb_object_agg(amount, true) AS amounts, jsonb_object_agg(cart, true) AS carts
+                FROM subject WHERE {key} IS NOT NULL GROUP BY merchant, {key}
+            ) buyer OFFSET 0
+        ) alike WHERE cardinality(ids) > 1
+        """  # noqa: S608 (ours)
+        for key in INDEXED_KEYS
+    )
+    return f"""
+        WITH subject AS MATERIALIZED (
+            SELECT merchant, created_at, amount, cart, email, phone, name FROM {_orders()}
+            WHERE {condition}
+        )
+        SELECT * FROM {_orders()} WHERE id = ANY(ARRAY({neighbours})) ORDER BY created_at, id
+    """  # noqa: S608 (ours)

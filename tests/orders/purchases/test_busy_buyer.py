@@ -1,0 +1,157 @@
+"""A purchasing agent's many orders cost no more than their number to check for duplicates."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from datetime import timedelta
+from typing import Any
+
+import pytest
+from django.db import connection, transaction
+from django.utils import timezone
+
+from orders.anomalies import matching_orders, watch_anomalies
+from orders.anomalies.anomalies import anomalies
+from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
+from orders.anomalies.likely_duplicates import repeated_lately, unresolved_duplicates
+from orders.base.inline import planned_for_a_page
+from orders.checkouts.repeats import Repeat, repeat_by_connection
+from orders.models import CheckoutSession, Finding, Operation, Order
+from orders.purchases.purchase_lists import PurchaseFilters
+from orders.ui.purchases import purchase_tabs
+from tests.shop import TEE, Shop
+
+ORDERS = 120
+BUYER = {"email": "purchasing@example.com", "name": "Purchasing", "phone": "07700 900123"}
+
+
+def place(shop: Shop, count: int, *, carts: int, apart: str = "1 second", buyer: str = "") -> Order:
+    """Buy once, and copy that purchase into the past. Every `carts`th one has the same item."""
+    order = Order.objects.get(id=shop.bought(buyer=BUYER, line_items=[TEE | {"sku": "0"}]))
+    changes = f"""
+        'created_at', old.created_at - n * interval '{apart}', 'search', null,
+        'status', %(status)s::text, 'settled_at', null,
+        'line_items', jsonb_set(%(items)s::jsonb, '{{0,sku}}', to_jsonb(mod(n, {carts})::text)),
+        'buyer', %(buyer)s::jsonb || jsonb_build_object({buyer})
+    """
+    charge = order.operations.get()
+    copies = {
+        CheckoutSession: (order.checkout_id, "open", "id"),
+        Order: (order.id, "confirmed", "order_id checkout_id idempotency_key payment_reference"),
+        Operation: (
+            charge.id,
+            "submitting",
+            "id root_id order_id checkout_id handler_key reference",
+        ),
+    }
+    values = {"items": json.dumps(order.line_items), "buyer": json.dumps(BUYER)}
+    with transaction.atomic(), connection.cursor() as cursor:
+        for model, (row_id, status, unique) in copies.items():
+            ids = "".join(f"'{name}', left(md5(old.{name} || n), 24), " for name in unique.split())
+            cursor.execute(
+                f"INSERT INTO {model._meta.db_table} SELECT new.*"  # noqa: S608
+                f" FROM {model._meta.db_table} old, generate_series(1, {count - 1}) n,"
+                f" jsonb_populate_record(old, jsonb_build_object({ids}{changes})) new"
+                f" WHERE old.{model._meta.pk.column} = %(id)s",
+                values | {"id": row_id, "status": status},
+            )
+        charges = Operation.objects.filter(merchant=shop.id, status="submitting")
+        charges.update(status="succeeded", settled_at=charge.settled_at)
+    return order
+
+
+def newest_first(shop: Shop) -> list[Order]:
+    return list(Order.objects.filter(merchant=shop.id).order_by("-created_at"))
+
+
+def with_rows_read(ask: Callable[[], Any]) -> tuple[Any, int]:
+    """Return the result, and how many orders and operations PostgreSQL fetched for it."""
+    fetched = (
+        "SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_xact_user_tables"
+        " WHERE relname IN ('orders_order', 'orders_operation')"
+    )
+    with transaction.atomic(), connection.cursor() as cursor:
+        cursor.execute("SET LOCAL enable_seqscan = off")  # as with tables of a real size
+        cursor.execute(fetched)
+        [before] = cursor.fetchone()
+        result = ask()
+        cursor.execute(fetched)
+        return result, cursor.fetchone()[0] - before
+
+
+@pytest.mark.parametrize("carts", [1, ORDERS - 2])
+def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
+    place(acme, ORDERS, carts=carts)
+    orders, now = newest_first(acme), timezone.now()
+    pairs = [(first.id, second.id) for second, first in zip(orders, orders[carts:], strict=False)]
+
+    weekly, read_weekly = with_rows_read(
+        lambda: anomalies(acme.id, now=now, kinds=(LIKELY_DUPLICATE,), limit=ORDERS, anew=True)
+    )
+    lately, read_lately = with_rows_read(
+        lambda: list(repeated_lately(since=now - timedelta(hours=1), merchant_id=acme.id))
+    )
+    twins, read_twins = with_rows_read(lambda: unresolved_duplicates(orders))
+
+    assert [tuple(anomaly.order_ids) for anomaly in weekly] == pairs
+    assert {(order.before_id, order.id) for order in lately} == set(pairs)
+    assert set(twins) == {order_id for pair in pairs for order_id in pair}
+    assert max(read_weekly, read_lately, read_twins) < 20 * ORDERS
+
+
+def test_the_watcher_records_every_batch_and_the_tab_stops_counting(acme, monkeypatch):
+    monkeypatch.setattr(watch_anomalies, "PAGE", 4)
+    monkeypatch.setattr(purchase_tabs, "COUNTED", 5)
+    place(acme, 10, carts=1)
+
+    assert watch_anomalies.watch_anomalies() == []
+
+    findings = Finding.still_open().filter(merchant=acme.id, kind=LIKELY_DUPLICATE)
+    assert {finding.subject for finding in findings} == {o.id for o in newest_first(acme)[:-1]}
+    with planned_for_a_page():
+        tabs = purchase_tabs.tabs_of(PurchaseFilters(merchants=[acme.id]))
+    assert [tab.count.brief for tab in tabs if tab.words == "Likely duplicates"] == ["5+"]
+
+
+@pytest.mark.parametrize(("carts", "repeats"), [(1, 6), (5, 6), (400, 0)])
+def test_a_crowd_of_new_orders_is_matched_with_the_whole_day(acme, monkeypatch, carts, repeats):
+    monkeypatch.setattr(matching_orders, "CROWD", 2)
+    place(acme, 20, carts=carts, apart="4 minutes")
+    orders = newest_first(acme)
+
+    lately = repeated_lately(since=orders[6].created_at, merchant_id=acme.id)
+
+    expected = {orders[n].id: orders[n + carts].id for n in range(repeats)}
+    assert {order.id: order.before_id for order in lately} == expected
+
+
+def test_a_shared_phone_matches_only_an_order_without_another_email(acme: Shop) -> None:
+    # Only the fourth newest has no email. The others each have their own email and name.
+    place(acme, 6, carts=1, buyer="'email', nullif(n, 3) || '@example.com', 'name', 'Buyer ' || n")
+    orders = newest_first(acme)
+
+    found = anomalies(acme.id, now=timezone.now(), kinds=(LIKELY_DUPLICATE,))
+
+    ids = [order.id for order in orders]
+    assert [anomaly.order_ids for anomaly in found] == [
+        *([ids[3], ids[n]] for n in range(3)),
+        [ids[4], ids[3]],
+    ]
+    twins = unresolved_duplicates(orders)
+    assert all(unresolved_duplicates([order]) == {order.id: twins[order.id]} for order in orders)
+
+
+def test_a_connections_new_cart_is_compared_with_its_newest_equal_orders(acme: Shop) -> None:
+    order, actor = place(acme, ORDERS, carts=2), "agent:con_1@buyers"
+    Order.objects.filter(merchant=acme.id).update(actor=actor)
+
+    def repeat_of(items: list[dict[str, Any]]) -> Repeat | None:
+        return repeat_by_connection(acme.id, actor, "cs_new", items, now=timezone.now())
+
+    repeat, read = with_rows_read(lambda: repeat_of(order.line_items))
+
+    assert repeat == Repeat(order.checkout_id)
+    assert read < 2 * ORDERS
+    assert repeat_of([TEE | {"sku": "0", "quantity": 1}] * TEE["quantity"]) == repeat
+    assert repeat_of([TEE | {"sku": "0", "quantity": 9}]) is None
