@@ -426,6 +426,17 @@ ALIASES: dict[str, str] = {
     "orders.queries.verdicts": "orders.purchases.verdicts",
     "orders.queries.wording": "orders.core.wording",
     "orders.queries.work_queues": "orders.purchases.work_queues",
+    "orders.purchases.purchase_lists:NOT_SENT": "orders.purchases.charge_kinds:NOT_SENT",
+    "orders.purchases.purchase_lists:REFUSED": "orders.purchases.charge_kinds:REFUSED",
+    "orders.purchases.purchase_lists:UNDER_WAY": "orders.purchases.charge_kinds:UNDER_WAY",
+    "orders.purchases.purchase_lists:UNKNOWN": "orders.purchases.charge_kinds:UNKNOWN",
+    "orders.purchases.work_queues:RARE": "orders.purchases.order_states:RARE",
+    "orders.purchases.work_queues:count_orders_in": (
+        "orders.purchases.order_states:count_orders_in"
+    ),
+    "orders.purchases.work_queues:restoring_merchants": (
+        "orders.purchases.order_states:restoring_merchants"
+    ),
     "orders.refund_request_rules": "orders.refunds.refund_request_rules",
     "orders.restore_rules": "orders.core.rules.restore_rules",
     "orders.rules": "orders.base.constraints",

@@ -16,11 +16,12 @@ from operator import or_
 from typing import Any, NamedTuple, TypeVar
 from zoneinfo import ZoneInfo
 
-from django.db import connection
 from django.db.models import BooleanField, Case, ExpressionWrapper, F, Q, Sum, When
 
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.inline import sql_of
+from orders.base.statements import fetch
+from orders.core.compiled import column_list, next_object
 from orders.core.dashboards import dashboard_name
 from orders.core.error_charges import error_charges_among
 from orders.core.mode_filters import IS_TEST, MERCHANT_IS_LIVE
@@ -201,11 +202,9 @@ def _signs_of(
 ) -> tuple[dict[str, frozenset[Sign]], dict[str, _Mode]]:
     """Return each row's status flags, and its mode."""
     signs, modes = {}, {}
-    with connection.cursor() as cursor:
-        cursor.execute(_statement(model), [ids])
-        for row_id, is_test, is_live, *truths in cursor.fetchall():
-            signs[row_id] = frozenset(compress(_signs(model), truths))
-            modes[row_id] = _Mode(is_test=bool(is_test), is_excluded=bool(is_test and is_live))
+    for row_id, is_test, is_live, *truths in fetch(_statement(model), [ids]) if ids else ():
+        signs[row_id] = frozenset(compress(_signs(model), truths))
+        modes[row_id] = _Mode(is_test=bool(is_test), is_excluded=bool(is_test and is_live))
     return signs, modes
 
 
@@ -229,7 +228,10 @@ def _operations(ids: Sequence[str], *, by: str) -> Operations:
     """Return operations by the id of their order or checkout (`by`), oldest first."""
     grouped: dict[str, list[Operation]] = defaultdict(list)
     if ids:
-        for operation in Operation.objects.filter(**{f"{by}__in": ids}).order_by("id"):
+        columns = column_list(Operation, "operation")
+        rows = f"SELECT {columns} FROM orders_operation operation WHERE {by} = ANY(%s)"  # noqa: S608
+        for values in fetch(f"{rows} ORDER BY id", [list(ids)]):
+            operation = next_object(Operation, iter(values))
             grouped[getattr(operation, by)].append(operation)
     return grouped
 

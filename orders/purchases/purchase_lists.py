@@ -9,64 +9,46 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from functools import reduce
+from operator import itemgetter, or_
 from typing import Any
 
-from django.db.models import Exists, OuterRef, Q, QuerySet
+from django.contrib.postgres.fields import ArrayField
+from django.db.models import (
+    Exists,
+    Expression,
+    F,
+    OuterRef,
+    Q,
+    QuerySet,
+    TextField,
+    Value,
+)
 
 from orders.base.inline import Inline, exists_per_row
+from orders.base.statements import count_of, ids_parameter, rows_of
 from orders.core.mode_filters import MODES
 from orders.core.paging import place_of, rows_after
 from orders.core.purchase_status.flags import Sign
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
-from orders.purchases.purchase_conditions import FOUND_NO_CHARGE
+from orders.purchases.charge_kinds import (
+    CONTRADICTED,
+    IS_NEWEST,
+    KINDS,
+    KINDS_OF,
+    WITHOUT_ORDER,
+    rare_charges,
+)
+from orders.purchases.listed_rows import load_purchase_rows
+from orders.purchases.order_states import FEW, count_orders_in, orders_in, restoring_merchants
 from orders.purchases.purchase_dates import DateFilter
 from orders.purchases.purchase_facts import checkout_has_state
-from orders.purchases.work_queues import (
-    FEW,
-    RARE,
-    WorkQueue,
-    count_orders_in,
-    orders_in,
-    restoring_merchants,
-)
-from orders.search.merchant_scope import owned_by
+from orders.purchases.work_queues import WorkQueue
+from orders.search.merchant_scope import IsAnyOf, Merchants, is_among, owned_by
 from orders.search.order_lists import NEWEST_FIRST, Count
 from orders.search.text_matches import Matches, Scope, Selection, purchase_matches
 
 OLDEST_FIRST = ("created_at", "id")
-# Tries to pay that led to no order, each kind by an index that holds nothing else.
-# Those that failed have none, and PostgreSQL would take the question for another condition.
-REFUSED = Q(status=Inline(Operation.Status.FAILED))
-UNKNOWN = Q(status=Inline(Operation.Status.INDETERMINATE), order=None)
-UNDER_WAY = Q(
-    status__in=[Inline(Operation.Status.ACCEPTED), Inline(Operation.Status.SUBMITTING)], order=None
-)
-WITHOUT_ORDER = Q(status=Inline(Operation.Status.SUCCEEDED), order=None)
-CONTRADICTED = REFUSED & ~Q(contradicted_by=Inline(""))
-NOT_SENT = REFUSED & Q(error_code=Inline("not_sent"))
-NOT_CHARGED = REFUSED & FOUND_NO_CHARGE
-IS_NEWEST = ~Exists(
-    Operation.objects.filter(
-        checkout=OuterRef("checkout"), type=Operation.Type.CHARGE, id__gt=OuterRef("id")
-    ).exclude(status=Operation.Status.CANCELLED)
-)
-KINDS = (REFUSED, UNKNOWN, UNDER_WAY, WITHOUT_ORDER)
-# Of which kinds the tries are whose checkouts are shown in a state.
-KINDS_OF: dict[Sign, tuple[Q, ...]] = {
-    Sign.CHARGED_WITHOUT_ORDER: (CONTRADICTED, WITHOUT_ORDER),
-    Sign.BEING_CHECKED: (UNKNOWN,),
-    Sign.RESTORING: KINDS,
-    Sign.WAITING_FOR_BUYER: (UNKNOWN,),
-    Sign.WAITING_FOR_PROVIDER: (UNKNOWN,),
-    Sign.UNDER_WAY: (UNDER_WAY,),
-    Sign.RELEASED_UNCONFIRMED: (REFUSED,),
-    Sign.LAPSED: (REFUSED, WITHOUT_ORDER),
-    Sign.NOT_CHARGED: (NOT_CHARGED,),
-    Sign.REFUSED: (REFUSED,),
-    Sign.NOT_SENT: (NOT_SENT,),
-}
-
-
 EVERY_ORDER = Q()
 MAX_RARE_ORDERS = 1_000
 # Counting a list stops here, so that it costs the same with a million purchases.
@@ -168,7 +150,7 @@ def purchases_page(
 def _first_keys(
     queries: list[QuerySet[Any]], order: tuple[str, str], *, limit: int, after: Sequence[str]
 ) -> list[Any]:
-    """Return the time, id and table of the first rows. A filter can leave thousands to sort."""
+    """Return the time, id and model of the first rows. A filter can leave thousands to sort."""
     is_newest_first = order == NEWEST_FIRST
     keys: list[Any] = []
     # Orders last: where few of them match, the other rows limit how far they are scanned.
@@ -176,36 +158,46 @@ def _first_keys(
         rows = rows_after(query, after, order) if after else query
         if len(keys) == limit:
             bound = "created_at__gte" if is_newest_first else "created_at__lte"
-            rows = rows.filter(**{bound: keys[-1].created_at})
-        rows = rows.annotate(table=Inline(rows.model._meta.db_table)).order_by(*order)
-        keys += rows.values_list("created_at", "id", "table", named=True)[:limit]
-        keys = sorted(keys, reverse=is_newest_first)[:limit]
+            rows = rows.filter(**{bound: keys[-1][0]})
+        first = rows.order_by(*order).values_list("created_at", "id")[:limit]
+        keys += [(at, row_id, rows.model) for at, row_id in first]
+        keys = sorted(keys, key=itemgetter(0, 1), reverse=is_newest_first)[:limit]
     return keys
 
 
 def _load(keys: list[Any]) -> list[Any]:
     """Return the orders, charges and checkouts of these keys, in their order."""
-    tables: tuple[QuerySet[Any], ...] = (
-        Order.objects.select_related("checkout", "merchant"),
-        Operation.objects.select_related("checkout", "merchant"),
-        CheckoutSession.objects.all(),
-    )
-    rows = {}
-    for table in tables:
-        name = table.model._meta.db_table
-        rows[name] = table.in_bulk([key.id for key in keys if key.table == name])
-    return [rows[key.table][key.id] for key in keys]
+    rows: dict[str, Any] = {}
+    for model in (Order, Operation, CheckoutSession):
+        if ids := [row_id for _, row_id, table in keys if table is model]:
+            rows |= {row.id: row for row in load_purchase_rows(model, ids)}
+    return [rows[row_id] for _, row_id, _ in keys]
 
 
 def count_queue(
     queue: WorkQueue, *, merchants: Sequence[str] | None, is_staff: bool, at_most: int
 ) -> Count:
     """Count the purchases in a work queue, up to a bound."""
-    match queue.signs:
-        case (sign,) if sign not in RARE and sign not in KINDS_OF:
-            return _capped(count_orders_in(sign, merchants=merchants, limit=at_most + 1), at_most)
+    limit = at_most + 1
+    if queue.reaches and queue.reaches(merchants, limit=limit):
+        return _capped(limit, at_most)
+    if queue.checkout_ids:
+        ids = list(queue.checkout_ids(merchants, is_staff))
+        number = count_of(_among_checkouts, None, limit=limit, ids=ids) if ids else 0
+        return _capped(number, at_most)
     filters = PurchaseFilters(merchants=merchants, is_staff=is_staff, queue=queue)
-    return count_purchases(filters, at_most=at_most)
+    number = count_orders_in(*queue.signs, merchants=merchants, limit=limit)
+    others = (rows.order_by()[:limit].count() for rows in (*_tries(filters), *_lost(filters)))
+    return _capped(number + sum(others), at_most)
+
+
+def _among_checkouts(_merchants: None) -> QuerySet[Any, Any]:
+    """The ids are already the merchant's. Naming it would offer PostgreSQL a worse index."""
+    filters = PurchaseFilters(merchants=None)
+    tries = [_charges(filters).filter(reduce(or_, KINDS), IS_NEWEST)]
+    queries = _of_checkouts(ids_parameter("ids"), filters, tries)
+    first, *others = (rows.order_by().values_list("created_at") for rows in queries)
+    return first.union(*others, all=True)
 
 
 def count_purchases(filters: PurchaseFilters, *, at_most: int) -> Count:
@@ -252,7 +244,8 @@ def purchase_queries(filters: PurchaseFilters) -> list[QuerySet[Any]]:
         return [rows.filter(had_event) for rows in queries if rows.model in models]
     if filters.queue and filters.queue.checkout_ids:
         ids = sorted(filters.queue.checkout_ids(filters.merchants, filters.is_staff))
-        return _of_checkouts(ids, filters) if ids else []
+        array = Value(ids, ArrayField(TextField()))
+        return _of_checkouts(array, filters, _tries(filters)) if ids else []
     return [_orders(filters), *_tries(filters), *_lost(filters)]
 
 
@@ -300,14 +293,16 @@ def _orders(filters: PurchaseFilters) -> QuerySet[Order]:
     return rows.select_related("checkout", "merchant")
 
 
-def _of_checkouts(ids: list[str], filters: PurchaseFilters) -> list[QuerySet[Any]]:
+def _of_checkouts(
+    ids: Expression, filters: PurchaseFilters, tries: list[QuerySet[Operation]]
+) -> list[QuerySet[Any]]:
     """Return the purchases of some checkouts, also of those that nobody has tried to pay for."""
-    orders = _orders(filters).filter(checkout__in=ids)
-    tries = [charges.filter(checkout__in=ids) for charges in _tries(filters)]
+    orders = _orders(filters).filter(IsAnyOf(F("checkout"), ids))
+    tries = [charges.filter(IsAnyOf(F("checkout"), ids)) for charges in tries]
     charges = Operation.objects.filter(checkout=OuterRef("pk")).exclude(
         status=Operation.Status.CANCELLED
     )
-    untried = CheckoutSession.objects.filter(~Exists(charges), pk__in=ids)
+    untried = CheckoutSession.objects.filter(~Exists(charges), IsAnyOf(F("pk"), ids))
     untried = untried.exclude(
         amount_total=0, status=CheckoutSession.Status.COMPLETED
     )  # free orders
@@ -325,10 +320,7 @@ def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
     """
     if filters.orders or (filters.signs and Sign.CHARGED_WITHOUT_ORDER not in filters.signs):
         return []
-    held = OrphanCharge.held().exclude(checkout_session_id="")
-    if filters.merchants is not None:
-        held = held.filter(merchant__in=filters.merchants)
-    ids = list(held.values_list("checkout_session_id", flat=True)[:FEW])
+    ids = [checkout_id for (checkout_id,) in rows_of(_held_checkouts, filters.merchants, FEW)]
     if not ids:
         return []
     tries = Operation.objects.filter(checkout=OuterRef("pk"), type=Operation.Type.CHARGE)
@@ -342,10 +334,33 @@ def _lost(filters: PurchaseFilters) -> list[QuerySet[CheckoutSession]]:
     return [_narrowed(rows, filters, amount="amount_total")]
 
 
+def _held_checkouts(merchants: Merchants, limit: int) -> QuerySet[OrphanCharge, Any]:
+    held = OrphanCharge.held().filter(owned_by(merchants)).exclude(checkout_session_id="")
+    return held.values_list("checkout_session_id")[:limit]
+
+
 def _tries(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
     """Return the newest charge of each checkout, where that has led to no order."""
-    if filters.orders:
+    wanted: list[tuple[Sign | None, Q]] = [
+        (sign, kind) for sign in filters.signs for kind in KINDS_OF.get(sign, ())
+    ]
+    if not filters.signs:
+        wanted = [(None, kind) for kind in KINDS]
+    if filters.orders or not wanted:
         return []
+    rare = rare_charges(filters.merchants, limit=FEW)
+    wanted = [(sign, kind) for sign, kind in wanted if rare.get(kind) != []]
+    if not wanted:
+        return []
+    charges = _charges(filters)
+    return [
+        rows.filter(_is_shown_in(sign)) if sign else rows
+        for sign, kind in wanted
+        for rows in _of_kind(charges, kind, rare.get(kind))
+    ]
+
+
+def _charges(filters: PurchaseFilters) -> QuerySet[Operation]:
     charges = Operation.objects.filter(type=Inline("charge"))
     charges = _narrowed(charges, filters, amount="amount").select_related("checkout", "merchant")
     if filters.matches is not None:
@@ -353,14 +368,7 @@ def _tries(filters: PurchaseFilters) -> list[QuerySet[Operation]]:
         charges = charges.filter(checkout__in=found)
     if Sign.RESTORING in filters.signs:
         charges = charges.filter(merchant__in=restoring_merchants())
-    if not filters.signs:
-        return [rows for kind in KINDS for rows in _of_kind(charges, kind)]
-    return [
-        rows.filter(_is_shown_in(sign))
-        for sign in filters.signs
-        for kind in KINDS_OF.get(sign, ())
-        for rows in _of_kind(charges, kind)
-    ]
+    return charges
 
 
 def _is_shown_in(sign: Sign) -> Q:
@@ -369,13 +377,15 @@ def _is_shown_in(sign: Sign) -> Q:
     return exists_per_row(checkout)
 
 
-def _of_kind(charges: QuerySet[Operation], kind: Q) -> list[QuerySet[Operation]]:
+def _of_kind(
+    charges: QuerySet[Operation], kind: Q, ids: list[str] | None
+) -> list[QuerySet[Operation]]:
     """Return the charges of a kind that are the newest of their checkouts, if there are any.
 
-    All but the refused ones are next to none, which PostgreSQL does not know: it would walk through
-    all for them. So their index is asked first.
+    `ids` are the first charges of a rare kind, whatever the filters.
     """
-    if kind in (REFUSED, NOT_SENT, NOT_CHARGED):
+    if ids is None:
         return [charges.filter(kind, IS_NEWEST)]
-    ids = list(charges.filter(kind).order_by().values_list("pk", flat=True)[:FEW])
-    return [charges.filter(IS_NEWEST, pk__in=ids)] if ids else []
+    if len(ids) == FEW:
+        ids = list(charges.filter(kind).order_by().values_list("pk", flat=True)[:FEW])
+    return [charges.filter(IS_NEWEST, is_among("pk", ids))] if ids else []

@@ -35,6 +35,7 @@ from orders.search.order_lists import (
     shown_with_status,
 )
 from orders.ui.merchant_choice import MerchantField, suggested_merchants
+from orders.ui.plain_select import PlainSelect
 from orders.ui.viewer import Viewer
 
 FIRST_DAY, LAST_DAY = (
@@ -87,7 +88,7 @@ def _states() -> list[tuple[str, str]]:
 
 def _status_field(label: str, statuses: dict[str, StatusFilter]) -> forms.ChoiceField:
     choices = [(name, status.label) for name, status in statuses.items()]
-    return forms.ChoiceField(label=label, required=False, choices=choices)
+    return forms.ChoiceField(label=label, required=False, choices=choices, widget=PlainSelect)
 
 
 def _upgraded(given: Any) -> dict[str, str]:
@@ -122,11 +123,12 @@ class PurchaseFilterForm(forms.Form):
     merchant = MerchantField(required=False)
     payment_status = _status_field("Payment status", PAYMENT_STATUSES)
     fulfilment = _status_field("Fulfilment status", FULFILMENT_STATUSES)
-    state = forms.ChoiceField(label="Status", required=False, choices=_states)
+    state = forms.ChoiceField(label="Status", required=False, choices=_states, widget=PlainSelect)
     mode = forms.ChoiceField(
         label="Mode",
         required=False,
         choices=[("", "Default"), ("live", "Live"), ("test", "Test"), ("all", "Live and test")],
+        widget=PlainSelect,
     )
     since = forms.DateField(label="From", required=False, widget=forms.DateInput({"type": "date"}))
     until = forms.DateField(label="To", required=False, widget=forms.DateInput({"type": "date"}))
@@ -134,6 +136,7 @@ class PurchaseFilterForm(forms.Form):
         label="Date type",
         required=False,
         choices=[("", "Order date"), *((each.name, each.label) for each in DATE_FILTERS)],
+        widget=PlainSelect,
     )
     zone = forms.ChoiceField(
         required=False, choices=[("merchant", "merchant")], widget=forms.HiddenInput

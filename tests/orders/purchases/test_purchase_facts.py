@@ -9,13 +9,13 @@ import pytest
 from orders.core.purchase_status.flags import Sign
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
+from orders.purchases.order_states import orders_in
 from orders.purchases.purchase_facts import (
     checkout_has_state,
     has_state,
     states_of_checkouts,
     states_of_orders,
 )
-from orders.purchases.work_queues import orders_in
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import strayed
 from tests.orders.reconciliation.test_reconcile_provider import reconciled

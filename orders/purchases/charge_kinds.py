@@ -1,0 +1,81 @@
+"""The kinds of charges that led to no order, and which states they are shown in."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from django.db.models import (
+    BooleanField,
+    Func,
+    Q,
+    QuerySet,
+)
+
+from orders.base.inline import Inline
+from orders.base.statements import rows_of
+from orders.core.purchase_status.flags import Sign
+from orders.models import Operation
+from orders.purchases.purchase_conditions import FOUND_NO_CHARGE
+from orders.search.merchant_scope import Merchants, owned_by
+
+# Tries to pay that led to no order, each kind by an index that holds nothing else.
+# Those that failed have none, and PostgreSQL would take the question for another condition.
+REFUSED = Q(status=Inline(Operation.Status.FAILED))
+UNKNOWN = Q(status=Inline(Operation.Status.INDETERMINATE), order=None)
+UNDER_WAY = Q(
+    status__in=[Inline(Operation.Status.ACCEPTED), Inline(Operation.Status.SUBMITTING)], order=None
+)
+WITHOUT_ORDER = Q(status=Inline(Operation.Status.SUCCEEDED), order=None)
+CONTRADICTED = REFUSED & ~Q(contradicted_by=Inline(""))
+NOT_SENT = REFUSED & Q(error_code=Inline("not_sent"))
+NOT_CHARGED = REFUSED & FOUND_NO_CHARGE
+
+
+class _IsNewest(Func):
+    """Whether a checkout has no charge after the given one, other than cancelled ones."""
+
+    template = (
+        "NOT EXISTS (SELECT FROM orders_operation later WHERE later.checkout_id = %(expressions)s"
+        " AND later.type = 'charge' AND later.status <> 'cancelled')"
+    )
+    arg_joiner = " AND later.id > "
+    output_field = BooleanField()
+
+
+IS_NEWEST = Q(_IsNewest("checkout", "id"))
+KINDS = (REFUSED, UNKNOWN, UNDER_WAY, WITHOUT_ORDER)
+# There are next to none of these, which PostgreSQL does not know: it would walk through all charges
+# for them. So their indexes are asked first.
+RARE_KINDS = (UNKNOWN, UNDER_WAY, WITHOUT_ORDER, CONTRADICTED)
+# Of which kinds the tries are whose checkouts are shown in a state.
+KINDS_OF: dict[Sign, tuple[Q, ...]] = {
+    Sign.CHARGED_WITHOUT_ORDER: (CONTRADICTED, WITHOUT_ORDER),
+    Sign.BEING_CHECKED: (UNKNOWN,),
+    Sign.RESTORING: KINDS,
+    Sign.WAITING_FOR_BUYER: (UNKNOWN,),
+    Sign.WAITING_FOR_PROVIDER: (UNKNOWN,),
+    Sign.UNDER_WAY: (UNDER_WAY,),
+    Sign.RELEASED_UNCONFIRMED: (REFUSED,),
+    Sign.LAPSED: (REFUSED, WITHOUT_ORDER),
+    Sign.NOT_CHARGED: (NOT_CHARGED,),
+    Sign.REFUSED: (REFUSED,),
+    Sign.NOT_SENT: (NOT_SENT,),
+}
+
+
+def rare_charges(merchants: Merchants, *, limit: int) -> dict[Q, list[str]]:
+    """Return the ids of up to `limit` charges of each rare kind."""
+    ids: dict[Q, list[str]] = {kind: [] for kind in RARE_KINDS}
+    for number, charge_id in rows_of(_rare_charges, merchants, limit):
+        ids[RARE_KINDS[number]].append(charge_id)
+    return ids
+
+
+def _rare_charges(merchants: Merchants, limit: int) -> QuerySet[Operation, Any]:
+    """Return charges as the number of their kind and their id."""
+    charges = Operation.objects.filter(owned_by(merchants), type=Inline("charge")).order_by()
+    first, *others = (
+        charges.filter(kind).values_list(Inline(number), "pk")[:limit]
+        for number, kind in enumerate(RARE_KINDS)
+    )
+    return first.union(*others, all=True)

@@ -1,0 +1,189 @@
+"""Find and count the orders that are shown in a state, above all one that few have."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from functools import reduce
+from operator import or_
+from typing import Any
+
+from django.db.models import F, Q, QuerySet
+
+from orders.base.inline import Inline
+from orders.base.statements import count_of, ids_parameter, rows_of
+from orders.core.mode_filters import IS_COUNTED
+from orders.core.purchase_status.flags import Sign
+from orders.models import (
+    ExternalMovement,
+    Merchant,
+    Operation,
+    Order,
+    OrphanCharge,
+    RefundRequest,
+)
+from orders.purchases.purchase_conditions import (
+    MAY_HAVE_CHANGED,
+    ORDER_SIGNS,
+    failed_refunds,
+)
+from orders.purchases.purchase_facts import has_state
+from orders.search.merchant_scope import IsAnyOf, Merchants, is_among
+
+# More than so many are no few, and are found by a walk through the newest.
+FEW = 5_000
+Ids = QuerySet[Any, Any]
+
+
+def of_merchants(rows: QuerySet[Any], merchants: Sequence[str] | None) -> QuerySet[Any]:
+    return rows if merchants is None else rows.filter(merchant__in=merchants)
+
+
+def _movements(status: str) -> Ids:
+    return ExternalMovement.objects.filter(status=Inline(status)).values_list("order_id")
+
+
+def _operations(*statuses: str) -> list[Ids]:
+    """Return one query for each status: they have indexes of their own."""
+    rows = Operation.objects.exclude(order=None)
+    return [rows.filter(status=Inline(status)).values_list("order_id") for status in statuses]
+
+
+def _failed_refunds() -> list[Ids]:
+    """Return the orders whose refunds may have come back."""
+    is_money_back_here = Q(
+        status=Inline(Order.Status.REFUNDED),
+        amount_captured__gt=F("amount_refunded") + F("amount_refund_pending"),
+    )
+    return [
+        failed_refunds().values_list("order_id"),
+        _movements(ExternalMovement.Status.FAILED),
+        Order.objects.filter(is_money_back_here).values_list("pk"),
+    ]
+
+
+def _charged_twice() -> list[Ids]:
+    contradicted = Operation.objects.filter(
+        ~Q(contradicted_by=Inline("")), contradiction_ended_at=None, checkout__isnull=False
+    )
+    checkouts = (contradicted.values("checkout"), OrphanCharge.held().values("checkout_session_id"))
+    return [Order.objects.filter(checkout__in=ids).values_list("pk") for ids in checkouts]
+
+
+def _refunds_under_way() -> list[Ids]:
+    statuses = (
+        Operation.Status.INDETERMINATE,
+        Operation.Status.ACCEPTED,
+        Operation.Status.SUBMITTING,
+    )
+    return [*_operations(*statuses), _movements(ExternalMovement.Status.PENDING)]
+
+
+def _to_confirm() -> list[Ids]:
+    """Return paid and free orders separately: with OR, PostgreSQL reads every authorised order."""
+    created = Order.objects.filter(status=Inline(Order.Status.CREATED)).values_list("pk")
+    return [created.filter(amount_captured__gt=Inline(0)), created.filter(amount_total=Inline(0))]
+
+
+def restoring_merchants() -> list[str]:
+    """Return the merchants whose payments are still compared after a restore."""
+    rows = Merchant.objects.filter(restored_since__isnull=False)
+    return list(rows.values_list("pk", flat=True))
+
+
+def _restoring() -> list[Ids]:
+    merchants = restoring_merchants()
+    return [
+        Order.objects.filter(merchant__in=merchants, status=status).values_list("pk")
+        for status in MAY_HAVE_CHANGED
+    ]
+
+
+# What few orders have, by indexes that hold nothing else: PostgreSQL would rather walk through all.
+RARE: dict[Sign, Callable[[], list[Ids]]] = {
+    Sign.CHARGED_TWICE: _charged_twice,
+    Sign.DISPUTED: lambda: [_movements(ExternalMovement.Status.OPEN)],
+    Sign.INQUIRY: lambda: [_movements(ExternalMovement.Status.INQUIRY)],
+    Sign.BEING_CHECKED: lambda: _operations(Operation.Status.INDETERMINATE),
+    Sign.WAITING_FOR_PROVIDER: lambda: _operations(Operation.Status.INDETERMINATE),
+    Sign.FRAUD_WARNING: lambda: [
+        Order.objects.filter(ORDER_SIGNS[Sign.FRAUD_WARNING]).values_list("pk")
+    ],
+    Sign.UNDER_WAY: lambda: _operations(Operation.Status.ACCEPTED, Operation.Status.SUBMITTING),
+    Sign.DIFFERS_AT_PROVIDER: lambda: [
+        Order.objects.filter(~Q(provider_differs=Inline(""))).values_list("pk")
+    ],
+    Sign.REFUND_FAILED: _failed_refunds,
+    Sign.REFUND_PENDING: _refunds_under_way,
+    Sign.RESTORING: _restoring,
+    Sign.OUT_OF_STOCK: _to_confirm,
+    Sign.TO_CONFIRM: _to_confirm,
+    Sign.REFUND_TO_APPROVE: lambda: [
+        RefundRequest.objects.filter(status=Inline(RefundRequest.Status.WAITING)).values_list(
+            "order_id"
+        )
+    ],
+}
+
+
+def orders_in(
+    rows: QuerySet[Order], signs: Iterable[Sign], *, merchants: Sequence[str] | None
+) -> QuerySet[Order]:
+    """Return the orders among `rows` that are shown in one of these states.
+
+    `merchants` says whose the rows are, or None for everybody's; it never widens `rows`.
+    """
+    signs = [sign for sign in signs if sign in ORDER_SIGNS]
+    if not signs:
+        return rows.none()
+    ids = rare_ids(signs, merchants)
+    if ids is not None:
+        if not ids:
+            return rows.none()
+        rows = rows.filter(is_among("pk", ids))
+    return rows.filter(_is_in(signs))
+
+
+def _is_in(signs: Iterable[Sign]) -> Q:
+    return reduce(or_, [has_state(sign) for sign in signs])
+
+
+def rare_ids(signs: Sequence[Sign], merchants: Merchants) -> list[str] | None:
+    """Return the orders that may be in these states, or None unless they are few."""
+    if not all(sign in RARE for sign in signs):
+        return None
+    if Sign.RESTORING in signs:  # its query names the merchants that are being restored now
+        rows = list(_candidates(merchants, *signs))
+    else:
+        rows = rows_of(_candidates, merchants, *signs)
+    ids = {pk for (pk,) in rows}
+    return list(ids) if len(ids) <= FEW else None
+
+
+def _candidates(merchants: Merchants, *signs: Sign) -> Ids:
+    first, *others = [
+        of_merchants(candidates, merchants).order_by()[: FEW + 1]
+        for find in dict.fromkeys(RARE[sign] for sign in signs)
+        for candidates in find()
+    ]
+    return first.union(*others, all=True) if others else first
+
+
+def count_orders_in(sign: Sign, *others: Sign, merchants: Sequence[str] | None, limit: int) -> int:
+    """Count the orders shown in one of these states, up to a limit."""
+    signs = [each for each in (sign, *others) if each in ORDER_SIGNS]
+    ids = rare_ids(signs, merchants) if signs else []
+    if ids is None:
+        return count_of(_shown_in, merchants, *signs, limit=limit)
+    return count_of(_shown_among, None, *signs, limit=limit, ids=ids) if ids else 0
+
+
+def _shown_in(merchants: Merchants, *signs: Sign) -> Ids:
+    return (
+        of_merchants(Order.objects.filter(IS_COUNTED, _is_in(signs)), merchants)
+        .order_by()
+        .values("pk")
+    )
+
+
+def _shown_among(merchants: Merchants, *signs: Sign) -> Ids:
+    return _shown_in(merchants, *signs).filter(IsAnyOf(F("pk"), ids_parameter("ids")))
