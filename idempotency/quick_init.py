@@ -25,23 +25,24 @@ class QuickInit(models.Model):
         made = {name: make() for name, make in factories if name not in fields}
         vars(self).update(constants, **made, **fields, _state=ModelState())
         for name, row in related:
-            setattr(self, name, row)
+            if relations[name] not in fields:  # as in Django, an id takes precedence
+                setattr(self, name, row)
 
 
 class _Defaults(NamedTuple):
     constants: dict[str, Any]
     factories: list[tuple[str, Callable[[], Any]]]
-    relations: list[str]
+    relations: dict[str, str]  # each name and its column's attribute
     names: set[str]
 
 
 @cache
 def _defaults(model: type[models.Model]) -> _Defaults:
-    defaults = _Defaults({}, [], [], set())
+    defaults = _Defaults({}, [], {}, set())
     for field in model._meta.concrete_fields:
         defaults.names.update((field.name, field.attname))
         if field.is_relation:
-            defaults.relations.append(field.name)
+            defaults.relations[field.name] = field.attname
         if field.has_default() and callable(field.default):
             defaults.factories.append((field.attname, field.default))
         else:

@@ -34,5 +34,6 @@ def test_takes_related_rows_and_rejects_unknown_fields():
     quick = CheckoutSession(merchant=merchant, id="cs_1")
 
     assert (quick.merchant, quick.merchant_id, quick.id) == (merchant, "acme", checkout.id)
+    assert CheckoutSession(merchant=merchant, merchant_id="other").merchant_id == "other"
     with pytest.raises(TypeError, match="colour"):
         CheckoutSession(colour="red")
