@@ -35,4 +35,4 @@ if __name__ == "__main__":
     # On macOS, granian starts its workers without forking.
     if sys.platform == "linux" and not any(word.startswith(RELOADING_OPTIONS) for word in sys.argv):
         _preload()
-    entrypoint()
+    entrypoint()  # type: ignore[no-untyped-call]

@@ -12,7 +12,7 @@ from django.db.models.functions import Cast
 
 from orders.checkouts.saved_payment import approved_addresses
 from orders.core import access
-from orders.core.compiled import Statement, first_row
+from orders.core.compiled import Statement, all_rows, first_row
 from orders.models import Connection
 
 NOTICES = {
@@ -36,7 +36,7 @@ def defaults_for(connection_id: str, fields: dict[str, Any]) -> dict[str, Any]:
 
 
 def account_email(connection_id: str) -> str:
-    (email,) = first_row(_email_statement(), {":connection": connection_id}) or ()
+    [(email,)] = all_rows(_email_statement(), {":connection": connection_id})
     return str(email)
 
 

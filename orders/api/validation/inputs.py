@@ -251,7 +251,8 @@ class Members(Messages, serializers.Serializer[Any]):
         known = self._known
         if unknown := [name for name in data if name not in known]:
             raise serializers.ValidationError({name: ["Unknown field."] for name in unknown})
-        members, errors = {}, {}
+        members: dict[str, Any] = {}
+        errors: dict[str, Any] = {}
         for name, (field, is_optional, check) in known.items():
             if is_optional and name not in data:  # DRF's own loop raises an exception for each
                 continue
