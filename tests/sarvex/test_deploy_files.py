@@ -9,9 +9,6 @@ import pytest
 from django.conf import settings
 from django.core.management import CommandError, call_command
 
-from orders.pages.store.imports import MAX_UPLOAD_SIZE, UPLOAD_ROUTE
-from orders.ui.purchases.shipment_forms import MAX_REQUEST_SIZE
-from sarvex.middleware import SHIPMENT_PATHS
 from sarvex.processes import WEB_SHUTDOWN_TIMEOUT
 
 SHIPPED = settings.DOCS_DIR / "deploy"
@@ -69,17 +66,3 @@ def test_a_unit_lets_provider_calls_finish(name):
 
     longest = max(settings.SARVEX_PROVIDER_TIMEOUT.total_seconds(), WEB_SHUTDOWN_TIMEOUT)
     assert int(timeout) > longest
-
-
-def test_nginx_has_the_size_limits_of_sarvex():
-    pattern = r"(?:location [=~] (\S+) \{\s+)?client_max_body_size (\d+)([km]);"
-    limits = {
-        location: int(size) * {"k": 2**10, "m": 2**20}[unit]
-        for location, size, unit in re.findall(pattern, (SHIPPED / "nginx.conf").read_text())
-    }
-
-    assert limits == {
-        "": settings.DATA_UPLOAD_MAX_MEMORY_SIZE,
-        f"/orders/{UPLOAD_ROUTE}": MAX_UPLOAD_SIZE,
-        f"^/({'|'.join(path[1:] for path in SHIPMENT_PATHS)})$": MAX_REQUEST_SIZE,
-    }

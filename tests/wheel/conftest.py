@@ -1,4 +1,4 @@
-"""Two installations, made side by side: a wheel with `embedded`, and a git URL without extras."""
+"""Two installations, made side by side: a wheel without extras, and a git URL with `embedded`."""
 
 from __future__ import annotations
 
@@ -17,13 +17,10 @@ from tests.wheel.installations import build_wheel, commit_working_tree, install,
 def installations():
     with short_folder() as folder:
         with ThreadPoolExecutor() as pool:
+            wheel = pool.submit(lambda: install(build_wheel(folder), folder / "wheel"))
+            source = commit_working_tree(folder / "source")
             # Its user can write bytecode, so only the modules that it imports get compiled.
-            wheel = pool.submit(
-                lambda: install(
-                    build_wheel(folder), folder / "wheel", "--no-compile", extras=["embedded"]
-                )
-            )
-            git = pool.submit(install, commit_working_tree(folder / "source"), folder / "git")
+            git = pool.submit(install, source, folder / "git", "--no-compile", extras=["embedded"])
         yield {"wheel": wheel.result(), "git": git.result()}
 
 
@@ -31,7 +28,7 @@ def installations():
 def stack(installations):
     with short_folder() as parent:
         home = make_user_folder(parent) / ".sarvex"
-        running = RunningStack(home, installed=installations["wheel"].program)
+        running = RunningStack(home, installed=installations["git"].program)
         try:
             yield running.await_ready()
         finally:

@@ -65,7 +65,7 @@ def commit_working_tree(repository):
     git = ("git", "-c", "user.name=Test", "-c", "user.email=test@example.com")
     for arguments in (["init"], ["add", "."], ["commit", "--message=Snapshot"]):
         run(*git, *arguments, cwd=repository, env={"PATH": os.environ["PATH"]})
-    return f"git+{repository.as_uri()}"
+    return f"git+file://localhost{repository}"
 
 
 def build_wheel(folder):
@@ -84,7 +84,7 @@ def install(requirement, root, *options, extras=()):
     if installation.site_packages.parent.name == f"python{sysconfig.get_python_version()}":
         copy_dependencies(installation.site_packages, extras)
     if extras:
-        requirement = f"{requirement}[{','.join(extras)}]"
+        requirement = f"sarvex[{','.join(extras)}] @ {requirement}"
     lock = (CHECKOUT / "requirements" / "run.txt").read_text()
     constraints = root / "constraints.txt"
     constraints.write_text("\n".join(re.findall(r"^(\w.*) \\$", lock, re.MULTILINE)))

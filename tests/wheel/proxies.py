@@ -11,16 +11,18 @@ import re
 import shutil
 import signal
 import socket
+import ssl
 import subprocess
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
+from http.client import HTTPSConnection
 from pathlib import Path
 
 import requests
 
 from sarvex.dev.account import server_account
 from sarvex.dev.tether import tethered
-from tests.patience import eventually
+from tests.patience import PATIENCE, eventually
 from tests.processes import end, free_port
 from tests.wheel.installations import run
 
@@ -63,6 +65,13 @@ class Proxy:
         session = requests.Session()
         session.verify, session.trust_env = str(self.certificate), False
         return session
+
+    def begin_post(self, path, *, length, headers=()):
+        """Send the headers and the first byte of a body."""
+        context = ssl.create_default_context(cafile=self.certificate)
+        connection = HTTPSConnection(HOST, self.port, context=context, timeout=PATIENCE)
+        connection.request("POST", path, b"{", {"Content-Length": str(length), **dict(headers)})
+        return closing(connection)
 
 
 def program(name):

@@ -5,15 +5,16 @@ A recording server takes the place of Sarvex here. test_go_live.py has the real 
 
 from __future__ import annotations
 
-import ssl
-from contextlib import ExitStack, closing
-from http.client import HTTPSConnection
+from contextlib import ExitStack
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 
 import pytest
 from django.conf import settings
 
+from orders.pages.store.imports import MAX_UPLOAD_SIZE, UPLOAD_ROUTE
+from orders.ui.purchases.shipment_forms import MAX_REQUEST_SIZE
+from sarvex.middleware import SHIPMENT_PATHS
 from tests.dev.conftest import short_folder
 from tests.orders.webhooks.receivers import certificate_for
 from tests.patience import PATIENCE, eventually
@@ -29,6 +30,11 @@ SECRET_URLS = [
     f"/orders/password/reset?token={SECRET}",
     f"/oauth/authorize?state={SECRET}",
 ]
+SIZE_LIMITS = {
+    "/checkout": settings.DATA_UPLOAD_MAX_MEMORY_SIZE,
+    f"/orders/{UPLOAD_ROUTE}": MAX_UPLOAD_SIZE,
+    **dict.fromkeys(SHIPMENT_PATHS, MAX_REQUEST_SIZE),
+}
 
 
 class Recorder(BaseHTTPRequestHandler):
@@ -36,7 +42,11 @@ class Recorder(BaseHTTPRequestHandler):
 
     def do_POST(self):
         self.server.received.append((self.path, self.headers))
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        length = int(self.headers["Content-Length"])
+        if length > MAX_UPLOAD_SIZE:
+            self.send_error(413)
+            return
+        self.rfile.read(length)
         if "Hang-Up" in self.headers:
             self.close_connection = True
             return
@@ -89,14 +99,6 @@ def post(proxy, path, headers=None):
         return session.post(proxy.url + path, b"{}", headers=headers, timeout=PATIENCE)
 
 
-def begin_post(proxy, path):
-    """Send a request without the last byte of its body."""
-    context = ssl.create_default_context(cafile=proxy.certificate)
-    connection = HTTPSConnection(HOST, proxy.port, context=context, timeout=PATIENCE)
-    connection.request("POST", path, b"{", {"Content-Length": "2"})
-    return closing(connection)
-
-
 def test_keeps_the_host_and_replaces_what_a_client_claims(proxy, received):
     claims = {"X-Forwarded-Proto": "http", "X-Forwarded-For": "192.0.2.1"}
     post(proxy, "/mcp", claims | {"X_Forwarded_For": "192.0.2.2"})
@@ -117,13 +119,23 @@ def test_redirects_plain_http(proxy, received):
 
 
 def test_holds_a_request_until_its_body_is_complete(proxy, received):
-    with begin_post(proxy, "/slow") as connection:
+    with proxy.begin_post("/slow", length=2) as connection:
         post(proxy, "/fast")
         assert [path for path, _ in received] == ["/fast"]
 
         connection.send(b"}")
 
         assert connection.getresponse().status == 200
+
+
+@pytest.mark.parametrize(("path", "limit"), SIZE_LIMITS.items())
+def test_has_the_size_limits_of_sarvex(proxy, received, path, limit):
+    with proxy.session() as session:
+        assert session.post(proxy.url + path, b"x" * limit, timeout=PATIENCE).status_code == 200
+
+    with proxy.begin_post(path, length=limit + 1) as connection:
+        assert connection.getresponse().status == 413
+    assert str(limit + 1) not in [headers["Content-Length"] for _, headers in received]
 
 
 def test_does_not_repeat_a_post(proxy, received):
@@ -151,6 +163,6 @@ def test_nginx_limits_the_connections_of_one_address(proxies):
     proxy = proxies["nginx"]
     with ExitStack() as stack:
         for _ in range(200):
-            stack.enter_context(begin_post(proxy, "/slow"))
+            stack.enter_context(proxy.begin_post("/slow", length=2))
 
         assert post(proxy, "/one-more").status_code == 429

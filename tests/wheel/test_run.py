@@ -1,4 +1,4 @@
-"""`sarvex run`, installed from the wheel."""
+"""`sarvex run`, installed with pip."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ class TestSarvexRun:
 
     def test_keeps_its_data_in_the_current_folder(self, stack, installations):
         assert (stack.home / "demo.json").exists()
-        assert list(installations["wheel"].root.rglob(".sarvex")) == []
+        assert list(installations["git"].root.rglob(".sarvex")) == []
 
     def test_is_found_by_a_command_in_that_folder(self, stack, installations):
-        command = (installations["wheel"].program, "create_api_key", "demo", "--role=agent")
+        command = (installations["git"].program, "create_api_key", "demo", "--role=agent")
 
         assert "svx_agent_" in run(*command, cwd=stack.home.parent, env=BARE_ENVIRONMENT)
 

@@ -17,7 +17,7 @@ class Command(BaseCommand):
         "Write the systemd units and the configurations for Caddy and nginx into a folder, with the"
         " host of SARVEX_URL and the PORT of this installation."
     )
-    requires_system_checks = []
+    requires_system_checks = ()
 
     def add_arguments(self, parser: CommandParser) -> None:
         parser.add_argument("folder", metavar="FOLDER", type=Path, help="created if it is missing")

@@ -1,0 +1,267 @@
+"""An operator follows docs/deployment.md with the wheel, and without a database superuser."""
+
+from __future__ import annotations
+
+import html
+import json
+import re
+from base64 import urlsafe_b64encode
+from contextlib import closing
+from functools import partial
+from hashlib import sha256
+from urllib.parse import urlencode, urljoin
+
+import pytest
+
+from orders.base.spreadsheet import MAX_FILE_SIZE
+from orders.sandbox.client import SandboxControl
+from sarvex.dev.burst import PAYMENT, SESSION
+from sarvex.home import read_env
+from tests.deployment_files import health_check
+from tests.dev.conftest import short_folder
+from tests.orders.api.oauth.flows import CALLBACK, METADATA, query_of
+from tests.orders.mails.servers import mail_server, text_of
+from tests.patience import PATIENCE, eventually
+from tests.protocols.mcp import tool_request
+from tests.wheel.installations import run
+from tests.wheel.proxies import FILES, program
+from tests.wheel.server import Server, commands_under
+
+STRIPE_KEY = "sk_test_golive"
+MANAGER = {"username": "mia", "password": "a long password for tests"}
+IMPORT = "/orders/store/products/import"
+
+
+@pytest.fixture(scope="module")
+def mails():
+    with mail_server() as server:
+        yield server
+
+
+@pytest.fixture(scope="module")
+def server(installations, stripe_url, mails):
+    variables = {
+        "STRIPE_API_BASE": stripe_url,
+        "EMAIL_HOST": "127.0.0.1",
+        "EMAIL_PORT": str(mails.port),
+        "DEFAULT_FROM_EMAIL": "shop@example.com",
+    }
+    with short_folder() as root:
+        server = Server(root, program=installations["wheel"].program, variables=variables)
+        with server.running_postgres(), closing(server):
+            server.follow("Go live")
+            yield server
+
+
+@pytest.fixture(scope="module")
+def api_key(server):
+    merchant = ("acme", "--name=Acme", "--currency=usd", f"--stripe-secret-key={STRIPE_KEY}")
+    keys = json.loads(server.sarvex("create_merchant", *merchant, "--json"))["api_keys"]
+    password = f"--password={MANAGER['password']}"
+    server.sarvex("create_member", "acme", MANAGER["username"], "--role=manager", password)
+    return keys["merchant"]
+
+
+class Client:
+    """A program, or a browser without JavaScript, at the public URL."""
+
+    def __init__(self, server, session, api_key):
+        self.url, self.session, self.api_key = server.url, session, api_key
+
+    def request(self, method, path, **options):
+        return self.session.request(method, urljoin(self.url, path), timeout=PATIENCE, **options)
+
+    def api(self, path, body=None, token=None, **headers):
+        headers["Authorization"] = f"Bearer {token or self.api_key}"
+        return self.request("POST" if body else "GET", path, json=body, headers=headers)
+
+    def new_payment(self, **headers):
+        """Create a checkout, and return a function that pays it or retries."""
+        checkout_id = self.api("/checkout", SESSION).json()["id"]
+        headers["Idempotency-Key"] = checkout_id
+        return checkout_id, partial(
+            self.api, f"/checkout/{checkout_id}/complete", PAYMENT, **headers
+        )
+
+    def submit(self, page, button, fields=(), **options):
+        assert page.ok, page.text
+        forms = re.findall(r"(?s)<form(.*?)</form>", page.text)
+        form = html.unescape(next(form for form in forms if f">{button}</button>" in form))
+        hidden = dict(re.findall(r'type="hidden" name="(.*?)" value="(.*?)"', form))
+        action = re.match(r'[^>]* action="(.*?)"', form)
+        url = urljoin(page.url, action[1] if action else "")
+        data, headers = hidden | dict(fields), {"Origin": self.url}
+        return self.request("POST", url, data=data, headers=headers, **options)
+
+    def open_import_page(self):
+        return self.submit(self.request("GET", IMPORT), "Sign in", MANAGER)
+
+
+@pytest.fixture
+def client(server, api_key):
+    with server.proxy.session() as session:
+        yield Client(server, session, api_key)
+
+
+class TestTheInstallation:
+    def test_passes_the_doctor(self, server):
+        findings = re.findall(r"(?m)^(\w+) +(\w+)  ", server.output["doctor"])
+
+        assert {area for status, area in findings if status != "ok"} <= {"clock"}
+        assert {"background", "keys", "privileges", "proxy"} <= {area for _, area in findings}
+        assert server.as_superuser("SELECT rolname FROM pg_roles WHERE rolsuper") == [("postgres",)]
+
+    def test_has_the_user_and_program_that_the_units_name(self, server):
+        install, shell = commands_under("Install"), server.shell
+
+        assert any(line.endswith("{WorkingDirectory} {User}".format(**shell)) for line in install)
+        assert install[-1].startswith(shell["ExecStart"].removesuffix("sarvex") + "pip install")
+
+    def test_has_valid_hardened_units(self, server, tmp_path):
+        for path in server.folder.glob("deploy/*.service"):
+            unit = tmp_path / path.name
+            unit.write_text(
+                path.read_text().replace(server.shell["ExecStart"], str(server.program))
+            )
+            analyze = partial(run, program("systemd-analyze"))
+
+            analyze("verify", "--recursive-errors=no", unit)
+            analyze("security", "--offline=true", "--threshold=20", unit)
+
+    def test_works_in_the_background(self, server, client):
+        _, pay = client.new_payment(Prefer="respond-async")
+
+        assert pay().json()["status"] == "accepted"
+        eventually(lambda: "sync.order.created" in client.api("/merchants/acme/events").text)
+        token = read_env(server.folder / ".env")["SARVEX_METRICS_TOKEN"]
+        long_task_ran = re.compile(r'task="orders.reconcile_operations"\} [1-9]')
+        eventually(lambda: long_task_ran.search(client.api("/metrics", token=token).text))
+
+    def test_serves_its_style_sheets(self, client):
+        for path in ("/admin/", "/orders/", "/docs"):
+            sheets = re.findall(r'href="(/static/\S+\.css)"', client.request("GET", path).text)
+            assert sheets
+            for sheet in sheets:
+                assert client.request("GET", sheet).headers["Content-Type"].startswith("text/css")
+
+    def test_passes_the_health_check_of_the_image(self, server):
+        python, *script = health_check()
+
+        run(server.program.with_name(python), *script, env={"PORT": str(server.web_port)})
+
+
+@pytest.fixture(scope="class", params=FILES)
+def proxy(request, server):
+    """Put this proxy at the public URL."""
+    if request.param == "nginx":
+        certbot, *commands = commands_under("Reverse proxy")
+        assert certbot.startswith("certbot ")
+        for line in commands:
+            server.type(line)
+        server.type("sarvex doctor")
+    assert server.proxy.name == request.param
+    yield server.proxy
+    if request.param == "nginx":
+        server.type("systemctl restart caddy")
+
+
+@pytest.mark.usefixtures("proxy")
+class TestEachProxy:
+    def test_takes_the_largest_product_file(self, client, proxy):
+        row = f"{proxy.name}-{{:04}},Mug,9.50,{'x' * (MAX_FILE_SIZE // 1000 - 30)}\n"
+        content = "sku,name,price,remarks\n" + "".join(map(row.format, range(1000)))
+        assert 0.99 * MAX_FILE_SIZE < len(content) <= MAX_FILE_SIZE
+
+        files = {"file": ("products.csv", content)}
+        preview = client.submit(client.open_import_page(), "Preview", files=files)
+
+        assert "Import 1,000 products?" in preview.text
+        assert "Import finished" in client.submit(preview, "Import").text
+
+    def test_explains_a_file_that_is_too_large(self, client, proxy):
+        client.open_import_page()
+        headers = {
+            "Content-Type": "multipart/form-data; boundary=x",
+            "Cookie": f"sessionid={client.session.cookies['sessionid']}",
+        }
+
+        with proxy.begin_post(IMPORT, length=2 * MAX_FILE_SIZE, headers=headers) as connection:
+            response = connection.getresponse()
+            assert response.status == 413
+            assert b"Split it into files of at most 50 MB" in response.read()
+
+    @pytest.mark.parametrize("is_chunked", [False, True])
+    def test_explains_a_body_that_is_too_large(self, client, is_chunked):
+        body = json.dumps(SESSION).ljust(256 * 1024 + 1).encode()
+        headers = {"Authorization": f"Bearer {client.api_key}", "Content-Type": "application/json"}
+
+        data = iter([body]) if is_chunked else body
+        response = client.request("POST", "/checkout", data=data, headers=headers)
+
+        assert (response.status_code, response.json()["code"]) == (413, "payload_too_large")
+        assert client.api("/checkout", SESSION).status_code == 201
+
+    def test_connects_an_assistant_through_oauth(self, client, proxy, mails):
+        mcp, verifier, email = (
+            f"{proxy.url}/merchants/acme/mcp",
+            "v" * 43,
+            f"{proxy.name}@example.com",
+        )
+        body, headers = tool_request("list_orders", {})
+        challenge = client.request("POST", mcp, json=body, headers=headers).headers[
+            "WWW-Authenticate"
+        ]
+        resource = client.request(
+            "GET", re.search('resource_metadata="(.*?)"', challenge)[1]
+        ).json()
+        assert resource["authorization_servers"] == [proxy.url]
+        issuer = client.request("GET", "/.well-known/oauth-authorization-server").json()
+        registered = client.request("POST", issuer["registration_endpoint"], json=METADATA).json()
+        common = {"client_id": registered["client_id"], "redirect_uri": CALLBACK, "resource": mcp}
+        query = common | {
+            "response_type": "code",
+            "code_challenge": urlsafe_b64encode(sha256(verifier.encode()).digest()).rstrip(b"="),
+            "code_challenge_method": "S256",
+        }
+
+        page = client.request("GET", f"{issuer['authorization_endpoint']}?{urlencode(query)}")
+        page = client.submit(page, "Email me a code", {"email": email})
+        eventually(lambda: any(mail["To"] == email for mail in mails.received))
+        [text] = [text_of(mail) for mail in mails.received if mail["To"] == email]
+        page = client.submit(page, "Sign in", {"code": re.search(r"\d{4} \d{4}", text)[0]})
+        redirect = client.submit(page, "Connect", {"decision": "allow"}, allow_redirects=False)
+        code = query_of(redirect.headers["Location"])["code"]
+        grant = {"grant_type": "authorization_code", "code": code, "code_verifier": verifier}
+        tokens = client.request("POST", issuer["token_endpoint"], data=common | grant).json()
+
+        response = client.api(mcp, body, token=tokens["access_token"], **headers)
+        assert response.json()["result"]["isError"] is False
+        eventually(lambda: "/oauth/token" in proxy.logs)
+        assert code not in proxy.logs
+        assert tokens["access_token"] not in proxy.logs
+
+
+def test_a_restore_reports_the_later_payment_and_its_retry_does_not_charge_again(
+    server, client, stripe_url
+):
+    _, pay_earlier = client.new_payment()
+    earlier = pay_earlier().json()
+    checkout_id, pay_later = client.new_payment()
+    server.follow("Back up")
+    later = pay_later().json()
+    later_order = client.api(f"/merchants/acme/orders/{later['order_id']}").json()
+
+    server.as_superuser("DROP DATABASE sarvex WITH (FORCE)")
+    # By default, the restore waits a minute for requests that are still on their way.
+    server.follow("Restore", SARVEX_PROVIDER_TIMEOUT="5", SARVEX_STALE_AFTER="5.1")
+
+    assert later_order["payment"]["reference"] in server.output["restore"]
+    assert "1 charges without an operation" in server.output["restore"]
+    assert client.api(f"/merchants/acme/orders/{later['order_id']}").status_code != 200
+    assert pay_earlier().json() == earlier
+    assert pay_later().json()["order_id"] == later["order_id"]
+    summary = SandboxControl(stripe_url).summary(
+        STRIPE_KEY, metadata={"sarvex_checkout": checkout_id}
+    )
+    assert summary.charges == 1
+    server.type("sarvex doctor")
