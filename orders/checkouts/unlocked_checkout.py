@@ -69,8 +69,8 @@ class UnlockedCheckout:
 
     checkout: CheckoutSession
     credential: ProviderCredential
-    mandate: Mandate | None
     read_at: datetime
+    mandate: Mandate | None = None
 
     def guard(self, planned_order_id: str) -> Guard:
         return Guard(
@@ -85,7 +85,7 @@ class UnlockedCheckout:
 
 
 def read_unlocked_checkout(
-    claim: Claim, *, handler: str, mandate_id: str
+    claim: Claim, *, handler: str, mandate_id: str = ""
 ) -> UnlockedCheckout | ClaimedKey:
     """Return the claim's checkout if its key is unused, or a retry's existing key.
 
@@ -112,4 +112,4 @@ def read_unlocked_checkout(
     )
     credential.pin_to(checkout.merchant)
     mandate = next_object(Mandate, values, version=next(values)) if mandate_id else None
-    return UnlockedCheckout(checkout, credential, mandate, read_at)
+    return UnlockedCheckout(checkout, credential, read_at, mandate)
