@@ -5,7 +5,8 @@ from __future__ import annotations
 from django.db import migrations
 
 # Each query of a volatile function takes a new snapshot. So, unlike the statement that calls them,
-# they see what the previous holder of a lock committed. Products are locked in SKU order.
+# they see what the previous holder of a lock committed. Products are locked in SKU order, and
+# before their holds.
 FUNCTIONS = """
 CREATE FUNCTION mandate_is_within(mandate text, since date[], amounts bigint[], count bigint)
 RETURNS boolean LANGUAGE plpgsql VOLATILE AS $$
@@ -51,8 +52,9 @@ CREATE FUNCTION deduct_stock(
 DECLARE
     remaining bigint;
     was_enough boolean := true;
+    deducted int[] := '{}';
+    item int;
 BEGIN
-    DELETE FROM orders_stockhold WHERE checkout_id = checkout;
     FOR i IN 1 .. cardinality(skus) LOOP
         UPDATE orders_product
         SET stock = stock - quantities[i], test_sold = test_sold + quantities[i] * is_test::int
@@ -60,11 +62,15 @@ BEGIN
         RETURNING stock INTO remaining;
         CONTINUE WHEN NOT FOUND;
         was_enough := was_enough AND remaining >= 0;
-        IF NOT is_captured THEN  -- for a void to restock
-            INSERT INTO orders_stockhold (checkout_id, merchant_id, sku, quantity, taken_at)
-            VALUES (checkout, merchant, skus[i], quantities[i], statement_timestamp());
-        END IF;
+        deducted := deducted || i;
     END LOOP;
+    DELETE FROM orders_stockhold WHERE checkout_id = checkout;
+    IF NOT is_captured THEN  -- for a void to restock
+        FOREACH item IN ARRAY deducted LOOP
+            INSERT INTO orders_stockhold (checkout_id, merchant_id, sku, quantity, taken_at)
+            VALUES (checkout, merchant, skus[item], quantities[item], statement_timestamp());
+        END LOOP;
+    END IF;
     FOR i IN 1 .. cardinality(codes) LOOP
         INSERT INTO orders_stockhold (checkout_id, merchant_id, sku, quantity)
         VALUES (checkout, merchant, codes[i], 1);

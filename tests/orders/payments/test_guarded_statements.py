@@ -338,6 +338,23 @@ class TestCartUnderMandate:
 
         assert (results, order["status"], stock_of(acme)) == (["lost"], "created", (-1, 0))
 
+    def test_settles_by_locking_the_products_before_their_holds(self, acme, mugs):
+        """Going live locks them in that order, and must not deadlock with a test payment."""
+        cart = open_cart(acme, role="merchant", capture="manual")
+        queued = acme.complete(cart, "buy", headers={"Prefer": "respond-async"}).json()
+        holds = StockHold.objects.filter(checkout=cart)
+
+        with Threads(1) as threads:
+            with transaction.atomic():
+                Product.objects.select_for_update(no_key=True).get(id=mugs.id)
+                submitted = threads.submit(submit.submit_accepted, queued["id"])
+                eventually(is_waited_for)
+                assert holds.select_for_update(skip_locked=True).exists()
+
+            assert submitted.result()
+        assert stock_of(acme) == (8, 0)
+        assert [(hold.quantity, bool(hold.taken_at)) for hold in holds] == [(2, True)]
+
     @pytest.mark.parametrize("sku", ['12" {A,B}', "A\\", "NULL", "Größe"])
     def test_holds_and_deducts_any_sku(self, acme, race, sku):
         add_product(acme, sku)
