@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import secrets
+import sys
 from contextlib import suppress
 from importlib import import_module
 
@@ -11,6 +13,9 @@ from django.core.exceptions import ImproperlyConfigured
 
 from sarvex.home import existing_development_secret
 from sarvex.metrics.processes import tidy_up
+
+# These store nothing that depends on the key, and run in build and release jobs that lack it.
+KEYLESS_COMMANDS = {"check", "collectstatic", "help", "migrate", "showmigrations"}
 
 
 class SarvexConfig(AppConfig):
@@ -34,8 +39,12 @@ def _require_secret_key() -> None:
     with suppress(ImproperlyConfigured):  # Django's own error, which names no remedy
         if settings.SECRET_KEY:
             return
+    generated_earlier = existing_development_secret(settings.SARVEX_HOME)
+    if KEYLESS_COMMANDS.intersection(sys.argv[1:2]):
+        settings.SECRET_KEY = generated_earlier or secrets.token_urlsafe(48)
+        return
     advice = "For a new installation, generate one with `openssl rand -hex 32`"
-    if existing_development_secret(settings.SARVEX_HOME):
+    if generated_earlier:
         advice = (
             "Stored data may depend on the key that was generated earlier. To keep it readable,"
             f" set SECRET_KEY to the content of {settings.SARVEX_HOME / 'secret_key'}"

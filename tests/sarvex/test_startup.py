@@ -11,6 +11,7 @@ import requests
 
 from sarvex.config import port as ports
 from sarvex.dev.ports import reserve
+from tests.databases import database_url_of
 from tests.dev.test_cli import sarvex
 from tests.dev.test_run import eventually
 from tests.patience import PATIENCE
@@ -32,10 +33,22 @@ class TestWithoutASecretKey:
     def test_names_the_generated_key_that_may_protect_data(self, tmp_path):
         (tmp_path / "secret_key").write_text("hidden")
 
-        error = sarvex(tmp_path, "check", SARVEX_HOME=str(tmp_path), **SERVERS).stderr
+        error = sarvex(tmp_path, "prune", SARVEX_HOME=str(tmp_path), **SERVERS).stderr
 
         assert f"set SECRET_KEY to the content of {tmp_path / 'secret_key'}" in error
         assert "hidden" not in error
+
+    def test_a_job_that_only_migrates_still_runs(self, tmp_path, database):
+        result = sarvex(tmp_path, "migrate", "--check", DATABASE_URL=database_url_of(database))
+
+        assert result.returncode == 0, result.stderr
+        assert not (tmp_path / ".sarvex/secret_key").exists()
+
+    def test_the_deployment_check_names_the_other_missing_settings_too(self, tmp_path):
+        error = sarvex(tmp_path, "check", "--deploy", **SERVERS).stderr
+
+        assert "SECRET_KEY is not set" in error
+        assert "SARVEX_URL is not set" in error
 
 
 def test_the_current_folder_replaces_no_package_and_can_hold_settings(tmp_path):
