@@ -229,9 +229,16 @@ def keys_match_the_data(
 
 
 def role_has_the_right_privileges(
-    app_configs: Sequence[AppConfig] | None, *, databases: Sequence[str] | None = None, **_: Any
+    app_configs: Sequence[AppConfig] | None,
+    *,
+    databases: Sequence[str] | None = None,
+    allow_owner: bool = True,
+    **_: Any,
 ) -> list[CheckMessage]:
-    """Find a role that can alter the audit log or lacks a privilege. Development has one role."""
+    """Find a role that can alter the audit log or lacks a privilege.
+
+    With `allow_owner`, an installation that has only one role gets a warning.
+    """
     if "default" not in (databases or ()):
         return []
     hint = (
@@ -240,6 +247,7 @@ def role_has_the_right_privileges(
     )
     with connections["default"].cursor() as cursor:
         problems = privileges.problems(cursor)
-    if settings.SARVEX_INSECURE_HTTP:
+        is_allowed = allow_owner and privileges.is_owner(cursor)
+    if is_allowed or settings.SARVEX_INSECURE_HTTP:
         return [Caution(problem, hint, id="sarvex.W011") for problem in problems]
     return [Error(problem, hint, id="sarvex.E015") for problem in problems]

@@ -26,7 +26,7 @@ WHERE n.nspname = current_schema() AND c.relkind IN ('r', 'p', 'S') AND NOT EXIS
 """
 _OWNED = f"SELECT name, is_sequence FROM ({_RELATIONS}) r WHERE pg_has_role(owner, 'USAGE')"  # noqa: S608
 _HELD = f"""
-SELECT name, is_sequence, pg_has_role(owner, 'MEMBER'), CASE
+SELECT name, is_sequence, CASE
     WHEN is_sequence THEN array(
         SELECT p FROM unnest(ARRAY['USAGE', 'SELECT', 'UPDATE']) p
         WHERE has_sequence_privilege(oid, p)
@@ -36,11 +36,15 @@ SELECT name, is_sequence, pg_has_role(owner, 'MEMBER'), CASE
     ) END, NOT is_sequence AND has_any_column_privilege(oid, 'UPDATE')
 FROM ({_RELATIONS}) r ORDER BY name
 """  # noqa: S608
+_IS_OWNER = f"""
+SELECT pg_has_role(datdba, 'MEMBER')
+    OR EXISTS (SELECT FROM ({_RELATIONS}) r WHERE pg_has_role(owner, 'MEMBER'))
+FROM pg_database WHERE datname = current_database()
+"""  # noqa: S608
 _ROLE = """
 SELECT current_user::text,
     EXISTS (SELECT FROM pg_roles WHERE rolsuper AND pg_has_role(oid, 'MEMBER')),
     rolcreaterole,
-    (SELECT pg_has_role(datdba, 'MEMBER') FROM pg_database WHERE datname = current_database()),
     current_schema()::text,
     has_schema_privilege(current_schema(), 'CREATE')
 FROM pg_roles WHERE rolname = current_user
@@ -86,19 +90,25 @@ def grant(cursor: CursorWrapper | Cursor[Any], role: str) -> None:
     cursor.execute(sql.SQL("; ").join(statements).as_string())
 
 
+def is_owner(cursor: CursorWrapper | Cursor[Any]) -> bool:
+    """Whether the cursor's role can act as the owner of the database or of any of its tables."""
+    cursor.execute(_IS_OWNER)
+    return cursor.fetchone() == (True,)
+
+
 def problems(cursor: CursorWrapper | Cursor[Any]) -> list[str]:
     """Describe each way in which the cursor's role has more or less than the app role should."""
     cursor.execute(_ROLE)
-    [(role, is_superuser, creates_roles, owns_database, schema, creates)] = cursor.fetchall()
+    [(role, is_superuser, creates_roles, schema, creates)] = cursor.fetchall()
     if is_superuser:
         return [f"{role} is a superuser, so it can alter the audit log"]
     if schema is None:
         return [f"{role} lacks USAGE on the schema of Sarvex's tables"]
-    cursor.execute(_HELD)
-    relations = cursor.fetchall()
-    if owns_database or any(is_owner for _, _, is_owner, _, _ in relations):
+    if is_owner(cursor):
         return [f"{role} owns the database or its tables, so it can alter the audit log"]
 
+    cursor.execute(_HELD)
+    relations = cursor.fetchall()
     found = []
     if not any(name in AUDIT_TABLES for name, *_ in relations):
         found.append(f"the schema {schema} has no audit log, so its privileges cannot be checked")
@@ -113,7 +123,7 @@ def _differences(role: str, relations: list[tuple[Any, ...]]) -> list[str]:
     found = []
     missing: dict[str, list[str]] = {}
     excess: dict[str, list[str]] = {}
-    for name, is_sequence, _, held, updates_a_column in relations:
+    for name, is_sequence, held, updates_a_column in relations:
         expected = _expected(name, is_sequence)
         if lacking := [privilege for privilege in expected if privilege not in held]:
             missing.setdefault(", ".join(lacking), []).append(name)

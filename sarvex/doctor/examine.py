@@ -9,6 +9,7 @@ from django.core.checks import run_checks
 from django.db import Error, connection
 
 from audit.masking import error_line
+from orders.reconciliation.after_restore import closed_merchants
 from sarvex import checks, health
 from sarvex.doctor.background import check_backlog, check_heartbeats
 from sarvex.doctor.clock import check_clock
@@ -32,6 +33,7 @@ def examine(*, wait: float, mail_to: str | None) -> Iterator[tuple[str, Finding]
         "migrations": [_check_migrations],
         "privileges": [_check_privileges],
         "keys": [_check_keys],
+        "restore": [_check_restore],
         "background": [partial(check_heartbeats, wait=wait), _check_backlog],
         "clock": [check_clock],
         "mail": [partial(check_mail, recipient=mail_to)],
@@ -39,7 +41,14 @@ def examine(*, wait: float, mail_to: str | None) -> Iterator[tuple[str, Finding]
         "proxy": [public_url.check_proxy],
     }
     # Each of these uses the database, and would wait for the same timeout again.
-    dependent = {_check_migrations, _check_privileges, _check_keys, _check_backlog, check_clock}
+    dependent = {
+        _check_migrations,
+        _check_privileges,
+        _check_keys,
+        _check_restore,
+        _check_backlog,
+        check_clock,
+    }
     for area, area_checks in areas.items():
         findings = []
         for check in area_checks:
@@ -60,7 +69,8 @@ def _run(check: Check) -> list[Finding]:
 
 
 def _check_settings() -> list[Finding]:
-    messages = run_checks(include_deployment_checks=True)
+    found = run_checks(include_deployment_checks=True)
+    messages = [message for message in found if not message.is_silenced()]
     return from_checks(messages, otherwise="the deployment checks pass")
 
 
@@ -89,7 +99,7 @@ def _check_migrations() -> list[Finding]:
 
 
 def _check_privileges() -> list[Finding]:
-    messages = checks.role_has_the_right_privileges(None, databases=DATABASES)
+    messages = checks.role_has_the_right_privileges(None, databases=DATABASES, allow_owner=False)
     return from_checks(
         messages, otherwise="the role has what it needs and cannot alter the audit log"
     )
@@ -100,6 +110,16 @@ def _check_keys() -> list[Finding]:
         return [_NOT_MIGRATED]
     messages = checks.keys_match_the_data(None, databases=DATABASES)
     return from_checks(messages, otherwise="no stored secret or audit signature needs another key")
+
+
+def _check_restore() -> list[Finding]:
+    if not health.is_migrated():
+        return [_NOT_MIGRATED]
+    if paused := closed_merchants().count():
+        text = f"merchants take no payments until a restore is reconciled (paused: {paused})"
+        fix = "Run `sarvex after_restore` (docs/runbook.md#database-restored-or-failed-over)."
+        return [problem(text, fix)]
+    return [ok("no merchant is paused")]
 
 
 def _check_backlog() -> list[Finding]:

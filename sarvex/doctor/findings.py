@@ -42,9 +42,8 @@ def not_checked(text: str, fix: str) -> Finding:
 def from_checks(messages: Iterable[CheckMessage], *, otherwise: str) -> list[Finding]:
     """Convert the messages of Django's system checks. `otherwise` describes their absence."""
     return [
-        (problem if message.is_serious() else warning)(
+        (problem if message.is_serious() and not message.is_silenced() else warning)(
             f"{message.msg} ({message.id})", message.hint or "Correct the setting, then restart."
         )
         for message in messages
-        if not message.is_silenced()
     ] or [ok(otherwise)]

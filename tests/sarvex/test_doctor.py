@@ -23,6 +23,7 @@ from django.db import connection
 from django.utils import timezone
 
 from idempotency.models import OutboxEvent
+from orders.models import Merchant
 from sarvex import health
 from tests.database_roles import as_app_role
 from tests.databases import database_url_of
@@ -254,17 +255,33 @@ class TestThePublicUrl:
         assert (probe.status_code, probe.json()["detail"]) == (404, missing.json()["detail"])
 
 
-def test_reports_an_audit_log_that_the_service_can_delete_from(installation, doctor):
+def test_reports_an_audit_log_that_the_service_can_delete_from(installation, doctor, settings):
     role = connection.settings_dict["USER"]
     installation.owner.execute(f"GRANT DELETE ON audit_mutationattempt TO {role}")
     try:
         output = doctor()
         with pytest.raises(CommandError, match="DELETE on audit_mutationattempt"):
             call_command("check", "--database=default")
+        settings.SILENCED_SYSTEM_CHECKS = ["sarvex.E015"]
+        finding(doctor(), "warning", "privileges")
     finally:
         installation.owner.execute(f"REVOKE DELETE ON audit_mutationattempt FROM {role}")
 
     assert "DELETE on audit_mutationattempt" in finding(output, "problem", "privileges")
+
+
+def test_reports_a_merchant_that_a_restore_left_paused(doctor):
+    now = timezone.now()
+    Merchant.objects.create(
+        id="paused", name="Paused", restored_since=now, compared_until=now, closed_at=now
+    )
+    try:
+        output = doctor()
+    finally:
+        Merchant.objects.update(restored_since=None, compared_until=None, closed_at=None)
+
+    assert "sarvex after_restore" in finding(output, "problem", "restore")
+    finding(doctor(), "ok", "restore")
 
 
 def test_reports_missing_migrations(installation, doctor, monkeypatch):

@@ -94,6 +94,15 @@ def test_a_wrong_secret_key_is_named_and_stays_ready(settings, acme):
     assert check() == ""
 
 
+def test_an_installation_with_one_role_still_passes_with_a_warning(settings):
+    settings.SARVEX_INSECURE_HTTP = False
+    output = StringIO()
+
+    call_command("check", "--database=default", "--tag=database", stderr=output)
+
+    assert "can alter the audit log" in output.getvalue()
+
+
 def test_migrate_does_not_need_the_keys(settings):
     settings.SARVEX_ENCRYPTION_KEYS = [NEW]
     assert check()
