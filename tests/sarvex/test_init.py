@@ -88,6 +88,17 @@ class TestInit:
         assert "new keys could not read its secrets" in operator.init()
         assert files_of(operator) == {}
 
+    def test_adds_no_encryption_key_that_an_installations_other_hosts_would_lack(self, operator):
+        assert operator.init() is None
+        with operator.connect(".env.owner") as owner:
+            owner.execute("CREATE TABLE audit_mutationattempt ()")
+        path = operator.folder / ".env"
+        path.write_text(path.read_text().replace("SARVEX_ENCRYPTION_KEYS=", "#"))
+
+        assert operator.init() is None
+
+        assert "SARVEX_ENCRYPTION_KEYS" not in operator.settings()
+
     def test_refuses_settings_that_name_another_database(self, operator):
         (operator.folder / ".env").write_text(f"DATABASE_URL={operator.admin_url('other')}")
 

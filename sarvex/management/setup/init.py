@@ -82,8 +82,10 @@ def _set_up(options: Namespace, folder: Path) -> None:
     with admin:
         existing = {role["user"] for role in (owner, app) if roles.role_exists(admin, role["user"])}
         roles.check_server(admin, database_exists=database_exists, creates_roles=len(existing) < 2)
-        if database_exists:
-            _check_installation(admin, owner=owner["user"], has_key="SECRET_KEY" not in added)
+        if database_exists and (table_owner := roles.table_owner(admin)):
+            _check_installation(table_owner, owner=owner["user"], has_key="SECRET_KEY" not in added)
+            # Its other hosts could not read what a new key encrypts.
+            added.pop("SARVEX_ENCRYPTION_KEYS", None)
         if owner["user"] in existing and not kept_owner:
             raise _role_in_use(owner["user"], OWNER_FILE)
         if app["user"] in existing and "DATABASE_URL" in added:
@@ -154,14 +156,13 @@ def _connect_as(administrator: Parameters) -> tuple[roles.Session, bool]:
     return connect_to_server(administrator)
 
 
-def _check_installation(admin: roles.Session, *, owner: str, has_key: bool) -> None:
-    table_owner = roles.table_owner(admin)
-    if table_owner and not has_key:
+def _check_installation(table_owner: str, *, owner: str, has_key: bool) -> None:
+    if not has_key:
         raise CommandError(
             "This database already has a Sarvex installation, and new keys could not read its"
             " secrets. Nothing was changed. Copy its .env to this folder, or name another database."
         )
-    if table_owner and table_owner != owner:
+    if table_owner != owner:
         raise CommandError(
             f"Sarvex's tables belong to {table_owner}, not {owner}. Nothing was changed. Put that"
             f" role's DATABASE_URL in {OWNER_FILE}: see docs/security.md#database-roles."
