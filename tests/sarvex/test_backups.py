@@ -31,6 +31,11 @@ from tests.operators import new_operator
 from tests.processes import api_bases
 from tests.shop import new_key, open_shop
 
+RECORD_THE_CALL = """#!/bin/sh
+echo "$@" >> "$0.log"
+[ -z "$PGSERVICEFILE" ] || cp -p "$PGSERVICEFILE" "$0.$PGSERVICE"
+"""
+
 
 @pytest.fixture
 def own(database, monkeypatch):
@@ -126,16 +131,23 @@ class TestBackup:
         real = programs.find_programs(server_version=connection.pg_version // 10_000)
         for name in programs.PROGRAMS:
             wrapper = file.with_name(name)
-            wrapper.write_text(f'#!/bin/sh\necho "$@" >> "$0.log"\nexec "{real / name}" "$@"')
+            wrapper.write_text(f'{RECORD_THE_CALL}exec "{real / name}" "$@"')
             wrapper.chmod(0o700)
         monkeypatch.setenv("SARVEX_POSTGRES_BIN", str(file.parent))
         monkeypatch.setattr(programs, "PROGRESS_INTERVAL", 0.001)
+        monkeypatch.setitem(connection.settings_dict["OPTIONS"], "sslpassword", "the key's #1")
 
         assert "MB written" in command("backup", file)
 
         arguments = file.with_name("pg_dump.log").read_text()
         assert "--dbname=" in arguments
         assert connection.settings_dict["PASSWORD"] not in arguments
+        assert "sslpassword" not in arguments
+        service = file.with_name("pg_dump.sarvex")
+        assert service.stat().st_mode & 0o777 == 0o600
+        monkeypatch.setenv("PGSERVICEFILE", str(service))
+        with psycopg.connect(own, service="sarvex") as session:
+            assert b"the key's #1" in [option.val for option in session.pgconn.info]
 
     def test_names_the_programs_to_install(self, own, file, monkeypatch):
         monkeypatch.setenv("SARVEX_POSTGRES_BIN", str(file.parent))
@@ -190,6 +202,12 @@ class TestRestore:
         monkeypatch.setattr(settings, "SARVEX_ENCRYPTION_KEYS", [])
 
         assert f"still closed: {shop.id}" in refusal("restore", file, "--replace", "--ignore-keys")
+
+    def test_says_that_a_later_merchants_payments_are_not_checked(self, own, stripe, file):
+        command("backup", file)
+        open_shop("later").bought()
+
+        assert "added after the backup" in command("restore", file, "--replace")
 
     def test_refuses_the_backup_of_a_newer_version(self, own, file):
         sql("INSERT INTO django_migrations (app, name, applied) VALUES ('orders', '9999', now())")

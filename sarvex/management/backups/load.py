@@ -95,8 +95,7 @@ def load(
         sql.SQL(_WITHHOLD).format(role=sql.Identifier(role), **names).as_string()
         for role in app_roles
     )
-    arguments, environment = connection_arguments(database)
-    psql = [str(archive.programs / "psql"), "--no-psqlrc", "--set=ON_ERROR_STOP=1", *arguments]
+    psql = [str(archive.programs / "psql"), "--no-psqlrc", "--set=ON_ERROR_STOP=1"]
     psql.append("--set=VERBOSITY=terse")  # details can quote buyers' data
     pg_restore = [str(archive.programs / "pg_restore"), "--no-owner", "--no-privileges"]
     pg_restore += ["--no-tablespaces", f"--schema={schema}", "--file=-"]
@@ -104,7 +103,10 @@ def load(
     with (
         archive.path.open("rb", buffering=0) as file,
         reporting(lambda: _progress(file), write),
-        running(psql, env=environment, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as session,
+        connection_arguments(database) as (arguments, environment),
+        running(
+            [*psql, *arguments], env=environment, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL
+        ) as session,
     ):
         assert session.stdin is not None
         with suppress(BrokenPipeError), session.stdin as script:

@@ -7,6 +7,7 @@ import re
 import signal
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -43,18 +44,28 @@ def find_programs(*, server_version: int, newest: bool = False) -> Path:
     raise CommandError(
         f"This server needs pg_dump, pg_restore and psql {server_version} or later, but {found} was"
         f" found. Install postgresql-client-{server_version}, or set SARVEX_POSTGRES_BIN to their"
-        " folder."
+        " folder. For a container, see docs/backups.md#docker-compose."
     )
 
 
-def connection_arguments(parameters: Parameters) -> tuple[list[str], dict[str, str]]:
-    """Return a program's arguments and environment. Any user can read a command line."""
+@contextmanager
+def connection_arguments(parameters: Parameters) -> Iterator[tuple[list[str], dict[str, str]]]:
+    """Yield a program's arguments and environment. Any user can read a command line."""
     public = {name: value for name, value in parameters.items() if "password" not in name}
     # The server may stop reading for minutes while it builds an index.
     public["tcp_user_timeout"] = "0"
     public["application_name"] = "sarvex backup or restore"
     password = {"PGPASSWORD": parameters["password"]} if "password" in parameters else {}
-    return ["--no-password", f"--dbname={make_conninfo('', **public)}"], os.environ | password
+    arguments = ["--no-password", f"--dbname={make_conninfo('', **public)}"]
+    environment = os.environ | password
+    if "sslpassword" not in parameters:
+        yield arguments, environment
+        return
+    # libpq has no variable for the client key's passphrase. The file is private to this user.
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8") as service:
+        service.write(f"[sarvex]\nsslpassword={parameters['sslpassword']}\n")
+        service.flush()
+        yield arguments, environment | {"PGSERVICEFILE": service.name, "PGSERVICE": "sarvex"}
 
 
 @contextmanager

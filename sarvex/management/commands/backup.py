@@ -66,16 +66,16 @@ class Command(BaseCommand):
     def _write_backup(self, path: Path, *, programs: Path, schema: str) -> list[str]:
         """Create the file only once it is complete and on disk. Return its key problems."""
         database = parameters_of(connection.settings_dict)
-        arguments, environment = connection_arguments(database)
         command = [str(programs / "pg_dump"), "--format=custom", "--lock-wait-timeout=60000"]
-        command += [f"--schema={sql.Identifier(schema).as_string()}", *arguments]
+        command.append(f"--schema={sql.Identifier(schema).as_string()}")
         descriptor, name = tempfile.mkstemp(".partial", f".{path.name}.", path.parent)
         draft = Path(name)
         try:
             self._write(f"Backing up {address_of(database)}…")
             with (
                 reporting(lambda: f"{_size(draft)} written", self._write),
-                running([*command, f"--file={draft}"], env=environment) as pg_dump,
+                connection_arguments(database) as (arguments, environment),
+                running([*command, *arguments, f"--file={draft}"], env=environment) as pg_dump,
             ):
                 pass
             if pg_dump.returncode:

@@ -132,6 +132,10 @@ class Command(BaseCommand):
             self._write(f"Granted the privileges to {role}.")
         if not app_roles:
             self._write("If the services have their own role, run `migrate --grant-to ROLE`.")
+        self._write(
+            "Payments of merchants or providers that were added after the backup are not checked."
+            " Add them again, and run `reconcile_provider` for each day since."
+        )
         self._write("You can start the services now, or restart any that kept running.")
         return paused
 
