@@ -16,9 +16,10 @@ from django.db.migrations.exceptions import InconsistentMigrationHistory
 from redis import Redis
 
 from audit.chain import seal_trail
-from idempotency import replay_cache
+from idempotency import replay_cache, request_log
 from idempotency.redis_client import redis_client
 from idempotency.replay_cache import PREFIX
+from orders.api import authentication
 from orders.management.commands import after_restore
 from orders.models import Merchant, Order
 from sarvex.database import privileges
@@ -40,7 +41,13 @@ echo "$@" >> "$0.log"
 @pytest.fixture
 def own(database, monkeypatch):
     """A database of the test's own, to which this process keeps no idle connections."""
-    with own_database(f"{database}_backups") as url, monkeypatch.context() as patch:
+    with (
+        own_database(f"{database}_backups") as url,
+        # A writer thread must not open its connection without the pool and close it with one.
+        authentication._uses._writing,
+        request_log._writer._writing,
+        monkeypatch.context() as patch,
+    ):
         patch.delitem(connection.settings_dict["OPTIONS"], "pool")
         yield url
         connection.close()
