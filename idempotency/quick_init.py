@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 
 from django.db import models
 from django.db.models.base import ModelState
+from django_fsm import ConcurrentTransitionMixin, FSMFieldMixin
 
 
 class QuickInit(models.Model):
@@ -27,6 +28,19 @@ class QuickInit(models.Model):
         for name, row in related:
             if relations[name] not in fields:  # as in Django, an id takes precedence
                 setattr(self, name, row)
+
+
+class QuickTransitions(ConcurrentTransitionMixin):
+    """django-fsm searches all of a model's fields for every new instance."""
+
+    @property
+    def state_fields(self) -> list[Any]:
+        return _state_fields(type(self))
+
+
+@cache
+def _state_fields(model: type[models.Model]) -> list[Any]:
+    return [field for field in model._meta.fields if isinstance(field, FSMFieldMixin)]
 
 
 class _Defaults(NamedTuple):

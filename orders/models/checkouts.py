@@ -13,9 +13,9 @@ from django.db import models
 from django.db.models import F, Field, Func, Q, QuerySet
 from django.db.models.functions import Now
 from django.db.models.lookups import Exact, IsNull
-from django_fsm import ConcurrentTransitionMixin, FSMField, transition
+from django_fsm import FSMField, transition
 
-from idempotency.quick_init import QuickInit
+from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.currencies import MAX_AMOUNT
 from orders.models.buyers import BuyerEmail
 from orders.models.merchants import Merchant
@@ -39,7 +39,7 @@ AWAITS_INDEXING = Q(
 )
 
 
-class CheckoutSession(ConcurrentTransitionMixin, QuickInit):
+class CheckoutSession(QuickTransitions, QuickInit):
     """A priced cart and the status of its purchase.
 
     The price changes only if the store sets it, and only while the session is open. Amounts are

@@ -12,10 +12,10 @@ from django.db import models
 from django.db.models import Case, Exists, F, OuterRef, Q, QuerySet, When
 from django.db.models.functions import Coalesce
 from django.db.models.lookups import IsNull
-from django_fsm import ConcurrentTransitionMixin, FSMField, transition
+from django_fsm import FSMField, transition
 
 from idempotency.models import IdempotencyRecord
-from idempotency.quick_init import QuickInit
+from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.models.buyers import RequestedBuyerEmail
 from orders.models.cards import Card
 from orders.models.checkouts import CheckoutSession
@@ -68,7 +68,7 @@ def handler_key(*, merchant: str, key: str, generation: int, step: str = "", lon
     return name if len(name) <= longest else sha256(name.encode()).hexdigest()[:longest]
 
 
-class Operation(ConcurrentTransitionMixin, QuickInit):
+class Operation(QuickTransitions, QuickInit):
     """One intended write at one provider, under a key that never changes.
 
     Its subject is a checkout, card, beneficiary or payout, depending on its type.

@@ -13,9 +13,9 @@ from django.db import models
 from django.db.models import F, Q
 from django.db.models.functions import Now
 from django.db.models.lookups import IsNull
-from django_fsm import ConcurrentTransitionMixin, FSMField, transition
+from django_fsm import FSMField, transition
 
-from idempotency.quick_init import QuickInit
+from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.base.actor_names import CONNECTIONS
 from orders.base.order_items import ItemRefund, Parcel
 from orders.models.buyers import BuyerEmail, name_key, phone_key
@@ -70,7 +70,7 @@ def all_money_is_back(order: Any) -> bool:
 CAPTURE_FAILED = "capture failed"
 
 
-class Order(ConcurrentTransitionMixin, QuickInit):
+class Order(QuickTransitions, QuickInit):
     """One purchase. Amounts are integers in minor units of `currency`.
 
     Transitions and their conditions read and write only this row. `orders.core.rules.transitions`

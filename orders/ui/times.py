@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from zoneinfo import ZoneInfo
 
-from django.utils.html import escape, format_html
+from django.utils.html import escape
 from django.utils.safestring import SafeString
 
 API_TIME = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z")
@@ -45,12 +45,10 @@ class Clock:
 
     def _told(self, moment: datetime, clock_format: str) -> SafeString:
         local, absolute = moment.astimezone(self.zone), moment.astimezone(UTC)
-        return format_html(
-            '<time datetime="{}" title="{}">{} {}</time>',
-            absolute.isoformat(timespec="milliseconds").replace("+00:00", "Z"),
-            f"{absolute:%Y-%m-%d %H:%M:%S} UTC",
-            f"{local.day} {local:%b %Y},",
-            local.strftime(clock_format),
+        iso = absolute.isoformat(timespec="milliseconds").removesuffix("+00:00")
+        text = escape(local.strftime(f"{local.day} %b %Y, {clock_format}"))
+        return SafeString(
+            f'<time datetime="{iso}Z" title="{iso[:10]} {iso[11:19]} UTC">{text}</time>'
         )
 
     def _runs_twice(self, moment: datetime) -> bool:
