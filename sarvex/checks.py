@@ -195,6 +195,23 @@ def statements_end_in_time(
     return errors
 
 
+@register(Tags.database)
+def locks_show_what_was_committed(
+    app_configs: Sequence[AppConfig] | None, *, databases: Sequence[str] | None = None, **_: Any
+) -> list[CheckMessage]:
+    """At a stricter level, a sum after a lock would miss the previous holder's purchase."""
+    if "default" not in (databases or ()):
+        return []
+    with connections["default"].cursor() as cursor:
+        cursor.execute("SHOW default_transaction_isolation")
+        (level,) = cursor.fetchone()
+    if level == "read committed":
+        return []
+    message = f"the isolation level is {level}, so limits and stock could be exceeded"
+    hint = "Run: ALTER ROLE … SET default_transaction_isolation = 'read committed', and restart."
+    return [Error(message, hint, id="sarvex.E016")]
+
+
 def keys_match_the_data(
     app_configs: Sequence[AppConfig] | None, *, databases: Sequence[str] | None = None, **_: Any
 ) -> list[CheckMessage]:

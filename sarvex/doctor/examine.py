@@ -76,7 +76,8 @@ def _check_settings() -> list[Finding]:
 
 def _check_database() -> list[Finding]:
     try:
-        timeouts = checks.statements_end_in_time(None, databases=DATABASES)
+        messages = checks.statements_end_in_time(None, databases=DATABASES)
+        messages += checks.locks_show_what_was_committed(None, databases=DATABASES)
     except Error as error:
         connection.close()
         fix = (
@@ -89,7 +90,7 @@ def _check_database() -> list[Finding]:
     if state == health.DOWN:
         fix = "Run `sarvex migrate` to grant the privileges, and read PostgreSQL's log."
         return [problem("it accepts connections, but refuses Sarvex's statements", fix)]
-    return from_checks(timeouts, otherwise="PostgreSQL accepts connections")
+    return from_checks(messages, otherwise="PostgreSQL accepts connections")
 
 
 def _check_migrations() -> list[Finding]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 from django.core.checks import Tags, run_checks
 from django.core.exceptions import ImproperlyConfigured
+from django.db import connection, transaction
 
 from sarvex import checks
 
@@ -116,3 +117,12 @@ class TestTheDevelopmentKey:
         load_settings("")
 
         assert load_settings("", DATABASE_URL=self.DATABASE_URL).SECRET_KEY_FALLBACKS == []
+
+
+def test_an_isolation_level_that_hides_other_purchases_is_an_error(database):
+    with transaction.atomic(), connection.cursor() as cursor:
+        assert checks.locks_show_what_was_committed(None, databases=["default"]) == []
+        cursor.execute("SET LOCAL default_transaction_isolation = 'repeatable read'")
+        found = checks.locks_show_what_was_committed(None, databases=["default"])
+
+    assert [error.id for error in found] == ["sarvex.E016"]
