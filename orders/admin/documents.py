@@ -103,7 +103,8 @@ def _successor(name: str) -> str:
 @lru_cache(maxsize=1)
 def _names() -> frozenset[str]:
     """Return the path of every document; whoever asks for something else gets nothing."""
-    return frozenset(path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.*"))
+    files = (path for path in DOCS.rglob("*") if path.is_file())
+    return frozenset(path.relative_to(DOCS).as_posix() for path in files)
 
 
 def _page(text: str) -> tuple[str, str]:

@@ -12,7 +12,7 @@ from tests.databases import database_url_of
 from tests.orders.api.problems import problem
 from tests.patience import PATIENCE
 from tests.processes import web_process
-from tests.shop import BASKET, Reply, Shop, new_key, open_shop
+from tests.shop import BASKET, TEE, Reply, Shop, new_key, open_shop
 
 Ask = Callable[[Shop, str], Reply]
 
@@ -65,7 +65,8 @@ class TestACommitWhoseAnswerIsLost:
         shop = open_shop("byhand", confirm="manual").at(url)
         ask = verb(shop)
 
-        wire.cut_after_the_commit_of(key)
+        # Creating reads the key first, outside the statement that commits.
+        wire.cut_after_the_commit_of(TEE["name"] if verb is create else key)
         lost, again = ask(shop, key), ask(shop, key)
 
         told = problem(lost, "service_unavailable")["detail"]
