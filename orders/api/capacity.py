@@ -60,6 +60,7 @@ class Places:
 _places = Places(settings.SARVEX_SLOW_REQUESTS)
 # Half of the threads that are left for what is quick: 4 of 8 by default.
 _places_of_events = Places((settings.SARVEX_WEB_THREADS - settings.SARVEX_SLOW_REQUESTS) // 2)
+_arrived: dict[tuple[str, str, str], object] = {}
 _low_priority_group: ContextVar[str] = ContextVar("low_priority_group", default="")
 
 
@@ -84,15 +85,30 @@ def slow_request(merchant_id: str, claim: Claim | None = None) -> Iterator[None]
         ServiceUnavailable: there is none for this merchant; nothing was begun.
         RequestInProgress: there is none for another duplicate.
     """
-    is_duplicate = claim is not None and flight_of(claim) is not None
     group = _low_priority_group.get()
-    owner = merchant_id + group + (":duplicates" if is_duplicate else "")
-    with _places.place_for(owner, is_low_priority=bool(group)) as has_place:
-        if is_duplicate and not has_place:
-            raise RequestInProgress(STILL_IN_PROGRESS)
-        if not has_place:
-            raise ServiceUnavailable("Too many requests are waiting for payment providers.")
-        yield
+    with _arrival(claim) as is_duplicate:
+        owner = merchant_id + group + (":duplicates" if is_duplicate else "")
+        with _places.place_for(owner, is_low_priority=bool(group)) as has_place:
+            if is_duplicate and not has_place:
+                raise RequestInProgress(STILL_IN_PROGRESS)
+            if not has_place:
+                raise ServiceUnavailable("Too many requests are waiting for payment providers.")
+            yield
+
+
+@contextmanager
+def _arrival(claim: Claim | None) -> Iterator[bool]:
+    """Say whether a request is a duplicate. Many can arrive before the original has its flight."""
+    if claim is None:
+        yield False
+        return
+    name, token = (claim.merchant, claim.fingerprint, claim.key), object()
+    is_first = _arrived.setdefault(name, token) is token
+    try:
+        yield not is_first or flight_of(claim) is not None
+    finally:
+        if is_first:
+            del _arrived[name]
 
 
 @contextmanager

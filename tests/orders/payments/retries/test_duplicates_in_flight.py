@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import replace
 from datetime import timedelta
 
 import pytest
 from django.db import OperationalError, connection, connections
 from django.test.utils import CaptureQueriesContext
 
+from idempotency.responses import Claim
 from orders.api import capacity
+from orders.errors import ServiceUnavailable
 from orders.payments import accept, submit
 from orders.payments.retries import duplicates as equal_requests
+from orders.payments.retries.keys import RequestInProgress
 from tests.patience import PATIENCE, eventually
 from tests.shop import open_shop
 from tests.threads import Threads
@@ -112,3 +116,17 @@ def test_share_a_202_while_the_database_is_down(acme, stripe, followers, monkeyp
         eventually(lambda: followers)
 
     assert (duplicate.result().status, duplicate.result().content) == (202, first.result().content)
+
+
+def test_leave_room_for_other_purchases_before_the_original_has_begun(followers):
+    claim = Claim(
+        merchant="acme", key="k", actor="a", fingerprint="f", route="", subject="", request_id=""
+    )
+    with ExitStack() as running:
+        for _ in range(10):
+            with suppress(RequestInProgress, ServiceUnavailable):
+                running.enter_context(capacity.slow_request("acme", claim))
+
+        other = replace(claim, key="other", fingerprint="g")
+        with capacity.slow_request("acme", other), pytest.raises(RequestInProgress):
+            running.enter_context(capacity.slow_request("acme", claim))
