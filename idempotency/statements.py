@@ -284,7 +284,8 @@ def _fetch_row(
     connection = context["connection"]
     started = time.monotonic()
     with connection.wrap_database_errors, connection.raw_cursor() as cursor:
-        row = cursor.execute(sql, parameters).fetchone()
+        cursor.execute(sql, parameters)
+        row = cursor.fetchone() if cursor.rowcount > 0 else None  # a wrapper may send a SET
     if connection.queries_logged:
         duration = f"{time.monotonic() - started:.3f}"
         connection.queries_log.append({"sql": sql, "time": duration})

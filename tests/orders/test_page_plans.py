@@ -5,6 +5,7 @@ from contextlib import nullcontext
 import pytest
 from django.db import connection, transaction
 
+from idempotency.statements import fetch_row
 from orders.base.inline import planned_for_a_page
 from orders.base.statements import fetch
 
@@ -43,3 +44,10 @@ def test_only_compiled_statements_keep_one_plan_for_all_values():
         with planned_for_a_page():
             assert value_of(mode) == "force_custom_plan"
         assert value_of("SHOW enable_seqscan") == "off"
+
+
+def test_a_raw_statement_can_follow_one_that_is_planned_once(database):
+    with planned_for_a_page():
+        fetch("SELECT 1", None)
+
+        assert fetch_row("SELECT 2", []) == (2,)
