@@ -152,6 +152,7 @@ def test_a_connections_new_cart_is_compared_with_its_newest_equal_orders(acme: S
     repeat, read = with_rows_read(lambda: repeat_of(order.line_items))
 
     assert repeat == Repeat(order.checkout_id)
-    assert read < 2 * ORDERS
+    # It also reads every unfinished operation, and other tests leave some behind.
+    assert read - Operation.objects.exclude(status__in=Operation.FINAL).count() < 2 * ORDERS
     assert repeat_of([TEE | {"sku": "0", "quantity": 1}] * TEE["quantity"]) == repeat
     assert repeat_of([TEE | {"sku": "0", "quantity": 9}]) is None
