@@ -26,8 +26,9 @@ from tests.shop import new_key
 pytestmark = pytest.mark.usefixtures("alone")
 
 BACKGROUND = ("-m", "sarvex", "background")
+# The parts share their output with the supervisor, and print() would write a line in two pieces.
 SUPERVISOR = """
-import signal, sys, time
+import os, signal, sys, time
 from sarvex import supervisor
 supervisor.RESTART_DELAY = 0
 
@@ -36,11 +37,12 @@ def steady():
 
 def stuck():
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    print("stuck")
+    os.write(1, b"ignores SIGTERM")
     steady()
 
 def broken():
-    sys.exit("broken part")
+    os.write(1, b"gives up")
+    sys.exit(1)
 
 parts = {name: globals()[name] for name in sys.argv[1:]}
 sys.exit(supervisor.Supervisor(parts, stop_timeout=0.2).run())
@@ -87,8 +89,8 @@ def environment(database, stripe_url):
 
 
 def logged(log, event):
-    lines = [line for line in log.read_text().splitlines() if f'"event":"{event}"' in line]
-    return [json.loads(line) for line in lines]
+    *lines, _unfinished = log.read_text().split("\n")
+    return [json.loads(line) for line in lines if f'"event":"{event}"' in line]
 
 
 def part_pids(log):
@@ -180,13 +182,13 @@ def test_fails_if_a_part_keeps_exiting(tmp_path):
     with python("-c", SUPERVISOR, "steady", "broken", log=log) as service:
         assert service.wait(PATIENCE) == 1
 
-    assert log.read_text().splitlines().count("broken part") == 5
+    assert log.read_text().count("gives up") == 5
 
 
 def test_kills_a_part_that_does_not_stop_and_fails(tmp_path):
     log = tmp_path / "log"
     with python("-c", SUPERVISOR, "stuck", log=log) as service:
-        eventually(lambda: "stuck" in log.read_text().splitlines())
+        eventually(lambda: "ignores SIGTERM" in log.read_text())
         service.terminate()
 
         assert service.wait(PATIENCE) == 1
