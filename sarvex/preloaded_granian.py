@@ -18,12 +18,21 @@ def _preload() -> None:
     """Import the application. This must open no connection: the workers would share it."""
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
     import django
+    from django.conf import settings
     from django.urls import get_resolver
+    from django.utils.module_loading import import_string
 
     from sarvex.config.garbage_collection import collect_less_often
 
     collect_less_often()
     django.setup()
+    from orders.base.countries import countries
+
+    # Otherwise each thread of the first burst parses the address rules, in 20 MiB that it keeps.
+    # This comes before the imports, which reuse that memory.
+    countries()
+    for path in (*settings.MIDDLEWARE, *settings.PAYMENT_HANDLERS.values()):
+        import_string(path)
     get_resolver().reverse_dict  # noqa: B018 (imports every view, and compiles the patterns)
     gc.freeze()
     multiprocessing.set_start_method("fork")
