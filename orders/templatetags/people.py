@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from datetime import datetime
 from decimal import Decimal
+from functools import lru_cache
 
 from django import template
+from django.template.loader import render_to_string
 
+from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.purchases.actors import agent_name, buyer_side_name
@@ -51,6 +54,17 @@ def message(viewer: Viewer, text: str) -> str:
 def address(viewer: Viewer, name: str, **named: str) -> str:
     """Return where a shared page is in the viewer's face."""
     return viewer.address(name, **named)
+
+
+@register.filter
+def badge(state: PurchaseState) -> str:
+    """Return `pages/state.html` for a row of a long list, where few badges differ."""
+    return _badge(word=state.word, tone=state.tone, mark=state.mark, is_test=state.is_test)
+
+
+@lru_cache(maxsize=256)
+def _badge(**state: object) -> str:
+    return render_to_string("pages/state.html", {"state": state})
 
 
 @register.filter
