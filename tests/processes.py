@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import Any
 
 import requests
 
@@ -61,26 +62,34 @@ def wait_until_up(url: str, process: subprocess.Popen[bytes], log: Path) -> None
 
 
 @contextmanager
-def running(
-    command: list[str], *, url: str, log: Path, env: dict[str, str] | None = None
+def started(
+    command: list[str], log: Path, *, tether: int = signal.SIGTERM, **options: Any
 ) -> Iterator[subprocess.Popen[bytes]]:
-    """Run a server in a process group of its own until the block, or this process, ends."""
+    """Run a command in a process group of its own until the block, or this process, ends."""
     with log.open("ab") as output:
         process = subprocess.Popen(
             command,
-            cwd=CHECKOUT,
-            env={**os.environ, **(env or {})},
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=subprocess.STDOUT,
             start_new_session=True,
-            preexec_fn=tethered(signal.SIGTERM),
+            preexec_fn=tethered(tether),
+            **options,
         )
     try:
-        wait_until_up(url, process, log)
         yield process
     finally:
         end(process)
+
+
+@contextmanager
+def running(
+    command: list[str], *, url: str, log: Path, env: dict[str, str] | None = None
+) -> Iterator[subprocess.Popen[bytes]]:
+    """Start a server, and wait until it responds at `url`."""
+    with started(command, log, cwd=CHECKOUT, env={**os.environ, **(env or {})}) as process:
+        wait_until_up(url, process, log)
+        yield process
 
 
 def end(process: subprocess.Popen[bytes]) -> None:

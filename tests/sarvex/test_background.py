@@ -5,9 +5,8 @@ from __future__ import annotations
 import json
 import os
 import signal
-import subprocess
 import sys
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
@@ -16,11 +15,10 @@ from django.db.models.functions import Now
 
 from orders.models import Operation
 from sarvex.dev import servers
-from sarvex.dev.tether import tethered
 from tests.databases import database_url_of
 from tests.orders.webhooks.receivers import receiver
 from tests.patience import PATIENCE, eventually
-from tests.processes import api_bases, end
+from tests.processes import api_bases, started
 from tests.shop import new_key
 
 pytestmark = pytest.mark.usefixtures("alone")
@@ -56,22 +54,9 @@ multiprocessing.get_context("fork").Process(target=span).start()
 """
 
 
-@contextmanager
 def python(*arguments, log, **env):
-    with log.open("wb") as output:
-        process = subprocess.Popen(
-            [sys.executable, "-u", *arguments],
-            cwd=servers.CHECKOUT,
-            env=os.environ | env,
-            stdout=output,
-            stderr=output,
-            start_new_session=True,
-            preexec_fn=tethered(signal.SIGKILL),
-        )
-    try:
-        yield process
-    finally:
-        end(process)
+    command = [sys.executable, "-u", *arguments]
+    return started(command, log, tether=signal.SIGKILL, cwd=servers.CHECKOUT, env=os.environ | env)
 
 
 @pytest.fixture(scope="module")

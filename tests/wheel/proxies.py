@@ -9,10 +9,8 @@ import json
 import os
 import re
 import shutil
-import signal
 import socket
 import ssl
-import subprocess
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from http.client import HTTPSConnection
@@ -21,9 +19,8 @@ from pathlib import Path
 import requests
 
 from sarvex.dev.account import server_account
-from sarvex.dev.tether import tethered
 from tests.patience import PATIENCE, eventually
-from tests.processes import end, free_port
+from tests.processes import free_port, started
 from tests.wheel.installations import run
 
 HOST = "localhost"  # no public CA certifies this name, so Caddy would not ask one
@@ -89,22 +86,11 @@ def running_proxy(name, configuration, *, folder, certificate, port):
     account.own(folder)
     options = account.spawn_arguments() | {"cwd": folder, "env": {"HOME": str(folder)}}
     command = {"caddy": _caddy, "nginx": _nginx}[name](proxy, configuration, options)
-    with (folder / "output.log").open("w") as output:
-        process = subprocess.Popen(
-            command,
-            stdout=output,
-            stderr=output,
-            start_new_session=True,
-            preexec_fn=tethered(signal.SIGTERM),
-            **options,
-        )
-    try:
+    with started(command, folder / "output.log", **options) as process:
         ports = (port, proxy.http_port)
         eventually(lambda: process.poll() is not None or all(map(is_listening, ports)))
         assert process.poll() is None, proxy.logs
         yield proxy
-    finally:
-        end(process)
 
 
 def is_listening(port):

@@ -12,7 +12,6 @@ import secrets
 import shlex
 import shutil
 import signal
-import subprocess
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
@@ -20,10 +19,9 @@ import psycopg
 
 from sarvex.dev.account import server_account
 from sarvex.dev.servers import CHECKOUT
-from sarvex.dev.tether import tethered
 from tests.orders.webhooks.receivers import certificate_for
 from tests.patience import PATIENCE, eventually
-from tests.processes import end, free_port, wait_until_up
+from tests.processes import free_port, started, wait_until_up
 from tests.wheel.installations import BARE_ENVIRONMENT, make_user_folder, run
 from tests.wheel.proxies import HOST, running_proxy
 
@@ -152,7 +150,7 @@ class Server:
         assert self.shell.items() <= (unit | {"ExecStart": program}).items()
         variables = dict(pair.split("=") for pair in unit["Environment"].split())
         log = self.root / f"{name}.log"
-        with _running([self.program, *arguments], log, self._options(variables)) as process:
+        with started([self.program, *arguments], log, **self._options(variables)) as process:
             if arguments == ["web"]:
                 wait_until_up(f"{self.web_url}/readyz", process, log)
             yield
@@ -180,7 +178,7 @@ class Server:
         command = [programs / "postgres", "-D", data, "-k", data, "-h", "127.0.0.1", "-F"]
         command += ["-p", str(self.database_port)]
         log = self.root / "postgres.log"
-        with _running(command, log, options) as process:
+        with started(command, log, **options) as process:
             eventually(lambda: process.poll() is not None or "ready to accept" in log.read_text())
             try:
                 yield
@@ -193,20 +191,3 @@ def _postgres_programs():
     folders = sorted(Path("/usr/lib/postgresql").glob("*/bin/initdb")) or [shutil.which("initdb")]
     assert folders[-1], "PostgreSQL is not installed: run `make system-packages`"
     return Path(folders[-1]).parent
-
-
-@contextmanager
-def _running(command, log, options):
-    with log.open("a") as output:
-        process = subprocess.Popen(
-            command,
-            stdout=output,
-            stderr=output,
-            start_new_session=True,
-            preexec_fn=tethered(signal.SIGTERM),
-            **options,
-        )
-    try:
-        yield process
-    finally:
-        end(process)
