@@ -49,7 +49,10 @@ class StoreSender:
 def _kill(process: psutil.Process) -> None:
     """Also wait for its PostgreSQL backends, which may still run the last statement it sent."""
     process.suspend()
-    ports = {socket.laddr.port for socket in process.net_connections()}
+    # A local port is unique only among the connections to one server.
+    server_port = int(connection.settings_dict["PORT"] or 5432)
+    sockets = [socket for socket in process.net_connections() if socket.raddr]
+    ports = {socket.laddr.port for socket in sockets if socket.raddr.port == server_port}
     backends = {pid for pid, port in _client_ports().items() if port in ports}
     process.kill()
     wait_for(lambda: backends.isdisjoint(_client_ports()))
