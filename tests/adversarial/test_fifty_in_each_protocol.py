@@ -25,6 +25,15 @@ def only_order_id(shop):
     return Order.objects.get(merchant_id=shop.id).id
 
 
+def all_buyers(shop):
+    return {"native": NativeBuyer(shop)} | {name: buyer(shop) for name, buyer in BUYERS.items()}
+
+
+def key_in(protocol, key):
+    """UCP's two transports share their keys, and the same key with other bytes gets a 409."""
+    return f"{key}-mcp" if protocol == "ucp over mcp" else key
+
+
 @pytest.mark.parametrize("protocol", BUYERS)
 def test_fifty_identical_completions_charge_once(shop, protocol):
     buyer = BUYERS[protocol](shop)
@@ -39,13 +48,13 @@ def test_fifty_identical_completions_charge_once(shop, protocol):
 
 
 def test_one_checkout_completed_through_all_protocols_charges_once(shop):
-    buyers = [NativeBuyer(shop), *(buyer(shop) for buyer in BUYERS.values())]
-    checkout_id, key = buyers[0].open(), new_key()
+    buyers = all_buyers(shop)
+    checkout_id, key = buyers["native"].open(), new_key()
     # Every protocol sends the same key, and keys of its own.
     keys = [key] * 25 + [new_key() for _ in range(25)]
     calls = [
-        partial(buyer.complete, checkout_id, key, "pm_card_visa")
-        for buyer, key in zip(islice(cycle(buyers), 50), keys, strict=True)
+        partial(buyers[name].complete, checkout_id, key_in(name, key), "pm_card_visa")
+        for name, key in zip(islice(cycle(buyers), 50), keys, strict=True)
     ]
 
     outcomes = at_once(*calls)
@@ -55,3 +64,20 @@ def test_one_checkout_completed_through_all_protocols_charges_once(shop):
     assert {outcome.order_id for outcome in outcomes if outcome.meaning == PAID} == {order_id}
     assert {call().meaning for call in calls[:5]} <= {PAID, TOO_LATE}
     assert only_order_id(shop) == order_id
+
+
+@pytest.mark.parametrize("first", BUYERS)
+def test_after_one_protocol_has_paid_the_others_do_not_charge(shop, first):
+    buyers = all_buyers(shop)
+    checkout_id, key = buyers["native"].open(), new_key()
+    assert buyers[first].complete(checkout_id, key_in(first, key), "pm_card_visa").meaning == PAID
+
+    outcomes = [
+        buyer.complete(checkout_id, key_in(name, key), "pm_card_visa")
+        for name, buyer in buyers.items()
+    ]
+
+    assert {(outcome.meaning, outcome.order_id) for outcome in outcomes} <= {
+        (PAID, only_order_id(shop)),
+        (TOO_LATE, None),
+    }
