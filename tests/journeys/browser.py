@@ -125,6 +125,7 @@ class Visitor:
         """
         button = self.page.get_by_role("button", name=name, exact=True)
         self._type_password(button)
+        button.hover()  # scrolls to it, and waits until it stands still
         box = button.bounding_box()
         assert box is not None
         at = (box["x"] + box["width"] / 2, box["y"] + box["height"] / 2)
