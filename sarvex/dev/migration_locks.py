@@ -22,13 +22,11 @@ from psycopg import sql
 from sarvex.config.garbage_collection import collect_less_often
 
 OURS = ("audit", "idempotency", "orders")
-# Every installation applied these before it had its first order.
+# The baselines. The released migrations that they replace never change, and are not checked again.
 APPLIED_TO_EMPTY_TABLES = {
-    ("orders", "0005_contradictions"),
-    ("orders", "0006_money_verbs"),
-    ("orders", "0011_merchant_time_zone"),
-    ("orders", "0012_support_refund_limit"),
-    ("orders", "0145_oauth"),  # it alters only the tables that it creates
+    ("audit", "0000_squashed_0015"),
+    ("idempotency", "0000_squashed_0012"),
+    ("orders", "0000_squashed_0153"),
 }
 OLDEST_POSTGRESQL = 14
 NOT_ABOUT_WAITING = (
@@ -66,6 +64,8 @@ def main() -> None:
         for name, statements in statements_of_migrations().items():
             Path(folder, f"{name}.sql").write_text(statements, "utf-8")
         files = sorted(file.name for file in Path(folder).iterdir())
+        if not files:
+            return
         result = subprocess.run(
             [squawk, f"--exclude={','.join(NOT_ABOUT_WAITING)}", "--reporter=gcc",
              f"--pg-version={OLDEST_POSTGRESQL}.0", *files],
@@ -80,7 +80,7 @@ def statements_of_migrations() -> dict[str, str]:
     # What Django would ask of a server, and open a connection for.
     vars(connection)["pg_version"] = OLDEST_POSTGRESQL * 10_000
     vars(connection.ops)["compose_sql"] = _with_values
-    loader = MigrationLoader(None, replace_migrations=False)
+    loader = MigrationLoader(None)
     loader.connection = connection
     return {
         f"{app}.{name}": _statements(loader, migration)

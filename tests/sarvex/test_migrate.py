@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import nullcontext
+from io import StringIO
 from unittest.mock import patch
 
 import psycopg
@@ -15,10 +17,14 @@ from django.core.management import CommandError, call_command, load_command_clas
 from django.db import connection as django_connection
 from django.db import transaction
 from django.db.migrations.loader import MigrationLoader
+from django.db.migrations.recorder import MigrationRecorder
 from django.db.models.signals import class_prepared
 
+import audit.migrations
 from sarvex.dev.servers import CHECKOUT
-from tests.databases import copy_database, database_url_of, drop_database
+from tests.databases import copy_database, database_url_of, drop_database, own_database
+from tests.own_postgres import connected_to
+from tests.upgrades.stored_data import new_database
 
 TABLE, MIGRATION = "otp_static_staticdevice", "0003_add_timestamps"
 NAME = "sarvex_test_migrate"
@@ -45,6 +51,13 @@ def behind() -> Iterator[str]:
         )
     yield database_url_of(NAME)
     drop_database(NAME)
+
+
+def applied_by_migrate(*arguments):
+    """Return the names of the migrations that the command applies or unapplies."""
+    output = StringIO()
+    call_command("migrate", *arguments, stdout=output)
+    return re.findall(r"pplying \w+\.(\w+)", output.getvalue())
 
 
 class TestMigrate:
@@ -108,6 +121,44 @@ class TestMigrate:
 
         assert migrating.returncode == 0
         assert f"{MIGRATION}... OK" in printed
+
+
+class TestBaseline:
+    def test_a_later_migration_is_unapplied_before_the_replaced_ones(self, tmp_path, monkeypatch):
+        [latest] = MigrationLoader(None).graph.leaf_nodes("audit")
+        (tmp_path / "9000_later.py").write_text(
+            "from django.db import migrations\n"
+            f"class Migration(migrations.Migration): dependencies = [{latest}]"
+        )
+        monkeypatch.setattr(
+            audit.migrations, "__path__", [*audit.migrations.__path__, str(tmp_path)]
+        )
+        monkeypatch.setattr("django.db.migrations.loader.reload", lambda _: None)  # keep that path
+
+        with own_database(NAME):
+            assert applied_by_migrate() == ["9000_later"]
+            unapplied = applied_by_migrate("audit", "0014")
+            assert (unapplied[0], unapplied[-1]) == ("9000_later", "0015_prune_without_delete")
+            assert applied_by_migrate() == unapplied[::-1]
+
+    def test_an_interrupted_first_run_can_be_repeated(self, monkeypatch):
+        record = MigrationRecorder.record_applied
+        # In a migration with deferred SQL, and halfway through the records of a baseline.
+        stops = [("auth", "0001_initial"), ("audit", "0005_seals_stand")]
+
+        def record_or_stop(recorder, *migration):
+            if migration in stops:
+                stops.remove(migration)
+                raise KeyboardInterrupt
+            record(recorder, *migration)
+
+        monkeypatch.setattr(MigrationRecorder, "record_applied", record_or_stop)
+
+        with new_database() as name, connected_to(database_url_of(name)):
+            for app, first in (("auth", "0001_initial"), ("audit", "0000_squashed_0015")):
+                with pytest.raises(KeyboardInterrupt):
+                    applied_by_migrate(app)
+                assert first in applied_by_migrate(app)
 
 
 class TestIndexes:

@@ -56,7 +56,8 @@ def data_of(cleanup, installation_of, current_version, stripe_url):
             receiver=cleanup.enter_context(receiver()),
         )
         database = cleanup.enter_context(new_database(copy_of=recording.database))
-        current_version.migrate(database)
+        # The longest upgrade runs exactly as in production.
+        current_version.migrate(database, quick=release != RELEASES[0])
         with current_version.using(database):
             current_version.call("task", "orders.index_orders")
         return recording, database

@@ -1,6 +1,6 @@
 """Run inside any version of Sarvex and execute the calls of `Installation`.
 
-This script and `interface.py` may import only names that every release has.
+At the top level, this script and its siblings may import only names that every release has.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ import gc
 import io
 import sys
 import traceback
+from contextlib import nullcontext
 from functools import cache
 from importlib import import_module
 from multiprocessing.connection import Connection
@@ -22,6 +23,7 @@ from django.core.management import CommandError, call_command
 from django.db import connection
 from django.db.models.signals import class_prepared
 from django.test import Client
+from quick_migrations import quick_migrations
 
 
 @cache
@@ -54,6 +56,30 @@ def request(method, path, *, user="", headers=None, body="", form=None, follow=T
     return response.status_code, dict(response.headers), b"".join(response)
 
 
+def browse(method, path, body, content_type, cookies):
+    """Send a buyer's request. The result ends with the browser's cookies."""
+    client = _client()
+    client.cookies.clear()
+    client.cookies.load(cookies)
+    response = client.generic(method, path, body, content_type)
+    cookies = {name: cookie.value for name, cookie in client.cookies.items()}
+    return response.status_code, dict(response.headers), response.content, cookies
+
+
+def last_email(kind):
+    from orders.models import Mail
+
+    return Mail.objects.filter(kind=kind).latest("id").bodies()[0]
+
+
+def configure(**values):
+    """Change settings, and return their previous values."""
+    previous = {name: getattr(settings, name) for name in values}
+    for name, value in values.items():
+        setattr(settings, name, value)
+    return previous
+
+
 def command(*arguments, stdin=""):
     """Return whether a management command succeeded, and its output."""
     output, sys.stdin = io.StringIO(), io.StringIO(stdin)
@@ -62,6 +88,13 @@ def command(*arguments, stdin=""):
     except (CommandError, SystemExit) as error:
         return False, f"{output.getvalue()}{error}"
     return True, output.getvalue()
+
+
+def migrate(*arguments, quick):
+    output = io.StringIO()
+    with quick_migrations() if quick else nullcontext():
+        call_command("migrate", *arguments, stdout=output)
+    return output.getvalue()
 
 
 def task(name):
@@ -87,7 +120,18 @@ def use_database(name):
 
 CALLS = {
     call.__name__: call
-    for call in (request, command, task, use_database, interface.describe, interface.sample_paths)
+    for call in (
+        request,
+        browse,
+        last_email,
+        configure,
+        command,
+        migrate,
+        task,
+        use_database,
+        interface.describe,
+        interface.sample_paths,
+    )
 }
 
 

@@ -46,9 +46,9 @@ class Installation:
         self.process.wait()
         self.pipe.close()
 
-    def migrate(self, database):
+    def migrate(self, database, *arguments, quick=True):
         with self.using(database):
-            self.command("migrate")
+            return self.call("migrate", *arguments, quick=quick)
 
     @contextmanager
     def using(self, database):

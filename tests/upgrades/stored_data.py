@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import os
 import secrets
+import subprocess
 from contextlib import contextmanager
 
 import psycopg
 from psycopg.sql import SQL, Identifier
 
+from sarvex.management.backups.programs import find_programs
 from tests.databases import database_url_of, drop_database
 
 
@@ -36,6 +38,16 @@ def read_tables(database):
             table: [row for (row,) in connection.execute(select.format(Identifier(table)))]
             for (table,) in tables.fetchall()
         }
+
+
+def read_schema(database, *options):
+    """Return the lines of `pg_dump --schema-only`, without the merchants' own sequences."""
+    with connect(database) as connection:
+        programs = find_programs(server_version=connection.info.server_version // 10_000)
+    dump = [programs / "pg_dump", "--schema-only", "--exclude-table=order_serials_*", *options]
+    script = subprocess.check_output([*dump, database_url_of(database)], encoding="utf-8")
+    # The lines for psql have a random key.
+    return [line for line in script.splitlines() if not line.startswith("\\")]
 
 
 def lost_values(before, after):

@@ -21,6 +21,7 @@ from psycopg.errors import LockNotAvailable
 from audit.retention import store_retention
 from orders.payments.outcomes import untimed
 from sarvex.database import privileges
+from sarvex.management.migration_executor import own_executor
 from sarvex.management.owner import add_grant_option, check_app_role, connect_as_owner
 
 # Whoever wants a table waits behind a migration that waits for it. A little over a second, since
@@ -79,7 +80,7 @@ class Command(migrate.Command):
             cursor.execute(LOCK_TIMEOUT)
             cursor.execute("SET statement_timeout = 0")
         migrate_all = super().handle
-        with connection.execute_wrapper(self._execute):
+        with own_executor(), connection.execute_wrapper(self._execute):
             self._try_again(lambda: migrate_all(*args, **options))
         if options["plan"] or options["check_unapplied"] or options["fake"]:
             return

@@ -1,0 +1,1 @@
+"""The schema of release 0.4.0. To change it, add a migration."""
