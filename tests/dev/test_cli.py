@@ -9,8 +9,10 @@ import sys
 import tomllib
 
 import pytest
+from django.core.management import get_commands
 from packaging.requirements import Requirement
 
+from sarvex.cli import APPS
 from sarvex.dev.servers import CHECKOUT
 from tests.patience import PATIENCE
 
@@ -32,9 +34,18 @@ class TestTheCommand:
     def test_prints_the_version(self, tmp_path):
         assert sarvex(tmp_path, "--version").stdout == f"sarvex {PROJECT['version']}\n"
 
+    def test_describes_every_command_once(self, tmp_path):
+        built_in = ["run", "init", "web", "background", "worker", "beat", "webhooks"]
+        management = [name for name, app in get_commands().items() if app in APPS]
+
+        usage = sarvex(tmp_path, "--help", PORT="invalid").stdout
+
+        described = re.findall(r"(?m)^  (\w+)  +\w+ .+$", usage)
+        assert sorted(described) == sorted(built_in + management), "update HELP in sarvex/cli.py"
+
     @pytest.mark.parametrize(
         ("arguments", "text"),
-        [("", "create_merchant"), ("--help", "beat"), ("help web", "--host"), ("run -h", "DEMO=0")],
+        [("", "create_merchant"), ("help web", "--host"), ("run -h", "DEMO=0")],
     )
     def test_helps_without_settings_or_files(self, tmp_path, arguments, text):
         result = sarvex(tmp_path, *arguments.split(), PORT="invalid")
