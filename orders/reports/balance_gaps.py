@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 from orders.handlers.balance import BalanceCoverage
 from orders.handlers.registry import configured_handlers, coverage_of, label_of
 from orders.models import BalanceReading
-from orders.reports.money_movements import reports_movements
+from orders.reports.money_movements import OVERDUE_AFTER, reports_movements
 from orders.reports.period_totals import Period
 
 
@@ -55,6 +55,23 @@ def balance_gaps(period: Period, *, now: datetime) -> dict[str, BalanceGaps]:
             missing, limits = [*missing, limits or f"{provider}'s fees are estimated."], ""
         gaps[name] = BalanceGaps(missing=missing, limits=limits)
     return gaps
+
+
+def late_syncs(period: Period, *, now: datetime) -> dict[str, datetime | None]:
+    """Return the overdue balances that deserve a warning, and how far each was read.
+
+    A new connection gets time for its first sync, and some providers always report late.
+    """
+    if not period.overdue:
+        return {}
+    merchant = period.merchant
+    connected_at = dict(merchant.provider_credentials.values_list("handler", "updated_at"))
+    return {
+        name: read_until
+        for name, read_until in period.overdue.items()
+        if now - (read_until or connected_at.get(name, merchant.created_at))
+        > OVERDUE_AFTER + coverage_of(name).delay
+    }
 
 
 def _before_reading(period: Period, provider: str, reading: BalanceReading | None) -> list[str]:

@@ -18,8 +18,9 @@ from django.views.decorators.http import require_http_methods
 from orders.currencies import format_amount
 from orders.models import Merchant, Payout
 from orders.reconciliation.read_balances import read_balance
+from orders.reports.balance_gaps import late_syncs
 from orders.reports.exports import Spelling
-from orders.reports.money_movements import known_until
+from orders.reports.money_movements import known_until, reading_errors
 from orders.reports.month_file import month_rows
 from orders.reports.month_report import FIGURES, CurrencyReport, Figure, MonthReport, month_report
 from orders.reports.totals import start_of_day
@@ -117,6 +118,14 @@ def _send(
     )
 
 
+def _are_gaps_expected(report: MonthReport) -> bool:
+    """A month that has not ended is incomplete even if every sync works."""
+    period, now = report.period, timezone.now()
+    return now < period.end and not (
+        late_syncs(period, now=now) or reading_errors([period.merchant.id])
+    )
+
+
 def _context(report: MonthReport) -> dict[str, Any]:
     payouts = report.supplier_payouts
     listed = list(payouts[: MAX_PAYOUTS + 1])
@@ -129,6 +138,7 @@ def _context(report: MonthReport) -> dict[str, Any]:
     return {
         "currencies": [_table(each) for each in report.currencies],
         "gaps": [" ".join(each.missing) for each in report.gaps.values() if each.missing],
+        "are_gaps_expected": _are_gaps_expected(report),
         "limits": [(name, each.limits) for name, each in report.gaps.items() if each.limits],
         "others": [
             (f"{label}, {currency.upper()}", format_amount(amount, currency))

@@ -11,6 +11,7 @@ from orders.base.inline import planned_for_a_page
 from orders.handlers.registry import label_of
 from orders.models import Merchant
 from orders.reports.attempt_counts import Attempts, attempt_counts
+from orders.reports.balance_gaps import late_syncs
 from orders.reports.period_totals import Amounts, read_period, totals_of
 from orders.ui.dashboard.charts import Chart, Point, bar_chart
 from orders.ui.dashboard.metrics import METRICS, Figures, Metric, Reading, sum_amounts
@@ -39,6 +40,7 @@ class Report:
         self._orders_url, self._totals_url = viewer.address("purchases"), viewer.address("totals")
         with planned_for_a_page():
             self._ledger = read_period(merchant, first=period.first, last=period.last)
+        self._late_syncs = late_syncs(self._ledger, now=now)
         counts = attempt_counts(merchant, first=period.first, last=period.last, now=now)
         self._money = {each.currency: each for each in totals_of(self._ledger)}
         self._attempts, self.retries_since = counts.days, counts.retries_since
@@ -55,7 +57,7 @@ class Report:
         zone = ZoneInfo(self.merchant.time_zone)
         return [
             (label_of(name), f"{at.astimezone(zone):%-d %b %Y, %H:%M %Z}" if at else "")
-            for name, at in self._ledger.overdue.items()
+            for name, at in self._late_syncs.items()
         ]
 
     def total(self, currency: str) -> Figures:

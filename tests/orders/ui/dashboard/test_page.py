@@ -7,11 +7,12 @@ from datetime import UTC, date, datetime, timedelta
 from html import unescape
 
 import pytest
+import time_machine
 from django.utils import timezone
 
 from idempotency import request_log
 from idempotency.models import Arrival
-from orders.models import BalanceReading, Merchant, Operation, Order
+from orders.models import BalanceReading, Merchant, Operation, Order, ProviderCredential
 from orders.purchases import purchase_dates
 from orders.reconciliation.read_balances import read_balance
 from orders.reports import attempt_rollups
@@ -105,9 +106,29 @@ class TestDashboard:
             }
         assert totals(page)["fees"] == "Not reported"
 
+    def test_does_not_warn_while_syncs_are_on_schedule(self, stripe):
+        shop, now = open_shop("acme", handlers=("stripe", "braintree")), timezone.now()
+        shop.bought()
+        reading = BalanceReading.objects.create(
+            merchant_id=shop.id,
+            handler="braintree",
+            begins_at=now - timedelta(days=30),
+            read_until=now - timedelta(days=5),  # Braintree reports this late
+            due_at=now + timedelta(days=1),
+        )
+        viewer = member_of(shop, "viewer")
+        paths = ("/orders/dashboard", f"/orders/month-end?month={now:%Y-%m}")
+
+        with time_machine.travel(now, tick=False):
+            assert not any("notice warn" in viewer.see(path) for path in paths)
+            reading.read_until -= timedelta(days=1)
+            reading.save()
+            assert all("notice warn" in viewer.see(path) for path in paths)
+
     def test_says_how_far_an_overdue_balance_was_synced(self, acme):
         acme.bought()
         viewer, at = member_of(acme, "viewer"), datetime(2024, 1, 10, 12, tzinfo=UTC)
+        ProviderCredential.objects.filter(merchant=acme.id).update(updated_at=at)
         assert "Stripe balance has not been synced yet" in viewer.see("/orders/dashboard")
         BalanceReading.objects.create(
             merchant_id=acme.id,
