@@ -47,7 +47,8 @@ class HistoryEntry:
     `current` is the present status of a delivery, and is not part of the record.
     `reference` names what it is about; `data` holds the details that may be shown to whoever may
     see the order, such as the provider's allow-listed answer. A request has a `sent_key` if the
-    caller's key differs from its `reference`.
+    caller's key differs from its `reference`. `mutation_type` is set for entries of the audit log.
+    `is_interim` means that a later entry reports the result.
     """
 
     at: datetime
@@ -61,6 +62,8 @@ class HistoryEntry:
     reference: str = ""
     sent_key: str = ""
     platform: str = ""
+    mutation_type: str = ""
+    is_interim: bool = False
     data: dict[str, Any] = field(default_factory=dict)
 
 
@@ -229,12 +232,21 @@ def _from_audit_log(
             is_technical=_says_less_than_the_refund(line) or _was_above_limit(line),
             request_id=line.request_id,
             reference=line.operation_id or line.order_id or line.checkout_session_id,
+            mutation_type=line.mutation_type,
+            is_interim=_is_interim(line),
             data={
                 "status": line.local_status,
                 "preconditions": line.preconditions,
                 "handler_response": line.handler_response,
             },
         )
+
+
+def _is_interim(line: MutationAttempt) -> bool:
+    """A different amount at the provider is a problem of its own, whatever the result."""
+    if line.local_status == "indeterminate":
+        return not history_words.MISMATCH.match(line.error_message)
+    return (line.mutation_type, line.to_status) == ("external_refund", "pending")
 
 
 def _actor(line: MutationAttempt, operation: Operation | None) -> str:
@@ -313,7 +325,7 @@ def _receipts(checkout: CheckoutSession) -> Iterator[HistoryEntry]:
             actor=mail.requested_by,
             reference=mail.id,
         )
-        yield requested
+        yield replace(requested, is_interim=True)
         if mail.ended_at:
             data = {"status": mail.status}
             yield replace(requested, at=mail.ended_at, title=title, detail=detail, data=data)

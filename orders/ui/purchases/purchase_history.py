@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from django.utils.safestring import SafeString
 
-from orders.models import CheckoutSession
+from orders.mails.write import ACTOR as MAILER
+from orders.models import CheckoutSession, Mail
+from orders.purchases.actions import Action, group_actions
 from orders.purchases.history_words import actor_name
-from orders.purchases.timeline import HistoryEntry, purchase_timeline
+from orders.purchases.timeline import MAIL, HistoryEntry, purchase_timeline
 from orders.ui.viewer import Viewer
 
 LABELS = {
@@ -34,20 +36,52 @@ class Entry:
     sent_key: str = ""
     platform: str = ""
     details: list[tuple[str, str]]
+    notes: tuple[str, ...] = ()
 
 
 def history_of(checkout: CheckoutSession, viewer: Viewer) -> dict[str, list[Entry]]:
-    """Return the history for people, and apart from it what systems said to one another."""
-    entries = purchase_timeline(checkout)[::-1]
+    """Return a line for each action, the automatic emails, and a log of all other entries."""
+    timeline = purchase_timeline(checkout)
+    actions = group_actions([entry for entry in timeline if not _is_only_logged(entry)])[::-1]
+    results = {id(action.result) for action in actions}
     return {
-        "history": [_entry(each, viewer) for each in entries if not each.is_technical],
-        "messages_between": [_entry(each, viewer) for each in entries if each.is_technical],
+        "history": [_line(each, viewer) for each in actions if not _is_routine_email(each.result)],
+        "emails": [_line(each, viewer) for each in actions if _is_routine_email(each.result)],
+        "messages_between": [
+            _entry(entry, viewer) for entry in reversed(timeline) if id(entry) not in results
+        ],
     }
+
+
+def _is_only_logged(entry: HistoryEntry) -> bool:
+    is_synced = entry.mutation_type == "store_order" and entry.data["status"] == "succeeded"
+    return entry.is_technical or is_synced  # the Store card shows the sync
+
+
+def _is_routine_email(entry: HistoryEntry) -> bool:
+    return entry.actor == MAILER and entry.data.get("status") == Mail.Status.SENT
+
+
+def _line(action: Action, viewer: Viewer) -> Entry:
+    result = action.result
+    notes = (_note(step, result) for step in action.steps if step.kind != MAIL)
+    return replace(
+        _entry(result, viewer), at=viewer.clock.brief(result.at), notes=tuple(dict.fromkeys(notes))
+    )
+
+
+def _note(step: HistoryEntry, result: HistoryEntry) -> str:
+    """Name the step's actor too: a worker often records the result of a user's action."""
+    is_implied = step.actor == result.actor or step.actor.startswith("system:")
+    actor = "" if is_implied else actor_name(step.actor)
+    # The detail of an interim status is advice that no longer applies.
+    parts = ["Earlier", step.title] if step.is_interim else [step.title, step.detail]
+    return " · ".join(filter(None, [*parts, actor]))
 
 
 def _entry(entry: HistoryEntry, viewer: Viewer) -> Entry:
     return Entry(
-        at=viewer.clock.exact(entry.at) if entry.is_technical else viewer.clock.brief(entry.at),
+        at=viewer.clock.exact(entry.at),
         title=entry.title,
         detail=entry.detail,
         current=entry.current,

@@ -19,11 +19,11 @@ ENTRY = re.compile(
 
 
 def history(person: Person, request: RefundRequest) -> list[str]:
-    """Return what a purchase's page tells of what came after it was confirmed, and by whom."""
+    """Return what a purchase's page tells of what came after the payment, and by whom."""
     request_log.flush_and_wait()
     entries = ENTRY.findall(person.see(f"/admin/purchases/{request.order_id}/"))
     lines = [f"{who.removesuffix(' (Sarvex staff)')}: {title}" for title, who in entries[::-1]]
-    return lines[lines.index("Sarvex: Order confirmed") + 1 :]
+    return lines[2:]
 
 
 class TestTheHistory:
@@ -42,10 +42,9 @@ class TestTheHistory:
         request = asked_by(support, order_of(acme))
         finance.do(step(request, "approve"))
 
-        assert history(finance, request)[1:] == [
-            f"{finance.username}: Refund of 35.00 USD approved",
-            f"{finance.username}: 35.00 USD refunded",
-        ]
+        assert history(finance, request)[1:] == [f"{finance.username}: 35.00 USD refunded"]
+        page = finance.see(f"/admin/purchases/{request.order_id}/")
+        assert '<p class="small">Refund of 35.00 USD approved</p>' in page
 
     def test_says_who_refused_it(self, acme: Shop, support: Person, finance: Person) -> None:
         request = asked_by(support, order_of(acme))

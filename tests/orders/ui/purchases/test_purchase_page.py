@@ -188,7 +188,6 @@ class TestTheHistory:
         titles = re.findall(r'<p class="strong">([^<]*)</p>', people)
         assert titles == [
             "5.00 USD refunded",
-            "Order confirmed",
             "35.00 USD paid",
             "Checkout created for 35.00 USD",
         ]

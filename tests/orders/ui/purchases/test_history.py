@@ -1,0 +1,105 @@
+"""A purchase's history has one line for each action, and hides no problem."""
+
+import re
+
+from django.utils import timezone
+
+from orders.clock import database_now
+from orders.mails.write import ACTOR as MAILER
+from orders.models import Mail
+from orders.payments.look_up import look_up
+from tests.orders.admin.test_settling_by_hand import FINDING, mute, settle_page
+from tests.people import member_of, staff_of
+from tests.shop import new_key
+
+PAID = ["35.00 USD paid", "Order confirmed"]
+UNKNOWN = "Payment of 35.00 USD: outcome unknown"
+
+
+def history(shop, purchase_id):
+    """Return each line's title and notes, oldest first, after the checkout's creation."""
+    page = member_of(shop, "viewer").see(f"/orders/{purchase_id}")
+    items = page.partition('<ol class="history">')[2].partition("</ol>")[0].split("<li>")[1:-1]
+    return [re.findall(r'<p class="(?:strong|small)">([^<]*)', item) for item in reversed(items)]
+
+
+def test_each_payment_attempt_shipment_and_refund_has_one_line(acme):
+    checkout = acme.checkout()
+    acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
+    order_id = acme.complete(checkout, new_key()).json()["order_id"]
+    acme.ask(order_id, "ship")
+    for _ in range(2):
+        acme.ask(order_id, "refund", {"amount": 1750})
+
+    assert history(acme, order_id) == [
+        ["Payment of 35.00 USD declined"],
+        PAID,
+        ["Order shipped"],
+        ["17.50 USD refunded"],
+        ["17.50 USD refunded"],
+    ]
+
+
+def test_an_unknown_outcome_stays_visible_after_it_is_resolved(acme):
+    checkout = acme.checkout()
+    charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
+    assert history(acme, checkout) == [[UNKNOWN]]
+
+    look_up(charge["id"], actor="system:test", now=database_now())
+
+    assert history(acme, checkout) == [[PAID[0], f"Earlier · {UNKNOWN}", PAID[1]]]
+
+
+def test_a_late_charge_does_not_replace_the_manual_resolution(acme, stripe):
+    checkout, finance = acme.checkout(), staff_of("finance")
+    charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
+    acme.let_time_pass(120)
+    mute(acme, stripe)
+    finance.do(settle_page(charge), verdict="failed", reference="", reason=FINDING)
+    acme.hear_all(stripe, "payment_intent.succeeded")
+
+    (title, _, resolution), late = history(acme, checkout)
+
+    assert title == "Payment of 35.00 USD marked as failed"
+    assert resolution.startswith("Resolved manually · ")
+    assert late == ["Stripe reported an unexpected transaction"]
+
+
+def test_a_refund_that_fails_later_gets_another_line(acme, stripe):
+    order_id = acme.bought("pm_card_pendingRefund")
+    refund = acme.ask(order_id, "refund", {"amount": 500}).json()
+    for status in ("succeeded", "failed"):
+        stripe.end_refund(refund["reference"], status)
+        acme.catch_up()
+
+    assert history(acme, order_id)[1:] == [
+        ["5.00 USD refunded", "Earlier · Refund of 5.00 USD pending"],
+        ["Refund of 5.00 USD failed"],
+    ]
+
+
+def test_only_emails_that_were_sent_automatically_are_folded(acme):
+    checkout, now = acme.checkout(), timezone.now()
+    for name, status, actor in [
+        ("ann", "sent", MAILER),
+        ("bob", "sent", "staff:sam"),
+        ("cy", "refused", MAILER),
+        ("di", "unknown", MAILER),
+    ]:
+        Mail.objects.create(
+            id=new_key(name),
+            checkout_id=checkout,
+            kind="receipt",
+            status=status,
+            recipient=name,
+            requested_by=actor,
+            created_at=now,
+            ended_at=now,
+        )
+
+    assert history(acme, checkout) == [
+        ["Receipt sent to bob"],
+        ["Receipt to cy was not sent"],
+        ["Receipt to di may have been sent"],
+    ]
+    assert "Receipt sent to ann" in member_of(acme, "viewer").see(f"/orders/{checkout}")
