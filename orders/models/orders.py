@@ -388,7 +388,11 @@ class Order(QuickTransitions, QuickInit):
     @property
     def name(self) -> str:
         """The number as it is written in a sentence, such as #1001."""
-        return f"#{self.number}" if self.number.isdecimal() else self.number
+        return self.format_number(self.number)
+
+    @staticmethod
+    def format_number(number: str) -> str:
+        return f"#{number}" if number.isdecimal() else number
 
     @property
     def is_excluded(self) -> bool:

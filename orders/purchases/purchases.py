@@ -36,7 +36,7 @@ class Purchase:
     @property
     def name(self) -> str:
         """The number as it is written in a sentence, such as #1001."""
-        return self.order.name if self.order else self.number
+        return Order.format_number(self.number)
 
     @property
     def buyer_name(self) -> str:

@@ -44,8 +44,8 @@ class WorkQueue:
     """Purchases that wait for a person: those in one of some states, or found by `checkout_ids`.
 
     `name` stands in addresses. `checkout_ids` is asked with the merchants, or None for all, and
-    whether staff ask. `is_hidden_when_empty` is for what many merchants never have. `reaches`
-    can tell cheaply that the queue has at least `limit` purchases.
+    whether staff ask. Merchants see no empty queues, and `is_hidden_when_empty` hides one from
+    staff too. `reaches` can tell cheaply that the queue has at least `limit` purchases.
     """
 
     name: str

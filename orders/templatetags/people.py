@@ -57,9 +57,10 @@ def address(viewer: Viewer, name: str, **named: str) -> str:
 
 
 @register.filter
-def badge(state: PurchaseState) -> str:
+def badge(state: PurchaseState, viewer: Viewer | None = None) -> str:
     """Return `pages/state.html` for a row of a long list, where few badges differ."""
-    return _badge(word=state.word, tone=state.tone, mark=state.mark, is_test=state.is_test)
+    is_test = state.is_test and (viewer is None or viewer.marks_tests)
+    return _badge(word=state.word, tone=state.tone, mark=state.mark, is_test=is_test)
 
 
 @lru_cache(maxsize=256)

@@ -48,6 +48,11 @@ class Viewer:
         return self.merchant is None
 
     @property
+    def marks_tests(self) -> bool:
+        """Whether test orders need a badge, because the frame's banner does not cover them all."""
+        return not self.frame_context.get("has_only_tests")
+
+    @property
     def clock(self) -> Clock:
         """The clock that they read: their merchant's, or UTC."""
         return Clock(ZoneInfo(self.merchant.time_zone if self.merchant else "UTC"))

@@ -14,7 +14,12 @@ class TestAnId:
         someone.page.context.grant_permissions(["clipboard-read", "clipboard-write"])
         member_of(acme, "viewer").enter(someone)
         someone.go(f"/orders/{order.id}")
+        technical = (order.id, order.checkout, order.key, order.payment, "Signed archive")
+        assert not any(text in someone.text for text in technical)
 
+        someone.see("IDs and evidence").click()
+        assert all(text in someone.text for text in technical)
+        someone.examine()
         someone.press("Copy the checkout id")
 
         someone.see("Copied")
@@ -27,6 +32,7 @@ class TestAnId:
         member_of(acme, "viewer").enter(someone)
         someone.go(f"/orders/{order.id}")
 
+        someone.see("IDs and evidence").click()
         shown = someone.page.get_by_text(order.checkout, exact=True)
 
         assert someone.page.get_by_role("button", name="Copy the checkout id").count() == 0

@@ -154,7 +154,7 @@ class TestEveryPage:
             inspect(staff, f"office-{name}", text)
         browser.follow("Store")
         inspect(browser, "overview", "Deleted in the store")
-        browser.follow("1001")
+        browser.follow("#1001")
         inspect(browser, "missing-order", "Deleted in the store")
         browser.follow("Write it to the store again")
         inspect(browser, "retry", "This writes the order to the store again")

@@ -56,7 +56,8 @@ def ship_half(manager, shop, order_id):
 
 def refund_one_of_two(manager, shop, order_id):
     open_order(manager, "#1002")
-    manager.follow("Refund items")
+    manager.follow("Refund")
+    manager.follow("By item")
     manager.fill("Not shipped (up to 2)", "1")
     manager.page.get_by_label("Restock the items").check()
     manager.press("Calculate refund")

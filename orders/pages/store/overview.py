@@ -31,6 +31,7 @@ def overview(request: HttpRequest, viewer: Viewer) -> HttpResponse:
     counts = dict(rows.values_list("state").annotate(Count("pk")))
     if (state := request.GET.get("state", "")) in LABELS:
         rows = rows.filter(state=state)
+        counts.setdefault(state, 0)  # the current tab stays visible
     page = paginate(request, rows.select_related("order"), order="-order_id")
     return render_tab(
         request,

@@ -6,8 +6,11 @@ from collections.abc import Callable
 from typing import Any, ParamSpec
 
 from csp.decorators import csp_update
+from django.db.models import Model
 from django.http import HttpRequest, HttpResponse
 
+from orders.models import DiscountCode, Product, ShippingOption, TaxRate
+from orders.ui.tabs import empty_tabs
 from orders.ui.viewer import Viewer
 
 P = ParamSpec("P")
@@ -21,6 +24,12 @@ TABS = {
     "tax-rates": "Tax rates",
     "discount-codes": "Discount codes",
 }
+OPTIONAL_TABS: dict[str, type[Model]] = {
+    "products": Product,
+    "shipping-options": ShippingOption,
+    "tax-rates": TaxRate,
+    "discount-codes": DiscountCode,
+}
 
 
 def with_pictures(view: Callable[P, HttpResponse]) -> Callable[P, HttpResponse]:
@@ -32,8 +41,11 @@ def with_pictures(view: Callable[P, HttpResponse]) -> Callable[P, HttpResponse]:
 
 def render_tab(request: HttpRequest, viewer: Viewer, tab: str, **context: Any) -> HttpResponse:
     """Render the page with this URL name."""
+    hidden = empty_tabs(viewer.merchant, OPTIONAL_TABS, current=tab)
     context |= {
-        "tabs": [(name, label, viewer.address(name)) for name, label in TABS.items()],
+        "tabs": TABS,
+        "hidden_tabs": hidden,
+        "more_tabs": hidden if viewer.may(PERMISSION) else (),
         "tab": tab,
         "title": TABS[tab],
         "may_change": viewer.may(PERMISSION),

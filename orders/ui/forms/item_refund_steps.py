@@ -148,7 +148,7 @@ class RefundItems(ItemStep):
     form_class, template = ItemsForm, "people/refund_items.html"
 
     def obstacles(self) -> list[str]:
-        return super().obstacles() or ([] if any(amounts_left(self.row)) else [NOTHING_LEFT])
+        return super().obstacles() or ([] if self.has_items_left else [NOTHING_LEFT])
 
     def items(self, form_data: dict[str, Any]) -> ItemChoice:
         downloads = digital_lines(self.row)
@@ -192,6 +192,7 @@ class CancelOrder(ItemStep):
     """Refund all that is left of an order that has not shipped."""
 
     verb, title, form_class = "cancel-order", "Cancel order", RestockForm
+    template = "people/step.html"
 
     def obstacles(self) -> list[str]:
         if self.row.status == Order.Status.REFUNDED:

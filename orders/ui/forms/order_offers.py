@@ -20,14 +20,13 @@ OFFERED: list[type[OrderStep]] = [
     Capture,
     Confirm,
     Ship,
-    RefundItems,
     Refund,
     CancelOrder,
     Void,
     SendReceipt,
 ]
-# Editing shipping is a plain link after the buttons.
-ORDER_STEPS: list[type[OrderStep]] = [*OFFERED, EditShipping]
+# Editing shipping is a plain link after the buttons, and the Refund form links to RefundItems.
+ORDER_STEPS: list[type[OrderStep]] = [*OFFERED, RefundItems, EditShipping]
 
 # What brings an order to its buyer.
 LEADS_ON = {"capture", "confirm", "ship"}

@@ -107,7 +107,7 @@ class OrderStep(Step[Order]):
         ]
         return [
             *self.identity(),
-            *([("Mode", "Test")] if order.livemode is False else []),
+            *([("Mode", "Test")] if order.livemode is False and self.viewer.marks_tests else []),
             ("Total", format_amount(order.amount_total, order.currency)),
             *(
                 (words, format_amount(amount, order.currency))

@@ -12,7 +12,7 @@ from idempotency.responses import Answer, Claim
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_status.warnings import top_up
 from orders.core.refunds_owed import amounts_owed
-from orders.core.rules.item_rules import ItemChoice
+from orders.core.rules.item_rules import ItemChoice, amounts_left
 from orders.core.rules.transitions import obstacles
 from orders.core.wording import provider_name
 from orders.currencies import (
@@ -32,7 +32,7 @@ from orders.ui.forms.steps import Button
 
 WITHOUT_LIMIT = "orders.refund_order_without_limit"
 REFUND, ASK = "Refund", "Ask finance to refund"
-NO_RESTOCK = "A refund by amount does not restock. For that, choose Refund items or Cancel order."
+NO_RESTOCK = "A refund by amount does not restock. For that, refund by item or cancel the order."
 
 
 def has_stock(order: Order) -> bool:
@@ -76,6 +76,12 @@ class Refund(OrderStep):
 
     verb, route, permission = "refund", "refund_order", "orders.refund_order"
     form_class: ClassVar[type[StepForm]] = RefundForm
+    template = "people/refund.html"
+
+    @property
+    def has_items_left(self) -> bool:
+        """Whether any items or shipping can still be refunded by item."""
+        return any(amounts_left(self.row))
 
     @property
     def title(self) -> str:

@@ -73,6 +73,10 @@ def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResp
         else [],
         "movements": movement_rows(movements_of(found.checkout), viewer, found.checkout.merchant),
         "answer": answer,
+        # Provider IDs stay beside their payments if there is a problem to investigate.
+        "folds_references": not (
+            viewer.is_staff or answer.has_finding or found.state.tone == "bad"
+        ),
         "others": _others(found, answer, viewer),
         **goods_context(found),
         "destinations": destinations(

@@ -50,8 +50,8 @@ def purchase_rows(purchases: Sequence[ListedPurchase], viewer: Viewer) -> list[P
 
 
 def name_of(order: Order | None, checkout: CheckoutSession) -> str:
-    """Return the order's number; without an order, the merchant's own or the end of the id."""
-    return order.name if order else checkout.merchant_order_id or f"…{checkout.id[-8:]}"
+    """Return the order's number; without an order, the merchant's own if there is one."""
+    return order.name if order else Order.format_number(checkout.merchant_order_id or "No order")
 
 
 def goods_of(line_items: list[dict[str, object]]) -> str:

@@ -35,7 +35,7 @@ def tabs_of(filters: PurchaseFilters, *, merchant: str = "", has_list: bool = Tr
             queue, merchants=filters.merchants, is_staff=filters.is_staff, at_most=COUNTED
         )
         is_current = filters.queue is queue
-        if count.number or is_current or not queue.is_hidden_when_empty:
+        if count.number or is_current or (filters.is_staff and not queue.is_hidden_when_empty):
             query = urlencode({"queue": queue.name, **kept})
             tabs.append(Tab(words=queue.words, query=query, count=count, is_current=is_current))
     everything = Tab(

@@ -20,6 +20,7 @@ from orders.currencies import format_amount
 from orders.models import CheckoutSession
 from orders.purchases.purchases import Purchase, purchases_of
 from orders.search.search import SearchResult, search
+from orders.ui.purchases.purchase_rows import name_of
 from orders.ui.spending.search_rows import spending_rows
 from orders.ui.viewer import Viewer
 
@@ -96,7 +97,7 @@ def _row(viewer: Viewer, purchase: Purchase) -> Row:
     goods = first.get("name") or first.get("sku") or ""
     recipient = (bought.shipping_address or {}).get("name", "")
     return Row(
-        number=purchase.name or purchase.id,
+        number=name_of(purchase.order, purchase.checkout),
         address=viewer.address("purchase", purchase_id=purchase.id),
         at=viewer.clock.brief(bought.created_at),
         merchant=bought.merchant_id,

@@ -12,7 +12,10 @@ from django.utils.http import urlencode
 
 from orders.core.paging import page_of
 from orders.errors import Invalid, NotFound
+from orders.models import Beneficiary, Card, ConfirmationIntent, Payout
 from orders.ui.forms.order_offers import Offer
+from orders.ui.spending.steps import WIDEN
+from orders.ui.tabs import empty_tabs
 from orders.ui.viewer import Viewer
 
 Row = TypeVar("Row", bound=Model)
@@ -24,6 +27,14 @@ TABS = {
     "payouts": "Supplier payouts",
     "approvals": "Approvals",
 }
+OPTIONAL_TABS: dict[str, type[Model]] = {
+    "cards": Card,
+    "beneficiaries": Beneficiary,
+    "payouts": Payout,
+    "approvals": ConfirmationIntent,
+}
+# An empty tab stays under "More" for users who can create its first row.
+CREATABLE = {"cards", "beneficiaries"}
 
 
 @dataclass(frozen=True)
@@ -81,11 +92,16 @@ def render_list(
     """Render the list with this URL name below the tabs."""
     merchant_id = request.GET.get("merchant", "")
     query = f"?{urlencode({'merchant': merchant_id})}" if merchant_id else ""
-    tabs = [
-        {"name": tab, "label": label, "url": viewer.address(tab) + query}
-        for tab, label in TABS.items()
-    ]
-    context |= {"tabs": tabs, "tab": name, "title": TABS[name], "only_merchant": merchant_id}
+    hidden = empty_tabs(viewer.merchant, OPTIONAL_TABS, current=name)
+    context |= {
+        "tabs": TABS,
+        "tab": name,
+        "tab_query": query,
+        "hidden_tabs": hidden,
+        "more_tabs": hidden & CREATABLE if viewer.may(WIDEN) else (),
+        "title": TABS[name],
+        "only_merchant": merchant_id,
+    }
     return render(request, viewer, name, offers=offers, **context)
 
 

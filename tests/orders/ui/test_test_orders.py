@@ -3,6 +3,7 @@
 from datetime import timedelta
 from importlib import import_module
 
+import pytest
 from django.apps import apps
 from django.db import connection
 from django.test import Client
@@ -10,7 +11,7 @@ from django.utils import timezone
 
 from idempotency import request_log
 from orders.core.buyer_links import buyer_url
-from orders.models import DailyRollup, Merchant, Order
+from orders.models import DailyRollup, Merchant, Order, ProviderCredential
 from orders.purchases.purchase_lists import PurchaseFilters
 from orders.reports import attempt_rollups
 from orders.reports.attempt_counts import Attempts, attempt_counts
@@ -45,17 +46,39 @@ def queue_counts(shop):
     return {tab.words: tab.count.number for tab in tabs if tab.count and tab.count.number}
 
 
-def test_a_test_order_is_marked_before_the_merchant_is_live(acme):
-    order = Order.objects.get(id=acme.bought(**named("tess")))
-    manager = member_of(acme, "manager")
+def marked_pages(user, order_id):
+    """Return whether the list, the search, the order and its customer show the badge."""
+    paths = ("?mode=all", "search?q=tess", order_id, f"{order_id}/customer")
+    return {MARK in user.see(f"/orders/{path}") for path in paths}
 
-    for path in ("/orders/?queue=to_ship", f"/orders/{order.id}/customer", "/orders/search?q=tess"):
-        assert MARK in manager.see(path), path
-    page = manager.see(f"/orders/{order.id}")
-    assert MARK in page
+
+@pytest.mark.parametrize("change", ["goes live", "has a real order", "loses the banner"])
+def test_the_badge_appears_once_the_banner_does_not_cover_every_order(acme, change):
+    other, order_id = acme.bought(), acme.bought(**named("tess"))
+    acme.bought(discount_amount=3500)  # a free order has no mode
+    viewer = member_of(acme, "viewer")
+    assert marked_pages(viewer, order_id) == {False}
+
+    if change == "goes live":
+        go_live(acme)
+    elif change == "has a real order":
+        Order.objects.filter(id=other).update(livemode=True)
+    else:
+        ProviderCredential.objects.filter(merchant=acme.id).update(is_disabled=True)
+
+    assert marked_pages(viewer, order_id) == {True}
+
+
+def test_a_test_order_is_recognisable_before_the_merchant_is_live(acme):
+    order = Order.objects.get(id=acme.bought(**named("tess")))
+
+    page = member_of(acme, "manager").see(f"/orders/{order.id}")
+
+    assert "Test mode." in page
     assert "Ship the order." in page
     finance = staff_of("finance")
     assert MARK in finance.see(f"/admin/orders/operation/?merchant={acme.id}&mode=test")
+    assert MARK in finance.see(f"/admin/purchases/?merchant={acme.id}")
     acme.checkout()  # an unpaid checkout has no mode
     assert finance.see(f"/admin/orders/checkoutsession/?merchant={acme.id}").count(MARK) == 1
     link = buyer_url(order.checkout_id, actor=order.actor, base_url="http://testserver")

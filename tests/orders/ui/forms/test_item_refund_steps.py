@@ -109,3 +109,15 @@ def test_only_a_refund_by_amount_says_that_it_does_not_restock(acme):
     pages = [manager.see(f"/orders/{order_id}/{verb}") for verb in ("refund", "cancel-order")]
 
     assert ["does not restock" in page for page in pages] == [True, False]
+
+
+def test_the_two_refund_forms_link_to_each_other_until_one_is_sent(acme, desk):
+    order_id = acme.bought()
+    by_amount, by_item = (desk.path(order_id, verb) for verb in ("refund", "refund-items"))
+    assert f'href="{by_item}"' in desk.person.see(by_amount)
+    assert f'href="{by_amount}"' in desk.person.see(by_item)
+
+    form = desk.person.opens(by_amount, amount="5", reason="Late")
+    form.send()
+
+    assert by_item not in desk.person.see(f"{by_amount}?intent={form.fields['intent']}")

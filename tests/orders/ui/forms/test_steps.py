@@ -213,7 +213,7 @@ class TestAnOffer:
                 "pages",
                 "manager",
                 ["Capture", "Void"],
-                ["Ship", "Refund items", "Refund", "Cancel order"],
+                ["Ship", "Refund", "Cancel order"],
             ),
             (
                 "pages",
@@ -225,13 +225,13 @@ class TestAnOffer:
                 "admin",
                 "finance",
                 ["Capture", "Void"],
-                ["Ship", "Refund items", "Refund", "Cancel order"],
+                ["Ship", "Refund", "Cancel order"],
             ),
             (
                 "admin",
                 "support",
                 ["Finance can capture or void this."],
-                ["Ship", "Refund items", "Ask finance to refund", "Cancel order"],
+                ["Ship", "Ask finance to refund", "Cancel order"],
             ),
         ],
     )

@@ -36,7 +36,7 @@ pytestmark = pytest.mark.usefixtures("alone")
 
 def names(page: str) -> list[str]:
     """Return a list's purchases by the merchant's own numbers, or else by the ends of their ids."""
-    return [end if name[0] in "#…" else name for end, name in ROW.findall(page)]
+    return [end if name.startswith(("#", "No order")) else name for end, name in ROW.findall(page)]
 
 
 def ends(ids: set[str]) -> set[str]:
@@ -259,3 +259,15 @@ class TestAView:
         assert "View renamed to Refused" in manager.send(address, {**form, "name": "Refused"}).text
         assert "View Refused deleted" in manager.send(address, {**form, "delete": "yes"}).text
         assert "No saved views" in manager.see("/orders/views")
+
+
+def test_a_number_looks_the_same_with_and_without_an_order(acme):
+    buyer, viewer = {"name": "Zoe"}, member_of(acme, "viewer")
+    acme.bought(buyer=buyer)
+    for metadata in ({"merchant_order_id": "77"}, {}):
+        checkout = acme.checkout(buyer=buyer, metadata=metadata)
+        acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
+
+    for path in ("/orders/", "/orders/search?q=zoe"):
+        numbers = re.findall(r'<th scope="row"[^>]*><a [^>]*>([^<]*)', viewer.see(path))
+        assert numbers == ["No order", "#77", "#1001"]

@@ -1,0 +1,44 @@
+"""A merchant sees no empty tab, except the one that is open."""
+
+import re
+
+from tests.confirmations import new_intent
+from tests.people import member_of
+from tests.vat_shop import buy_items
+
+
+def tabs(user, path):
+    """Return the labels of the visible tabs, and those under More."""
+    nav = user.see(f"/orders/{path}").partition('<nav class="tabs')[2].partition("</nav>")[0]
+    visible, _, more = nav.partition("<details>")
+    return tuple(re.findall(r"<a [^>]*>([^<]*?) ?<", part) for part in (visible, more))
+
+
+def test_work_queues(acme):
+    viewer = member_of(acme, "viewer")
+    acme.bought()
+
+    assert tabs(viewer, "") == (["To ship", "All"], [])
+    assert tabs(viewer, "?queue=disputed") == (["To ship", "Disputed", "All"], [])
+
+
+def test_spending(acme, rival):
+    manager = member_of(acme, "manager")
+    new_intent(
+        rival, "create_mandate", body={"agent": "default", "currency": "usd", "max_total": 1}
+    )
+
+    assert tabs(manager, "spending/mandates") == (["Mandates"], ["Cards", "Beneficiaries"])
+    assert tabs(manager, "spending/cards") == (["Mandates", "Cards"], ["Beneficiaries"])
+    assert tabs(member_of(rival, "viewer"), "spending/mandates") == (["Mandates", "Approvals"], [])
+
+
+def test_store(acme):
+    viewer = member_of(acme, "viewer")
+    catalogue = ["Products", "Shipping", "Tax rates", "Discount codes"]
+    assert tabs(member_of(acme, "manager"), "store") == (["Overview"], catalogue)
+    assert tabs(viewer, "store/products") == (["Overview", "Products"], [])
+
+    buy_items(acme)
+
+    assert tabs(viewer, "store") == (["Overview", *catalogue], [])
