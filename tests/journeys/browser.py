@@ -13,13 +13,13 @@ import shutil
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
 import pytest
-from axe_playwright_python.base import AXE_SCRIPT
+from django.conf import settings
 from playwright.sync_api import Browser, FloatRect, Locator, Page, Playwright, Request, ViewportSize
 
 from tests import patience
+from tests.journeys.accessibility import violations
 
 DESKTOP = ViewportSize(width=1280, height=860)
 PHONE = ViewportSize(width=390, height=844)
@@ -44,8 +44,6 @@ FLAGS = [
 ANSWERED = "Failed to load resource: the server responded with a status of"
 HIGHEST = 1_400  # pixels of a page that a picture holds
 PATIENCE = patience.PATIENCE * 1000  # milliseconds that something may take to appear
-COLOURS = ["color-contrast"]
-RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
 
 
 class Inaccessible(AssertionError):
@@ -138,16 +136,20 @@ class Visitor:
         """Follow the link of that name. It may be in the menu, or in one of the menu's groups."""
         link = self.page.get_by_role("link", name=name, exact=True).first
         self.page.wait_for_load_state()
-        is_closed = self.page.viewport_size == PHONE and not self.page.is_visible("#menu")
-        if is_closed and not link.is_visible():
-            self.press("Menu")
-        hidden = self.page.get_by_role("link", name=name, exact=True, include_hidden=True)
-        group = self.page.locator(".more details").filter(has=hidden)
-        if not link.is_visible() and group.count():
-            self.clicks += 1
-            group.locator("summary").click()
+        if not link.is_visible():
+            self._reveal(name)
         self.clicks += 1
         link.click()
+
+    def _reveal(self, name: str | re.Pattern[str]) -> None:
+        """Open the menu and the group that hide a link."""
+        link = self.page.get_by_role("link", name=name, exact=True, include_hidden=True)
+        if self.page.locator("#menu", has=link).count() and not self.page.is_visible("#menu"):
+            self.press("Menu")
+        group = self.page.locator(".more details:not([open])", has=link)
+        if group.count():
+            self.clicks += 1
+            group.locator("summary").click()
 
     @property
     def text(self) -> str:
@@ -162,19 +164,20 @@ class Visitor:
         self.password = password
         self.press("Sign in")
 
+    def act_as(self, person) -> None:
+        """Use a person's session. Unlike `Person.enter`, this loads no page."""
+        cookie = {"name": settings.SESSION_COOKIE_NAME, "value": person.session_id, "url": self.url}
+        self.page.context.add_cookies([cookie])
+        self.password = person.password
+
     def examine(self) -> None:
         """Demand that everybody can use this page, and that it fits.
 
         Raises:
             Inaccessible
         """
-        self.page.evaluate(AXE_SCRIPT)
-        found = violations(self.page, RULES)
-        if self.page.viewport_size != PHONE:  # by dark only the colours are others, at any width
-            self.page.emulate_media(color_scheme="dark")
-            found += [f"{line} (by dark)" for line in violations(self.page, COLOURS)]
-            self.page.emulate_media(color_scheme="light")
-        if found:
+        # The dark colours are the same at any width.
+        if found := violations(self.page, also_dark=self.page.viewport_size != PHONE):
             raise Inaccessible(f"{self.page.url}:\n" + "\n".join(found))
         wide = self.page.evaluate(
             "document.documentElement.scrollWidth - document.documentElement.clientWidth"
@@ -194,18 +197,6 @@ class Visitor:
         if folder := os.environ.get("SARVEX_PICTURES"):
             width = "phone" if self.page.viewport_size == PHONE else "desktop"
             self.picture(Path(folder) / f"{name}-{width}.png")
-
-
-def violations(page: Page, rules: list[str]) -> list[str]:
-    """Return what axe, once it is in the page, has against it, a line for each element."""
-    options: dict[str, Any] = {"resultTypes": ["violations"], "runOnly": rules}
-    found = page.evaluate("async options => (await axe.run(options)).violations", options)
-    return [
-        f"- {rule['id']} ({rule['impact']}): {rule['help']}\n"
-        f"    {node['html'][:200]}\n    {' '.join(node['failureSummary'].split())}"
-        for rule in found
-        for node in rule["nodes"]
-    ]
 
 
 def visitor(

@@ -92,12 +92,12 @@ def order(acme: Shop) -> Bought:
 @pytest.fixture
 def manager(acme: Shop, visitor: Visitor) -> Visitor:
     """Sit a manager down, signed in."""
-    member_of(acme, "manager").enter(visitor)
+    visitor.act_as(member_of(acme, "manager"))
     return visitor
 
 
 @pytest.fixture
 def viewer(acme: Shop, visitor: Visitor) -> Visitor:
     """Sit a viewer down, signed in."""
-    member_of(acme, "viewer").enter(visitor)
+    visitor.act_as(member_of(acme, "viewer"))
     return visitor

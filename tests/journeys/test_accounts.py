@@ -39,7 +39,7 @@ def test_a_merchant_gets_a_team(visit, size):
     ann, ben = f"ann.{suffix}@example.com", f"benedict.featherstonehaugh.{suffix}@shop.example.com"
     manager.page.on("request", lambda request: referers.append(request.headers.get("referer", "")))
 
-    staff_of("support").enter(staff)
+    staff.act_as(staff_of("support"))
     staff.go("/admin/orders/merchant/")
     check(staff, "Create merchant", "merchants")
     staff.follow("Create merchant")

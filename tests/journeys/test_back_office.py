@@ -50,17 +50,20 @@ class TestSomebodyOfFinance:
     def test_finds_an_order_by_each_of_its_names(
         self, order: Bought, visitor: Visitor, finance: Person
     ) -> None:
-        finance.enter(visitor)
+        visitor.act_as(finance)
 
-        for name in (order.id, order.key, order.payment, order.checkout):
-            find(visitor, name)
-            visitor.page.wait_for_url(f"**/admin/purchases/{order.id}/")
-            visitor.see("Payments and refunds")
+        find(visitor, order.id)
+
+        visitor.page.wait_for_url(f"**{PURCHASES}/{order.id}/")
+        visitor.see("Payments and refunds")
+        for name in (order.key, order.payment, order.checkout):
+            response = finance.client.get(f"{PURCHASES}/search/", {"q": name})
+            assert response.url == f"{PURCHASES}/{order.id}/"
 
     def test_refunds_once_by_a_double_click_and_reads_the_verdict(
         self, acme: Shop, order: Bought, stripe: SandboxControl, visitor: Visitor, finance: Person
     ) -> None:
-        finance.enter(visitor)
+        visitor.act_as(finance)
         visitor.go(f"{ORDERS}/{order.id}/")
         visitor.follow("Refund")
         visitor.fill("Amount in USD", "10.00")
@@ -85,7 +88,7 @@ class TestSomebodyOfFinance:
         acme.complete(acme.checkout(), key, "pm_sandbox_drop_before")
         operation = acme.operations(idempotency_key=key)[0]["id"]
         acme.let_time_pass(63)
-        finance.enter(visitor)
+        visitor.act_as(finance)
         visitor.go(f"{OPERATIONS}/{operation}/")
         visitor.follow("Resolve manually")
         visitor.see("Current status at Stripe")
@@ -104,7 +107,7 @@ class TestSomebodyOfFinance:
     ) -> None:
         Merchant.objects.filter(id=acme.id).update(support_refund_limits={"usd": 1000})
         asker, decider = visit(), visit()
-        staff_of("support").enter(asker)
+        asker.act_as(staff_of("support"))
         asker.go(f"{PURCHASES}/{order.id}/refund/")
         asker.fill("Amount in USD", "35.00")
         asker.fill("Reason", "Never arrived")
@@ -112,7 +115,7 @@ class TestSomebodyOfFinance:
         asker.see("is awaiting approval")
         assert stripe.summary(acme.account).refunds == 0
 
-        finance.enter(decider)
+        decider.act_as(finance)
         decider.go(f"{ORDERS}/{order.id}/")
         decider.follow("Approve refund")
         decider.press("Approve and refund 35.00 USD")
@@ -135,7 +138,7 @@ class TestSomebodyOfSupport:
         key = new_key()
         acme.complete(acme.checkout(), key, "pm_sandbox_drop_before")
         operation = acme.operations(idempotency_key=key)[0]["id"]
-        staff_of("support").enter(visitor)
+        visitor.act_as(staff_of("support"))
 
         visitor.go(f"{ORDERS}/{reserved}/")
         offered = visitor.page.locator(".actions a").all_inner_texts()
@@ -153,7 +156,7 @@ class TestAnAuditor:
     def test_exports_and_is_offered_nothing_to_do(
         self, acme: Shop, order: Bought, stripe: SandboxControl, visitor: Visitor
     ) -> None:
-        staff_of("auditor").enter(visitor)
+        visitor.act_as(staff_of("auditor"))
         visitor.go(f"{ORDERS}/{order.id}/")
 
         assert visitor.page.locator(".actions a").count() == 0

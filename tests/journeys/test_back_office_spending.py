@@ -20,7 +20,7 @@ def test_support_follows_an_overspent_mandate_and_suspends_it(acme, visitor):
     card = new_card(acme, max_total=5000, description="Office supplies")
     card.issuing.force_capture(card.reference, 6200)
     reconciled(acme)
-    staff_of("support").enter(visitor)
+    visitor.act_as(staff_of("support"))
 
     visitor.go(f"/admin/?merchant={acme.id}")
     visitor.examine()
@@ -43,7 +43,7 @@ def test_finance_finds_a_lost_paypal_payout_and_repeats_it(visitor, phone):
     operation = payee.pay(reference).json()["id"]
     shop.let_time_pass(90)
     finance = staff_of("finance")
-    finance.enter(phone)
+    phone.act_as(finance)
     phone.go(f"/admin/purchases/search/?q={operation}")
     phone.examine()
     finance.enter(visitor)

@@ -21,7 +21,7 @@ def test_a_comment_is_written_and_followed_up(
     acme: Shop, visit: Visit, face: Face, size: ViewportSize
 ) -> None:
     someone, person, checkout_id = visit(size=size), face.actor_at(acme), acme.checkout()
-    person.enter(someone)
+    someone.act_as(person)
     someone.go(address(person, checkout_id))
 
     someone.page.get_by_label("Comment", exact=True).fill("Calls again on Monday")

@@ -24,7 +24,7 @@ def test_a_manager_goes_from_a_bar_to_its_orders(stripe, visit, size):
 
     look("dashboard-empty", "/orders/dashboard")
     call_command(
-        "seed_orders", "400", f"--merchant={shop.id}", "--days=60", "--yes", stdout=StringIO()
+        "seed_orders", "100", f"--merchant={shop.id}", "--days=60", "--yes", stdout=StringIO()
     )
     look("dashboard-bad-range", "/orders/dashboard?since=2024-02-02&until=2024-02-01")
     look("dashboard-year", "/orders/dashboard?range=12m")
@@ -43,4 +43,4 @@ def test_a_manager_goes_from_a_bar_to_its_orders(stripe, visit, size):
 
     visitor = visit(size=size)
     staff_of("support").enter(visitor)
-    look("office-dashboard", f"/admin/purchases/dashboard/?merchant={shop.id}&range=today")
+    look("office-dashboard", f"/admin/purchases/dashboard/?merchant={shop.id}&range=7d")

@@ -104,7 +104,7 @@ class TestEveryPage:
         self, shop: Shop, sold: dict[str, Bought], seen: tuple[Visitor, Stop]
     ) -> None:
         someone, stop = seen
-        member_of(shop, "manager").enter(someone)
+        someone.act_as(member_of(shop, "manager"))
         for state, verb in (("shipped", "Refund"), ("to ship", "Ship"), ("reserved", "Capture")):
             name = verb.lower()
             someone.go(f"/orders/{sold[state].id}")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 from datetime import timedelta
 from pathlib import Path
+from zoneinfo import ZoneInfo
 
 import pytest
 from django.utils import timezone
@@ -41,7 +42,7 @@ def test_totals_and_exports_can_be_used_by_everybody(
     shop: Shop, visit: Visit, size: ViewportSize, face: str
 ) -> None:
     someone = visit(size=size)
-    person_of(face, shop).enter(someone)
+    someone.act_as(person_of(face, shop))
     base, end = ("/admin/purchases/", "/") if face == "finance" else ("/orders/", "")
     for name in ("totals", "exports"):
         someone.go(f"{base}{name}{end}?merchant={shop.id}")
@@ -59,7 +60,9 @@ def test_a_month_of_money_movements_takes_two_clicks(
     with visitor.page.expect_download() as waiting:
         visitor.press("Export")
 
-    last_month = timezone.now().replace(day=1) - timedelta(days=1)
+    last_month = timezone.localdate(timezone=ZoneInfo("Europe/Stockholm")).replace(
+        day=1
+    ) - timedelta(days=1)
     name = f"money-movements-{shop.id}-{last_month:%Y-%m}-01-{last_month:%Y-%m-%d}.csv"
     assert waiting.value.suggested_filename == name
     path = tmp_path / "movements.csv"

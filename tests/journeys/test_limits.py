@@ -5,6 +5,7 @@ from __future__ import annotations
 from orders.sandbox.client import SandboxControl
 from tests.journeys.browser import Visitor
 from tests.journeys.goods import Bought, buy
+from tests.people import member_of
 from tests.shop import Shop
 
 
@@ -49,11 +50,11 @@ class TestAnotherShop:
             assert manager.go(f"/orders/{address}") == 404
             manager.see("Page not found")
 
-    def test_is_found_by_no_search(self, acme: Shop, rival: Shop, manager: Visitor) -> None:
+    def test_is_found_by_no_search(self, acme: Shop, rival: Shop) -> None:
         theirs = buy(rival, buyer={"name": "Åsa Lindqvist", "email": "asa@example.com"})
+        manager = member_of(acme, "manager")
         for text in (theirs.id, theirs.key, theirs.payment, theirs.checkout, "asa@example.com"):
-            manager.go(f"/orders/?q={text}")
-            manager.see("No results")
-            manager.go(f"/orders/what-happened?q={text}")
-            manager.see("No results for this key, ID or email.")
-            assert "35.00" not in manager.text
+            assert "No results" in manager.see(f"/orders/?q={text}")
+            page = manager.see(f"/orders/what-happened?q={text}")
+            assert "No results for this key, ID or email." in page
+            assert "35.00" not in page

@@ -35,7 +35,7 @@ class TestAScreen:
         someone = visit(size=SMALL_SCREEN)
         is_office = address.startswith("/admin")
         person = staff_of("support") if is_office else member_of(busy, "manager")
-        person.enter(someone)
+        someone.act_as(person)
 
         someone.go(address)
 
@@ -58,6 +58,7 @@ class TestTheKeys:
     def test_go_to_the_search_and_show_a_help_in_which_they_are_switched_off(
         self, busy: Shop, manager: Visitor
     ) -> None:
+        manager.go("/orders/")
         search = manager.page.get_by_role("searchbox")
         manager.page.keyboard.press("/")
         assert search.evaluate("field => field === document.activeElement")

@@ -34,7 +34,7 @@ class TestTheOffice:
         line = {"sku": SKU, "name": "Tee", "quantity": 2, "unit_amount": 1500}
         order = buy(acme, buyer=LONG, line_items=[line], shipping_address=ADDRESS)
         someone = visit(size=size)
-        staff_of("support").enter(someone)
+        someone.act_as(staff_of("support"))
 
         buy(acme, buyer={"email": "noor.haddad@example.com"})
         for address in (f"{order.id}/", f"?merchant={acme.id}"):
@@ -48,7 +48,7 @@ class TestTheOffice:
     ) -> None:
         buyer = {"name": "Noor Haddad", "email": "noor.haddad@example.com"}
         order = buy(acme, buyer=buyer, shipping_address=ADDRESS)
-        staff_of("support").enter(visitor)
+        visitor.act_as(staff_of("support"))
 
         visitor.go(f"/admin/orders/order/{order.id}/")
 
@@ -62,7 +62,7 @@ class TestTheOffice:
 class TestASearchBox:
     def test_says_what_to_write_as_legibly_by_dark(self, visitor: Visitor) -> None:
         """The hint has the colour of other quiet words: axe looks at those, and at no hints."""
-        staff_of("support").enter(visitor)
+        visitor.act_as(staff_of("support"))
         visitor.go("/admin/orders/apikey/")
         visitor.page.emulate_media(color_scheme="dark")
 

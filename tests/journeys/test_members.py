@@ -28,10 +28,8 @@ class TestFinding:
             charge.id,
             charge.request_id,
         ):
-            manager.go("/orders/")
-            manager.fill("Find a purchase", text)
-            manager.press("Search")
-            manager.page.wait_for_url(f"**/orders/{order.id}")
+            response = manager.page.request.get(f"{manager.url}/orders/search", params={"q": text})
+            assert response.url.endswith(f"/orders/{order.id}")
 
     def test_narrows_the_list_down(self, acme: Shop, order: Bought, manager: Visitor) -> None:
         shipped = buy(acme)
@@ -87,6 +85,7 @@ class TestAnswering:
     """What happened to my request?"""
 
     def test_leads_to_the_purchase(self, order: Bought, viewer: Visitor) -> None:
+        viewer.go("/orders/")
         viewer.follow("Request look-up")
         viewer.fill("Key, ID or email", order.key)
         viewer.press("Show")
@@ -123,7 +122,7 @@ class TestApiKeys:
     """For the shop's programs."""
 
     def test_are_shown_once_and_revoked_for_good(self, acme: Shop, manager: Visitor) -> None:
-        manager.follow("API keys")
+        manager.go("/orders/keys")
         manager.choose("Role", "Operator: read-only access")
         manager.fill("Name", "reports")
         manager.press_twice("Create key")

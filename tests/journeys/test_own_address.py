@@ -17,7 +17,7 @@ from tests.shop import Shop
 @pytest.mark.parametrize("size", WIDTHS)
 def test_an_address_is_set(acme: Shop, visit: Visit, face: Face, size: ViewportSize) -> None:
     someone, person = visit(size=size), face.actor_at(acme)
-    person.enter(someone)
+    someone.act_as(person)
     someone.go("/admin/account/" if face.is_staff else "/orders/settings")
 
     someone.page.get_by_role("link", name=re.compile("^(Change e|E)-?mail")).click()

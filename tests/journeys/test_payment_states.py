@@ -31,7 +31,7 @@ def test_waiting_and_free_purchases_fit_a_phone(acme, stripe, phone):
     unfunded, free = acme.bought(), acme.bought(discount_amount=3500)
     stripe.configure_account(acme.account, insufficient_balance=True)
     acme.ask(unfunded, "refund")
-    member_of(acme, "viewer").enter(phone)
+    phone.act_as(member_of(acme, "viewer"))
     expected = {
         checkout: "Waiting for the buyer",
         unfunded: "Top up your Stripe balance",
@@ -49,7 +49,7 @@ def test_finance_releases_a_charge_after_a_stored_500(acme, stripe, visitor):
     stripe.fault("error_then_complete", account=acme.account, method="POST")
     operation = acme.complete(acme.checkout(), new_key()).json()
     acme.let_time_pass(63)
-    staff_of("finance").enter(visitor)
+    visitor.act_as(staff_of("finance"))
     visitor.go(settle_page(operation))
 
     visitor.choose("Outcome", "Failed")

@@ -23,7 +23,7 @@ def test_registers_a_platform_and_sees_its_order(acme, manager, monkeypatch):
     monkeypatch.setattr(settings, "SARVEX_URL", "https://sarvex.example")
     add_product(acme)
     with receiver() as platform:
-        manager.follow("Webhooks")
+        manager.go("/orders/webhooks")
         manager.fill("Platform URL", platform.url)
         manager.fill("Shared secret", "short")
         manager.press("Save")

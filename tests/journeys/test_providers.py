@@ -12,7 +12,7 @@ from tests.shop import open_shop
 def test_staff_switch_a_merchants_paypal_account(stripe, visit, size):
     shop, staff = open_shop("acme", handlers=("paypal", "stripe")), visit(size=size)
     other = stripe.provider("paypal", f"{shop.id}-other").credentials()
-    provider_admin().enter(staff)
+    staff.act_as(provider_admin())
     staff.go(f"/admin/orders/merchant/{shop.id}/")
     staff.examine()
     staff.show("office-providers")
@@ -39,7 +39,7 @@ def test_a_manager_is_warned_of_a_failed_capture(stripe, visitor):
     shop.catch_up()
     shop.provider().act("fail_capture", payment=order["payment"]["reference"])
     shop.catch_up()
-    member_of(shop, "manager").enter(visitor)
+    visitor.act_as(member_of(shop, "manager"))
     expected = {
         order["order_id"]: "Capture failed",
         f"{order['order_id']}/ship": "Do not ship: Adyen failed the capture",

@@ -6,7 +6,7 @@ from tests.signing import Signer, pem_of, row_of
 
 
 def test_a_manager_adds_and_revokes_a_public_key(acme, manager):
-    manager.follow("API keys")
+    manager.go("/orders/keys")
     manager.follow(f"Off (signing for {row_of(acme.keys['agent']).prefix})")
     manager.fill("Public key", pem_of(Signer().key))
     manager.press("Add public key")

@@ -12,7 +12,7 @@ class TestAnId:
     def test_is_copied_by_a_button(self, acme: Shop, order: Bought, visit: Visit) -> None:
         someone = visit()
         someone.page.context.grant_permissions(["clipboard-read", "clipboard-write"])
-        member_of(acme, "viewer").enter(someone)
+        someone.act_as(member_of(acme, "viewer"))
         someone.go(f"/orders/{order.id}")
         technical = (order.id, order.checkout, order.key, order.payment, "Signed archive")
         assert not any(text in someone.text for text in technical)
@@ -29,7 +29,7 @@ class TestAnId:
         self, acme: Shop, order: Bought, visit: Visit
     ) -> None:
         someone = visit(scripts=False)
-        member_of(acme, "viewer").enter(someone)
+        someone.act_as(member_of(acme, "viewer"))
         someone.go(f"/orders/{order.id}")
 
         someone.see("IDs and evidence").click()

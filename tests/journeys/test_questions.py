@@ -42,9 +42,10 @@ def reader(request: pytest.FixtureRequest, acme: Shop, visit: Visit) -> Visitor:
     return someone
 
 
-def only_for(*roles: str) -> pytest.MarkDecorator:
-    """Run a journey with a `reader` of each of these roles."""
-    return pytest.mark.parametrize("reader", roles, indirect=True)
+def only_for(*roles: str, alike: str = "") -> pytest.MarkDecorator:
+    """Run a journey as these roles, and in a full proof also as those that see the same pages."""
+    others = [pytest.param(role, marks=pytest.mark.full_proof) for role in alike.split()]
+    return pytest.mark.parametrize("reader", [*roles, *others], indirect=True)
 
 
 @pytest.fixture
@@ -70,6 +71,7 @@ class TestWhatCustomersAsk:
         reader.see("35.00 USD was charged once")
         took("Was I charged twice?", reader)
 
+    @only_for("manager", "support", alike="viewer finance auditor")
     def test_where_is_my_money(self, acme: Shop, reader: Visitor, number: str) -> None:
         order_id = acme.bought("pm_card_pendingRefund", metadata={"merchant_order_id": number})
         assert acme.ask(order_id, "refund").status == 202
@@ -79,6 +81,7 @@ class TestWhatCustomersAsk:
         reader.see("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
         took("Where is my money?", reader)
 
+    @only_for("viewer", "finance", alike="manager support auditor")
     def test_why_was_my_card_refused(self, acme: Shop, reader: Visitor, number: str) -> None:
         acme.bought()
         checkout = acme.checkout(metadata={"merchant_order_id": number}, buyer=JOHN)
@@ -90,7 +93,7 @@ class TestWhatCustomersAsk:
         reader.see("Declined: the card has insufficient funds. No money was taken.")
         took("Why was my card refused?", reader)
 
-    @only_for("manager", "support", "finance")
+    @only_for("manager", "support", alike="finance")
     def test_i_got_no_confirmation(self, acme: Shop, reader: Visitor, number: str) -> None:
         order = buy(acme, buyer=JOHN, metadata={"merchant_order_id": number})
 
@@ -162,11 +165,12 @@ class TestADaysWork:
         assert acme.order(order.id)["amount_refunded"] == 3500
         took("Ask for approval, and approve", support, finance)
 
-    @only_for("manager", "support", "finance")
+    @only_for("manager", "support", alike="finance")
     def test_ship_twenty(self, acme: Shop, reader: Visitor, number: str) -> None:
         orders = [buy(acme, metadata={"merchant_order_id": f"{number}-{n}"}) for n in range(20)]
         lines = "\n".join(f"{number}-{n}\tTRACK-{n}\tDHL" for n in range(20))
 
+        reader.page.reload()  # the tab was hidden while it was empty
         reader.follow(re.compile("^To ship"))
         reader.press("Ship orders")
         reader.page.get_by_role("textbox", name=re.compile("^Order, tracking number")).fill(lines)
@@ -177,7 +181,7 @@ class TestADaysWork:
         assert {acme.order(order.id)["status"] for order in orders} == {"shipped"}
         took("Ship twenty orders", reader)
 
-    @only_for("viewer", "manager", "finance", "auditor")
+    @only_for("viewer", "auditor", alike="manager finance")
     def test_export_a_month(self, acme: Shop, reader: Visitor) -> None:
         buy(acme)
 

@@ -22,9 +22,8 @@ def refunds(stripe: SandboxControl, shop: Shop) -> int:
 
 
 def fill_in_refund(someone: Visitor, order: Bought, amount: str) -> None:
-    """Come from the order to the form, and fill it in."""
-    someone.go(f"/orders/{order.id}")
-    someone.follow("Refund")
+    """Open the form and fill it in."""
+    someone.go(f"/orders/{order.id}/refund")
     someone.fill("Amount in USD", amount)
     someone.fill("Reason (optional)", "Sleeve torn")
 
@@ -52,7 +51,7 @@ class TestRefunding:
         self, acme: Shop, order: Bought, stripe: SandboxControl, visitor: Visitor
     ) -> None:
         limit(acme, 2500)
-        staff_of("support").enter(visitor)
+        visitor.act_as(staff_of("support"))
         visitor.go(f"/admin/purchases/{order.id}/refund/")
         visitor.see("Ask finance to refund 35.00 USD")
         for typed, label in (("25", "Refund 25 USD"), ("25,01", "Ask finance to refund 25,01 USD")):
@@ -87,7 +86,7 @@ class TestRefunding:
         self, acme: Shop, order: Bought, stripe: SandboxControl, visit: Visit
     ) -> None:
         someone = visit(scripts=False)
-        member_of(acme, "manager").enter(someone)
+        someone.act_as(member_of(acme, "manager"))
         fill_in_refund(someone, order, "12.50")
 
         someone.press("Refund 35.00 USD")
@@ -137,7 +136,7 @@ class TestRefunding:
         self, acme: Shop, order: Bought, stripe: SandboxControl, manager: Visitor, visit: Visit
     ) -> None:
         colleague = visit()
-        member_of(acme, "manager").enter(colleague)
+        colleague.act_as(member_of(acme, "manager"))
         fill_in_refund(manager, order, "10.00")
         fill_in_refund(colleague, order, "10.00")
         manager.press("Refund 10.00 USD")
@@ -147,10 +146,11 @@ class TestRefunding:
         assert refunds(stripe, acme) == 1
 
     def test_takes_no_odd_amount(self, order: Bought, manager: Visitor) -> None:
+        manager.go(f"/orders/{order.id}/refund")
         for text in ("0", "-5", "1e1", "", "٣"):
-            manager.go(f"/orders/{order.id}/refund")
             manager.fill("Amount in USD", text)
-            manager.page.locator("main form button").click()
+            with manager.page.expect_navigation():
+                manager.page.locator("main form button").click()
             field = manager.page.get_by_label("Amount in USD")
             manager.page.locator("main .errorlist").wait_for()
             assert field.get_attribute("aria-invalid") == "true"

@@ -19,7 +19,7 @@ def test_a_likely_duplicate_was_meant(acme: Shop, visit: Visit, size: ViewportSi
     for _ in range(2):
         acme.bought(buyer={"email": f"zoe@{acme.id}.example.com"})
     someone, finance = visit(size=size), staff_of("finance")
-    finance.enter(someone)
+    someone.act_as(finance)
     someone.go("/admin/anomalies/?kind=likely_duplicate")
     someone.see(f"zoe@{acme.id}.example.com bought the same")
 

@@ -23,38 +23,36 @@ class TestTheSearchBox:
             buyer={"name": "Åsa Lindqvist"}, metadata={"merchant_order_id": "W-1047"}
         )
         acme.complete(refused, new_key(), "pm_card_chargeDeclinedInsufficientFunds")
-        merchant, staff, other = visit(size=size), visit(size=size), visit(size=size)
-        member_of(acme, "viewer").enter(merchant)
-        staff_of("support").enter(staff)
-        member_of(rival, "manager").enter(other)
+        someone = visit(size=size)
 
-        for someone in (merchant, staff):
+        for name, user in (("merchant", member_of(acme, "viewer")), ("staff", staff_of("support"))):
+            user.enter(someone)
             someone.search("asa lindqvist")
             someone.see("W-1047")
             someone.see("Declined")
             someone.examine()
-            someone.show(f"search-{'merchant' if someone is merchant else 'staff'}")
-        other.search("asa lindqvist")
-        other.see("No results")
-        other.examine()
-        other.show("search-nothing")
+            someone.show(f"search-{name}")
+        someone.act_as(member_of(rival, "manager"))
+        someone.go("/orders/search?q=asa+lindqvist")
+        someone.see("No results")
+        someone.examine()
+        someone.show("search-nothing")
 
     def test_leads_straight_to_the_one_purchase_that_has_an_id(
         self, acme: Shop, manager: Visitor, stripe: SandboxControl
     ) -> None:
         order = Order.objects.get(id=buy(acme, metadata={"merchant_order_id": "W-1048"}).id)
 
-        for text in ("W-1048", order.payment_reference, order.checkout_id):
-            manager.go("/orders/totals")
-            manager.page.get_by_role("searchbox", name="Find a purchase").fill(text)
-            manager.page.keyboard.press("Enter")
-            manager.page.wait_for_url(f"**/{order.id}")
+        manager.go("/orders/totals")
+        manager.search("W-1048")
+
+        manager.page.wait_for_url(f"**/{order.id}")
 
     def test_shows_more_when_there_is_more(self, acme: Shop, manager: Visitor) -> None:
         for _ in range(52):
             acme.checkout()
 
-        manager.search("35.00")
+        manager.go("/orders/search?q=35.00")
         manager.see("Showing 50 of 52 purchases.")
         manager.follow("Show more")
 

@@ -67,7 +67,7 @@ class TestAPageThatIsNotThere:
     """What people see; programs get a problem document."""
 
     def test_says_so_to_people(self, acme: Shop, visitor: Visitor) -> None:
-        member_of(acme, "viewer").enter(visitor)
+        visitor.act_as(member_of(acme, "viewer"))
         assert visitor.go("/orders/nothing-of-this-name") == 404
         visitor.see("Page not found")
         visitor.examine()
@@ -79,7 +79,7 @@ class TestWithoutAMouse:
     def test_one_jumps_to_the_content_and_sees_where_one_is(
         self, acme: Shop, visitor: Visitor
     ) -> None:
-        member_of(acme, "manager").enter(visitor)
+        visitor.act_as(member_of(acme, "manager"))
         visitor.go("/orders/")
         visitor.page.keyboard.press("Tab")
         focused = visitor.page.locator(":focus")

@@ -163,7 +163,7 @@ class TestEveryPage:
         inspect(browser, "mandates", "60.00 USD over the limit")
 
         staff = staff_of("support")
-        staff.enter(browser)
+        browser.act_as(staff)
         browser.go(f"/admin/spending/mandates/?merchant={acme.id}")
         browser.follow("Travel")
         inspect(browser, "staff-mandate", "Recent denials")

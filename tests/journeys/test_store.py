@@ -148,7 +148,7 @@ class TestEveryPage:
         StoreOrder.wake(StoreOrder.objects.filter(order_id=order_id))
         sync_due()
         staff = visit(size=size)
-        staff_of("support").enter(staff)
+        staff.act_as(staff_of("support"))
         for name, text in (("store", "use the built-in"), ("storeorder", "Open one to retry")):
             staff.go(f"/admin/orders/{name}/?merchant={shop.id}")
             inspect(staff, f"office-{name}", text)

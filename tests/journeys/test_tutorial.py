@@ -99,7 +99,7 @@ class TestTutorial:
     def test_needs_nothing_but_curl_and_a_shell(self) -> None:
         assert shutil.which("curl"), "the tutorial's examples need curl"
 
-    def test_prints_what_it_says(self, printed: list[str]) -> None:
+    def test_prints_what_it_says_and_charges_each_checkout_once(self, printed, acme, stripe):
         told = [block for block in blocks() if "curl" in block.lines]
         assert len(printed) == len(told) == 9
         for block, output in zip(told, printed, strict=True):
@@ -108,14 +108,10 @@ class TestTutorial:
                 f"{block.lines}\nprints\n{output}\nand not\n{block.prints}"
             )
 
-    def test_replays_the_first_answer_byte_for_byte(self, printed: list[str]) -> None:
         _, first, again, *_ = printed
         assert first.partition("\n\n")[2] == again.partition("\n\n")[2]
         assert "idempotent-replayed" not in first
 
-    def test_charges_each_of_its_checkouts_once(
-        self, printed: list[str], acme: Shop, stripe: SandboxControl
-    ) -> None:
         orders = acme.orders()
         assert [order["amount_total"] for order in orders] == [2000, 1500, 3500]
         charges = [operation for operation in acme.operations() if operation["type"] == "charge"]

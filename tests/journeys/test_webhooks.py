@@ -11,7 +11,7 @@ from tests.orders.webhooks.receivers import receiver
 class TestAManager:
     def test_tries_a_new_endpoint_until_the_shop_takes_an_event(self, manager: Visitor) -> None:
         with receiver(status=500, body=b"unknown type") as shop:
-            manager.follow("Webhooks")
+            manager.go("/orders/webhooks")
             manager.fill("URL", shop.url)
             manager.press("Create the endpoint")
             secret = manager.page.locator(".secret").inner_text()

@@ -195,13 +195,16 @@ class TestAGroup:
 class TestNobody:
     """Adds, changes or deletes a row by hand, whatever the permissions."""
 
-    @pytest.mark.parametrize("model", list(back_office._registry), ids=lambda one: one.__name__)
-    def test_has_an_address_for_it(self, rows: dict[str, str], model: Any) -> None:
+    def test_has_an_address_for_it(self, rows: dict[str, str]) -> None:
         root = Client()
         root.force_login(
             User.objects.create_superuser(f"root-{secrets.token_hex(4)}"),
             backend="django.contrib.auth.backends.ModelBackend",
         )
+        for model in back_office._registry:
+            self.assert_read_only(root, model)
+
+    def assert_read_only(self, root, model):
         listed = f"/admin/{model._meta.app_label}/{model._meta.model_name}/"
         assert root.get(listed, follow=True).status_code == 200
         assert root.post(listed, {"action": "delete_selected"}).status_code == 405

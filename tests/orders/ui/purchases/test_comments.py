@@ -43,7 +43,7 @@ class TestAComment:
         self, acme: Shop, face: Face
     ) -> None:
         person, checkout_id, now = face.actor_at(acme), acme.checkout(), timezone.now()
-        tomorrow = timezone.localdate() + timedelta(days=1)
+        tomorrow = now.date() + timedelta(days=1)
         page = person.do(address(person, checkout_id), text="Ask the bank", follow_up=f"{tomorrow}")
         due = [
             [one.checkout_id for one in due_follow_ups([acme.id], at, is_by_staff=face.is_staff)]
