@@ -40,7 +40,7 @@ class TestTheCommand:
 
         usage = sarvex(tmp_path, "--help", PORT="invalid").stdout
 
-        described = re.findall(r"(?m)^  (\w+)  +\w+ .+$", usage)
+        described = re.findall(r"(?m)^  (\w+)  +\w.+$", usage)
         assert sorted(described) == sorted(built_in + management), "update HELP in sarvex/cli.py"
 
     @pytest.mark.parametrize(

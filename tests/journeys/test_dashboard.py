@@ -43,4 +43,4 @@ def test_a_manager_goes_from_a_bar_to_its_orders(stripe, visit, size):
 
     visitor = visit(size=size)
     staff_of("support").enter(visitor)
-    look("office-dashboard", f"/admin/purchases/dashboard/?merchant={shop.id}&range=7d")
+    look("office-dashboard", f"/admin/purchases/dashboard/?merchant={shop.id}&range=today")

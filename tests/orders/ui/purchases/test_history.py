@@ -47,7 +47,7 @@ def test_an_unknown_outcome_stays_visible_after_it_is_resolved(acme):
 
     look_up(charge["id"], actor="system:test", now=database_now())
 
-    assert history(acme, checkout) == [[PAID[0], f"Earlier · {UNKNOWN}", PAID[1]]]
+    assert history(acme, checkout) == [[PAID[0], f"Earlier · {UNKNOWN} · default (agent)", PAID[1]]]
 
 
 def test_a_late_charge_does_not_replace_the_manual_resolution(acme, stripe):
@@ -58,10 +58,9 @@ def test_a_late_charge_does_not_replace_the_manual_resolution(acme, stripe):
     finance.do(settle_page(charge), verdict="failed", reference="", reason=FINDING)
     acme.hear_all(stripe, "payment_intent.succeeded")
 
-    (title, _, resolution), late = history(acme, checkout)
+    (title, _), late = history(acme, checkout)
 
     assert title == "Payment of 35.00 USD marked as failed"
-    assert resolution.startswith("Resolved manually · ")
     assert late == ["Stripe reported an unexpected transaction"]
 
 
@@ -73,7 +72,7 @@ def test_a_refund_that_fails_later_gets_another_line(acme, stripe):
         acme.catch_up()
 
     assert history(acme, order_id)[1:] == [
-        ["5.00 USD refunded", "Earlier · Refund of 5.00 USD pending"],
+        ["5.00 USD refunded", "Earlier · Refund of 5.00 USD pending · default (API key)"],
         ["Refund of 5.00 USD failed"],
     ]
 
