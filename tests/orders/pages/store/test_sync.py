@@ -83,7 +83,7 @@ class TestPurchasePage:
         card = section(manager.see(f"/orders/{order_id}"), "store")
 
         assert "In sync" in card
-        assert f"WooCommerce {STORE_URL} Store order 1047 Last synced 1 Jan 2030, 00:00" in card
+        assert f"WooCommerce {STORE_URL} Store order #1047 Last synced 1 Jan 2030, 00:00" in card
         assert "retry" not in card.lower()
 
     @pytest.mark.parametrize("role", ["manager", "viewer", "support", "finance", "auditor"])
@@ -244,7 +244,7 @@ def test_follows_an_order_through_a_real_store(acme, manager, stripe, http_store
         return manager.see(f"/orders/{order_id}")
 
     page = synced_page()
-    assert "Store order 1001" in section(page, "store")
+    assert "Store order #1001" in section(page, "store")
     assert "Written to the store as order 1001" in section(page, "history")
 
     http_store.set_status(order_id, "deleted")
