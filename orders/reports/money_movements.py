@@ -91,7 +91,22 @@ def overdue_balances(
         if until > since and (name in read or until > begin):
             read[name] = until
     due = end if end <= now else now - OVERDUE_AFTER
-    return {name: until for name, until in read.items() if until is None or until < due}
+    return {
+        name: until
+        for name, until in read.items()
+        if (until < due if until else not is_unused(merchant_id, name))
+    }
+
+
+def is_unused(merchant_id: str, handler: str) -> bool:
+    """Whether the merchant uses other providers, and no money is known to have moved at this one.
+
+    Its balance is still read, but needs no warning: Adyen, for one, has no report before a payout.
+    """
+    operations = Operation.objects.filter(merchant=merchant_id)
+    transactions = BalanceTransaction.objects.filter(merchant=merchant_id, handler=handler)
+    is_used = operations.filter(handler=handler).exists() or transactions.exists()
+    return not is_used and operations.exists()
 
 
 def reports_movements(handler: str) -> bool:
@@ -120,9 +135,11 @@ def reading_errors(merchant_ids: Merchants) -> list[tuple[str, str]]:
         return []
     failed = readings.filter(for_configured_handler(), handler__in=_handlers(reporting=True))
     failed = failed.order_by("merchant", "handler")
+    rows = failed.values_list("merchant", "merchant__name", "handler", "error")
     return [
         (f"{merchant} at {label_of(handler)}", error)
-        for merchant, handler, error in failed.values_list("merchant__name", "handler", "error")
+        for merchant_id, merchant, handler, error in rows
+        if not is_unused(merchant_id, handler)
     ]
 
 
