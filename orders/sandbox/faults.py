@@ -26,6 +26,8 @@ ACTIONS = {
     "empty": "acts, then answers 200 with an empty body",
     "wrong_amount": "acts on another amount than the one asked for",
 }
+# Faults and counts cover a Stripe account with this prefix only if they name it.
+SAMPLE_ACCOUNT = "sk_test_sandboxsamples"
 HANG_MS = 600_000
 KINDS = ("charge", "capture", "void", "refund", "payout", "read", "other")
 
@@ -145,6 +147,8 @@ def _matches(fault: Fault, arrival: Arrival, metadata: dict[str, str], card: str
     if fault.handler != arrival.handler or arrival.kind not in fault.kinds:
         return False
     if fault.action == "error_then_complete" and arrival.method != "POST":
+        return False
+    if fault.account is None and (arrival.account or "").startswith(SAMPLE_ACCOUNT):
         return False
     pairs = (
         (fault.method, arrival.method),

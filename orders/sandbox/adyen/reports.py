@@ -14,6 +14,11 @@ from orders.sandbox.simulator import Account
 
 def book(account: Account, row: dict[str, Any]) -> None:
     """Add a row to today's report, which is published after midnight."""
+    _schedule_day_end(account)
+    account["bookings"][str(len(account["bookings"]))] = {**row, "at": account.clock.now()}
+
+
+def _schedule_day_end(account: Account) -> None:
     now = account.clock.now()
     today = wire.local_time(now).date()
     if _name(today) not in account["report_days"]:
@@ -21,11 +26,12 @@ def book(account: Account, row: dict[str, Any]) -> None:
         midnight = datetime.combine(today + timedelta(days=1), time(), wire.ZONE)
         account.later(midnight.timestamp() - now + 60, "publish_reports")
         account.later(midnight.timestamp() - now + 120, "pay_out")
-    account["bookings"][str(len(account["bookings"]))] = {**row, "at": now}
 
 
 def publish(account: Account, origin: str) -> None:
     """Generate and announce the reports of today so far and of earlier days with bookings."""
+    if account.options["automatic"]:  # the reports continue on days without payments
+        _schedule_day_end(account)
     now = wire.local_time(account.clock.time())
     days: dict[date, list[dict[str, Any]]] = {now.date(): []}
     for booking in account["bookings"].records.values():

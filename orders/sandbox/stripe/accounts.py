@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, cast
 
 from ..clock import Clock
 from ..encoding import encoded
+from ..faults import SAMPLE_ACCOUNT
 from ..identifiers import new_id
 from .connect.records import ConnectedAccount, Transfer, TransferReversal
 from .errors import no_such
@@ -122,6 +123,7 @@ class Account:
         self.key = self.name = key
         self.id = "acct_" + hashlib.sha256(key.encode()).hexdigest()[:16]
         self.clock = clock
+        self.has_samples = key.startswith(SAMPLE_ACCOUNT)
         self.keys = Keys()
         self.shelves: dict[type[Record], Shelf[Any]] = {
             record_type: Shelf() for record_type in TYPES_BY_PREFIX.values()
@@ -279,6 +281,10 @@ class Accounts:
     def named(self, key: str | None) -> list[Account]:
         """Return the account of a key, or all accounts without one."""
         return [account for account in self.by_key.values() if key in (None, account.key)]
+
+    def reported(self, key: str | None) -> list[Account]:
+        """Like `named`, but include an account of samples only if the key is its own."""
+        return [account for account in self.named(key) if key or not account.has_samples]
 
 
 def accounts_in(world: World) -> Accounts:

@@ -87,11 +87,12 @@ def _add(
     return transaction
 
 
-def pay_out(account: Account) -> list[Payout]:
+def pay_out(account: Account, *, available_by: int | None = None) -> list[Payout]:
     """Send all that is on the balance to the merchant's bank, a payout for each currency."""
     waiting: dict[str, list[BalanceTransaction]] = defaultdict(list)
     for transaction in account.balance_transactions:
-        if transaction.payout is None:
+        is_available = available_by is None or transaction.available_on <= available_by
+        if transaction.payout is None and is_available:
             waiting[transaction.currency].append(transaction)
     payouts = []
     for currency, transactions in waiting.items():

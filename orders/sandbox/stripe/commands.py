@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any
 
 from ..control_requests import ControlRequest
@@ -31,6 +32,13 @@ class Command(ControlRequest):
         if value is not None and not isinstance(value, bool):
             raise invalid(f"{name} must be true or false")
         return value
+
+    def past_time(self) -> int | None:
+        """Return the body's `at`, which backdates a request."""
+        at = self.body.get("at")
+        if at is not None and (type(at) is not int or not 0 < at <= time.time()):
+            raise invalid("at must be a past time, in Unix seconds")
+        return at
 
     def find(self, shelf: str, object_id: str) -> tuple[Account, Any]:
         """Return an object and the account that has it, which the body may name.

@@ -54,7 +54,7 @@ def _forgery_target(command: Command) -> tuple[str, str]:
 
 async def show_events(command: Command) -> Any:
     """List an account's events, oldest first."""
-    accounts = command.accounts.named(command.query.get("account"))
+    accounts = command.accounts.reported(command.query.get("account"))
     return {"data": [render_event(event) for account in accounts for event in account.events]}
 
 
@@ -63,7 +63,7 @@ async def show_summary(command: Command) -> Any:
     metadata = {
         name[9:-1]: value for name, value in command.query.items() if name.startswith("metadata[")
     }
-    return summary(command.accounts.named(command.query.get("account")), metadata)
+    return summary(command.accounts.reported(command.query.get("account")), metadata)
 
 
 def _route(function: Callable[[Command], Awaitable[Any]]) -> Route:

@@ -15,6 +15,7 @@ from .forms import from_json, metadata, one_of, only, string
 from .records import Charge
 from .rendering import render
 from .routes import API, find
+from .samples import backdated
 
 REFUND_STATUSES = ("pending", "requires_action", "succeeded", "failed", "canceled")
 
@@ -57,7 +58,8 @@ async def dashboard_request(command: Command) -> Any:
     call = Call(account, object_id, params, origin=command.world.origin)
     try:
         await endpoint.prepare(command.world, call)
-        return endpoint(call)
+        with backdated(account, command.past_time()):
+            return endpoint(call)
     finally:
         command.world.commit(account)
 
@@ -164,7 +166,9 @@ async def pay_out(command: Command) -> Any:
             balance.pay_out_manually(account, int(amount), command.text("currency") or "usd")
         ]
     else:
-        payouts = balance.pay_out(account)
+        at = command.past_time()
+        with backdated(account, at):
+            payouts = balance.pay_out(account, available_by=at)
     command.world.commit(account)
     return {"data": [render(payout) for payout in payouts]}
 

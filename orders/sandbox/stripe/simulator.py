@@ -76,7 +76,7 @@ class StripeSimulator(Provider[Account]):
         return identify(self.accounts, f"Bearer {name}")[0]
 
     def all_accounts(self) -> list[Account]:
-        return self.accounts.named(None)
+        return self.accounts.reported(None)
 
     def forget(self, name: str | None) -> None:
         for account in self.accounts.named(name):
@@ -101,18 +101,18 @@ class StripeSimulator(Provider[Account]):
             journal_entries.restore(self.accounts.of(entry["a"]), entry)
 
     def snapshot(self) -> Iterator[dict[str, Any]]:
-        for account in self.all_accounts():
+        for account in self.accounts.named(None):
             yield from journal_entries.snapshot(account)
 
     def resume(self) -> None:
-        for account in self.all_accounts():
+        for account in self.accounts.named(None):
             for refund in account.refunds:
                 self._end_later(account, refund)
             time_out_undecided(account)
             self.commit(account)
 
     def _end_later(self, account: Account, refund: Refund) -> None:
-        delay_ms = self.world.settings.refund_settles_after_ms
+        delay_ms = None if account.has_samples else self.world.settings.refund_settles_after_ms
         if refund.status == refund.ends or refund.id in self._ending or delay_ms is None:
             return
         self._ending.add(refund.id)

@@ -8,6 +8,7 @@ from ..summary import Payment, Status, Summary
 from .accounts import Account
 from .records import PaymentIntent
 from .refunds import LOST
+from .samples import SAMPLE_METADATA
 
 STATUSES: dict[str, Status] = {"succeeded": "captured", "requires_capture": "authorized"}
 
@@ -49,6 +50,7 @@ def summary(accounts: list[Account], metadata: dict[str, str]) -> Summary:
         for account in accounts
         for intent in account.intents
         if metadata.items() <= intent.metadata.items()
+        and not SAMPLE_METADATA.items() <= intent.metadata.items()
     }
     charges = [
         charge
