@@ -564,5 +564,7 @@ ALIASES: dict[str, str] = {
     "orders.staff_trail": "orders.core.audit_lines",
     "orders.trail": "orders.core.audit_lines",
     "sarvex.database.base:PAUSE": "sarvex.database.pool:RENEWAL_INTERVAL",
+    "sarvex.dev.burst:PATIENCE": "sarvex.dev.client:PATIENCE",
+    "sarvex.dev.burst:RETRIES": "sarvex.dev.client:RETRIES",
     "sarvex.dev.secret:development_secret": "sarvex.home:development_secret",
 }

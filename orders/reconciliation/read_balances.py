@@ -132,7 +132,7 @@ def _keep(reading: BalanceReading, handler: Handler, begin: datetime, end: datet
         portion = _with_payout_ids(reading, portion)
         others = _payments_of_others(reading.merchant, portion)
         rows = [
-            _row(reading, data, livemode=livemode)
+            balance_row(reading, data, livemode=livemode)
             for data in reversed(portion)  # so that ids, too, are in order of time
             if data.merchant_id in ("", reading.merchant_id) and data.payment not in others
         ]
@@ -179,7 +179,7 @@ def _payments_of_others(merchant: Merchant, portion: list[BalanceTransactionData
     return set(others.values_list("payment_reference", flat=True))
 
 
-def _row(
+def balance_row(
     reading: BalanceReading, data: BalanceTransactionData, *, livemode: bool | None
 ) -> BalanceTransaction:
     return BalanceTransaction(

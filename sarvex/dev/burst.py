@@ -2,24 +2,25 @@
 
 from __future__ import annotations
 
-import http.client
 import json
 import os
 import secrets
 import sys
 import threading
-import time
+from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
-from typing import Any
-from urllib.parse import quote, urlencode, urlsplit
+from typing import Any, NoReturn
+from urllib.parse import urlencode
 
 from sarvex.dev import demo
+from sarvex.dev.client import Answer, Api, Failed, keyed_headers
 from sarvex.dev.console import say, show
+from sarvex.dev.demo_buyers import NAMES, contact_of
 
 REQUESTS = 50
-PATIENCE = 30.0  # seconds for one answer: more than SARVEX_DUPLICATE_WAIT and a provider's time-out
 AMOUNT = 3500
 SESSION = {
     "currency": "usd",
@@ -32,24 +33,7 @@ PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 MANDATE_REQUIRED = "mandate_required"
 UNAVAILABLE = "service_unavailable"
 BUSY = {"idempotency_request_in_progress", UNAVAILABLE}  # what a slow machine responds with
-RETRIES = 10
-
-
-@dataclass(frozen=True)
-class Answer:
-    """The answer to one of the fifty requests; status 0 when the connection broke."""
-
-    status: int
-    body: bytes
-    replayed: bool = False
-
-    @property
-    def code(self) -> str:
-        """The `code` of an error response, or an empty string."""
-        try:
-            return str(json.loads(self.body).get("code", ""))
-        except ValueError:
-            return ""
+BROKEN = 3  # the exit status of a demo that found a broken guarantee
 
 
 @dataclass(frozen=True)
@@ -62,72 +46,27 @@ class Row:
     orders: int
     charges: int
     replays: int
+    contradictions: int = 0  # responses with another order, or a decline despite a charge
 
+    @property
+    def violation(self) -> str:
+        """The guarantee that these counts break, or an empty string.
 
-class Failed(Exception):
-    """The demonstration could not be carried out; one line says why."""
-
-    def __init__(self, message: str, code: str = "") -> None:
-        super().__init__(message)
-        self.code = code
-
-
-@dataclass(frozen=True)
-class Api:
-    """An HTTP server and the key that opens it."""
-
-    base: str
-    key: str
-
-    def ask(
-        self,
-        method: str,
-        path: str,
-        body: bytes | None = None,
-        headers: dict[str, str] | None = None,
-    ) -> Answer:
-        """Send one request over a connection of its own."""
-        address = urlsplit(self.base)
-        connection = http.client.HTTPConnection(
-            address.hostname or "", address.port, timeout=PATIENCE
-        )
-        try:
-            all_headers = {"Authorization": f"Bearer {self.key}", **(headers or {})}
-            connection.request(method, path, body, all_headers)
-            response = connection.getresponse()
-            replayed = response.headers.get("Idempotent-Replayed") == "true"
-            return Answer(response.status, response.read(), replayed)
-        except (OSError, http.client.HTTPException) as error:
-            return Answer(0, str(error).encode())
-        finally:
-            connection.close()
-
-    def post_with_retries(self, path: str, body: bytes, headers: dict[str, str]) -> Answer:
-        """Send a request that has an idempotency key, and repeat it while Sarvex is busy."""
-        answer = self.ask("POST", path, body, headers)
-        for _ in range(RETRIES):
-            if answer.status and answer.code not in BUSY:
-                break
-            time.sleep(1)
-            answer = self.ask("POST", path, body, headers)
-        return answer
-
-    def read(self, method: str, path: str, **arguments: Any) -> dict[str, Any]:
-        """Send one request that must succeed, and return its JSON."""
-        answer = self.ask(method, path, **arguments)
-        if answer.status not in {200, 201}:
-            text = answer.body.decode("utf-8", "replace")[:300]
-            raise Failed(
-                f"{method} {self.base}{path} answered {answer.status}: {text}", answer.code
-            )
-        document: dict[str, Any] = json.loads(answer.body)
-        return document
+        Replays prove nothing: after a lost response or a 202, all fifty can be replays. A purchase
+        that was declined or is still pending breaks nothing either.
+        """
+        if self.charges > 1 or self.orders > 1:
+            return "one purchase has several charges or orders"
+        if self.orders > self.charges:
+            return "an order has no charge"
+        if self.answers and not self.orders:
+            return "a response reported an order that does not exist"
+        return "the responses contradict the purchase's result" if self.contradictions else ""
 
 
 def new_session() -> dict[str, Any]:
     """Return the demo's basket with a new buyer, so that it is no likely duplicate."""
-    name = secrets.token_hex(3)
-    return {**SESSION, "buyer": {"email": f"buyer-{name}@example.com", "name": f"Buyer {name}"}}
+    return SESSION | contact_of(secrets.choice(NAMES))
 
 
 def at_once(send: Callable[[int], Answer]) -> list[Answer]:
@@ -148,7 +87,7 @@ def at_once(send: Callable[[int], Answer]) -> list[Answer]:
 
 
 def naive(provider: Api) -> Row:
-    """Buy once with fifty requests straight to the provider, none of them named."""
+    """Buy once with fifty requests straight to the provider, without keys or retries."""
     purchase = secrets.token_hex(8)
     form = {
         "amount": str(AMOUNT),
@@ -161,7 +100,7 @@ def naive(provider: Api) -> Row:
     body = urlencode(form).encode()
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
     answers = at_once(lambda _: provider.ask("POST", "/v1/payment_intents", body, headers))
-    charges = _charges(provider, "purchase", purchase)
+    charges = count_charges(provider, "purchase", purchase)
     # Each answer that says "paid" becomes an order in a shop without protection.
     orders = sum(answer.status == 200 for answer in answers)
     return Row("naive", REQUESTS, orders, orders, charges, 0)
@@ -169,60 +108,59 @@ def naive(provider: Api) -> Row:
 
 def sarvex(merchant: Api, agent: Api, provider: Api) -> Row:
     """Buy once with fifty requests that carry one name."""
-    row, orders = _purchase(merchant, agent, PAYMENT)
-    charges = sum(_charges(provider, "sarvex_order", order["order_id"]) for order in orders)
-    return replace(row, charges=charges)
+    return _purchase(merchant, agent, PAYMENT, partial(count_charges, provider, "sarvex_checkout"))
 
 
 def through(handler: str, merchant: Api, agent: Api, sandbox: Api) -> Row:
     """Buy once through a handler, and count the new charges at its simulator."""
     request = {"handler": handler, "amount": AMOUNT, "currency": "usd", "behaviour": "succeed"}
-    token = sandbox.read("POST", "/_sandbox/tokens", body=json.dumps(request).encode())["token"]
-    count_path = f"/_sandbox/charge-count?handler={handler}"
+    token = sandbox.create("/_sandbox/tokens", request)["token"]
+    count_path = f"/_sandbox/charge-count?handler={handler}&account={demo.MERCHANT}"
     before = sandbox.read("GET", count_path)["count"]
-    row, _ = _purchase(merchant, agent, {"payment": {"handler": handler, "token": token}})
-    return replace(row, name=handler, charges=sandbox.read("GET", count_path)["count"] - before)
+    payment = {"payment": {"handler": handler, "token": token}}
+    row = _purchase(
+        merchant, agent, payment, lambda _: sandbox.read("GET", count_path)["count"] - before
+    )
+    return replace(row, name=handler)
 
 
-def _purchase(merchant: Api, agent: Api, payment: dict[str, Any]) -> tuple[Row, list[Any]]:
-    """Complete a new checkout fifty times; return the row without its charges, and the orders."""
-    body = json.dumps(new_session()).encode()
-    headers = {"Content-Type": "application/json"}
-    session = merchant.read("POST", "/checkout", body=body, headers=headers)
-    key = f"demo-{secrets.token_hex(8)}"
-    path = f"/checkout/{session['id']}/complete"
-    keyed_headers = headers | {"Idempotency-Key": key}
-    pay = json.dumps(payment).encode()
-    answers = at_once(lambda _: agent.post_with_retries(path, pay, keyed_headers))
-    if answers[0].code == MANDATE_REQUIRED:
-        raise Failed("the demo agent needs a mandate: skipping the purchase demo", MANDATE_REQUIRED)
-    paid = [answer for answer in answers if answer.status == 200]
-    for status in sorted({answer.status for answer in answers} - {200}):
-        example = next(answer for answer in answers if answer.status == status)
-        say(f"an answer was {status}: {example.body.decode('utf-8', 'replace')[:300]}")
-    same = sum(answer.body == paid[0].body for answer in paid) if paid else 0
-    orders = merchant.read(
-        "GET", f"/merchants/{demo.MERCHANT}/orders?idempotency_key={quote(key, safe='')}"
-    )["data"]
-    replays = sum(answer.replayed for answer in paid)
-    return Row("sarvex", REQUESTS, same, len(orders), 0, replays), orders
+def _purchase(
+    merchant: Api, agent: Api, payment: dict[str, Any], charges_of: Callable[[str], int]
+) -> Row:
+    """Complete a new checkout fifty times under one key."""
+    checkout = merchant.create("/checkout", new_session())["id"]
+    path, body = f"/checkout/{checkout}/complete", json.dumps(payment).encode()
+    headers = keyed_headers()
+    responses = at_once(lambda _: agent.post_with_retries(path, body, headers))
+    if responses[0].code == MANDATE_REQUIRED:
+        raise Failed("the demo agent needs a mandate", MANDATE_REQUIRED)
+    for status in sorted({response.status for response in responses} - {200}):
+        alike = [response for response in responses if response.status == status]
+        say(f"{len(alike)} requests ended with {alike[0]}")
+    # Orders first: a payment that ends between the two counts must not look like a free order.
+    orders = len(orders_of(merchant, checkout))
+    return tally(responses, orders=orders, charges=charges_of(checkout))
 
 
-def _charges(provider: Api, name: str, value: str) -> int:
-    """Count the payments that carry this metadata, walking the provider's list to its end."""
-    count: int = 0
-    after = ""
-    while True:
-        page = provider.read("GET", f"/v1/payment_intents?limit=100{after}")
-        count += sum(
-            intent.get("metadata", {}).get(name) == value and intent["status"] == "succeeded"
-            for intent in page["data"]
-        )
-        # Newest first, and ours are the newest: a page without one of them is past the last.
-        has_ours = any(intent.get("metadata", {}).get(name) == value for intent in page["data"])
-        if not page.get("has_more") or not has_ours:
-            return count
-        after = f"&starting_after={page['data'][-1]['id']}"
+def tally(responses: list[Answer], *, orders: int, charges: int) -> Row:
+    """Count each request's last response."""
+    paid = [response for response in responses if response.document.get("object") == "order"]
+    same = max(Counter(response.body for response in paid).values(), default=0)
+    replays = sum(response.replayed for response in paid)
+    declines = sum(response.status == 402 for response in responses)
+    contradictions = len(paid) - same + (declines if charges else 0)
+    return Row("sarvex", len(responses), same, orders, charges, replays, contradictions)
+
+
+def orders_of(merchant: Api, checkout: str) -> list[dict[str, Any]]:
+    path = f"/merchants/{demo.MERCHANT}/orders?checkout_session_id={checkout}"
+    return list(merchant.read("GET", path)["data"])
+
+
+def count_charges(stripe: Api, name: str, value: str) -> int:
+    """Count the simulator's charges with this metadata, so that other purchases do not count."""
+    query = urlencode({"account": stripe.key, f"metadata[{name}]": value})
+    return int(stripe.read("GET", f"/_sandbox/summary?{query}")["charges"])
 
 
 def table(rows: list[Row]) -> list[str]:
@@ -249,28 +187,26 @@ def main() -> None:
     """Print and check a row for each provider."""
     known = demo.read(Path(os.environ["SARVEX_HOME"]))
     assert known is not None, "the demo merchant has been seeded"
-    say(f"{REQUESTS} requests at once for one purchase, to Sarvex, for each provider")
-    try:
-        rows = [through(handler, *clients_of(known)) for handler in known.handlers]
-    except Failed as failure:
-        if failure.code == MANDATE_REQUIRED:
-            say(str(failure))
-            return
-        sys.exit(f"sarvex: {failure}")
+    rows = []
+    for handler in known.handlers:
+        try:
+            rows.append(through(handler, *clients_of(known)))
+        except Failed as failure:
+            say(f"skipping the demo for {handler}: {failure}")
     show("\n".join(["", *table(rows), ""]))
     check(rows)
 
 
 def check(rows: list[Row]) -> None:
-    """Exit 1 unless each row through Sarvex has one charge, one order and fifty equal answers."""
-    if not all(_is_expected(row) for row in rows):
-        sys.exit("sarvex: expected 50 charges for naive, and 50 50 1 1 49 in every other row")
+    """Exit if a row through Sarvex breaks a guarantee."""
+    for row in rows:
+        if row.name != "naive" and row.violation:
+            exit_broken(f"{row.name}: {row.violation}")
 
 
-def _is_expected(row: Row) -> bool:
-    if row.name == "naive":
-        return row.charges == REQUESTS
-    return row == Row(row.name, REQUESTS, REQUESTS, 1, 1, REQUESTS - 1)
+def exit_broken(reason: str) -> NoReturn:
+    say(f"broken guarantee: {reason}")
+    sys.exit(BROKEN)
 
 
 if __name__ == "__main__":

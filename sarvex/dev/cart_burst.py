@@ -4,29 +4,21 @@ from __future__ import annotations
 
 import json
 import secrets
-import time
 from collections import Counter
 from dataclasses import dataclass
 from typing import Any
 
 from orders.currencies import decimal_text, format_amount
 from sarvex.dev import demo
-from sarvex.dev.burst import BUSY, PAYMENT, REQUESTS, Answer, Api, Row, at_once, new_session
+from sarvex.dev.burst import BUSY, PAYMENT, Row, at_once, count_charges, orders_of
+from sarvex.dev.client import Answer, Api, is_retryable, keyed_headers
+from sarvex.dev.demo_buyers import NAMES, contact_of
 
 LIMIT = 10_000  # the mandate's, in cents
 ITEMS = [{"sku": "TEE-M", "quantity": 2}]
-ADDRESS = {
-    "line1": "12 Mill Lane",
-    "city": "Portland",
-    "state": "OR",
-    "postal_code": "97204",
-    "country": "US",
-}
-MAX_RETRIES = 30  # one a second
 PAID, ALREADY_COMPLETED, NO_RESPONSE = "the order", "checkout_already_completed", "no response"
 # The error codes and statuses with which the four protocols ask for a retry.
 RETRYABLE = BUSY | {
-    NO_RESPONSE,
     "checkout_in_progress",
     "complete_in_progress",
     "idempotency_in_flight",
@@ -48,9 +40,9 @@ class CartResult:
 
     @property
     def is_consistent(self) -> bool:
-        """Whether there is at most one charge, and the orders and the mandate agree with it."""
+        """Whether the row breaks no guarantee, and the mandate has counted a paid cart."""
         captured: int = sum(order["amount_captured"] for order in self.orders)
-        return self.row.orders == self.row.charges <= 1 and self.spent == captured
+        return not self.row.violation and (not self.orders or self.spent == captured)
 
     def notes(self) -> list[str]:
         """Return the lines that explain the row."""
@@ -71,54 +63,44 @@ def buy_cart(merchant: Api, agent: Api, sandbox: Api, *, profile_url: str) -> Ca
     The mandate has room for three such carts, so its limit is not what prevents a second charge.
     """
     base = f"/merchants/{demo.MERCHANT}"
-    cart = {"line_items": ITEMS, "buyer": new_session()["buyer"], "shipping_address": ADDRESS}
-    checkout = _create(agent, "/checkout", cart)
+    cart = {"line_items": ITEMS, **contact_of(secrets.choice(NAMES))}
+    checkout = agent.create("/checkout", cart)["id"]
     terms = {"agent": "default", "currency": "usd", "max_total": LIMIT}
-    mandate = _create(merchant, f"{base}/mandates", terms)
+    mandate = merchant.create(f"{base}/mandates", terms)["id"]
     ucp_agent = {"UCP-Agent": f'profile="{profile_url}"'}
     # This makes Sarvex fetch the profile now, so that UCP does not start late.
     agent.read("GET", f"/ucp/checkout-sessions/{checkout}", headers=ucp_agent)
     requests = _completions(checkout, mandate, ucp_agent)
-    retries = [0] * REQUESTS
 
     def send(number: int) -> Answer:
-        while True:
-            response = agent.ask("POST", *requests[number % len(requests)])
-            if _outcome(response) not in RETRYABLE or retries[number] == MAX_RETRIES:
-                return response
-            retries[number] += 1
-            time.sleep(1)
+        return agent.send("POST", *requests[number % len(requests)], retry_if=asks_for_retry)
 
-    count_path = f"/_sandbox/charge-count?handler=stripe&account={sandbox.key}"
-    before = sandbox.read("GET", count_path)["count"]
     responses = at_once(send)
-    charges = sandbox.read("GET", count_path)["count"] - before
-    orders = merchant.read("GET", f"{base}/orders?checkout_session_id={checkout}")["data"]
+    orders = orders_of(merchant, checkout)
+    charges = count_charges(sandbox, "sarvex_checkout", checkout)
     outcomes = Counter(map(_outcome, responses))
     answers = outcomes[PAID] + outcomes[ALREADY_COMPLETED]
     replays = sum(response.replayed for response in responses)
     return CartResult(
         row=Row("cart", len(responses), answers, len(orders), charges, replays),
         outcomes=outcomes,
-        retries=sum(retries),
+        retries=sum(response.retries for response in responses),
         orders=orders,
         spent=merchant.read("GET", f"{base}/mandates/{mandate}")["spent"],
     )
 
 
-def _headers() -> dict[str, str]:
-    return {"Content-Type": "application/json", "Idempotency-Key": f"demo-{secrets.token_hex(8)}"}
-
-
-def _create(api: Api, path: str, body: dict[str, Any]) -> str:
-    return str(api.read("POST", path, body=json.dumps(body).encode(), headers=_headers())["id"])
+def asks_for_retry(response: Answer) -> bool:
+    """MCP, UCP and ACP can report a pending payment with the status 200."""
+    is_marked = _result(response).get("retryable") is True
+    return is_retryable(response) or is_marked or _outcome(response) in RETRYABLE
 
 
 def _completions(
     checkout: str, mandate: str, ucp_agent: dict[str, str]
 ) -> list[tuple[str, bytes, dict[str, str]]]:
     """Return the path, body and headers of the completion in each protocol."""
-    common = _headers() | {"Sarvex-Mandate": mandate}
+    common = keyed_headers() | {"Sarvex-Mandate": mandate}
     arguments = {"checkout_id": checkout, "idempotency_key": common["Idempotency-Key"], **PAYMENT}
     tool_call = {"name": "complete_checkout", "arguments": arguments}
     card = {"type": "card", "credential": {"type": "token", "token": PAYMENT["payment"]["token"]}}
@@ -145,11 +127,14 @@ def _completions(
 
 def _outcome(response: Answer) -> str:
     """Return `PAID`, or else the error code or status in a response of any protocol."""
-    try:
-        document = json.loads(response.body)
-    except ValueError:
-        return f"HTTP {response.status}" if response.status else NO_RESPONSE
-    document = document.get("result", {}).get("structuredContent", document)
-    if document.get("object") == "order" or document.get("order"):
+    result = _result(response)
+    if result.get("object") == "order" or result.get("order"):
         return PAID
-    return str(document.get("code") or document.get("status") or document["error"]["code"])
+    code = result.get("code") or result.get("status") or result.get("error", {}).get("code")
+    return str(code or (f"HTTP {response.status}" if response.status else NO_RESPONSE))
+
+
+def _result(response: Answer) -> dict[str, Any]:
+    """Return the response's JSON without MCP's envelope."""
+    document = response.document
+    return dict(document.get("result", {}).get("structuredContent", document))

@@ -3,6 +3,32 @@
 from __future__ import annotations
 
 import sys
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+PROGRESS_INTERVAL = 10.0  # seconds
+
+
+@contextmanager
+def progress(activity: str, *, announce: bool = True) -> Iterator[None]:
+    """Name an activity, and report at intervals that it is still running."""
+    began, done = time.monotonic(), threading.Event()
+
+    def report() -> None:
+        while not done.wait(PROGRESS_INTERVAL):
+            say(f"  still {activity} ({time.monotonic() - began:.0f} s)")
+
+    if announce:
+        say(activity)
+    reporter = threading.Thread(target=report, daemon=True)
+    reporter.start()
+    try:
+        yield
+    finally:
+        done.set()
+        reporter.join()
 
 
 def say(line: str) -> None:

@@ -10,12 +10,17 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
+from orders.sandbox.faults import SAMPLE_ACCOUNT
 from sarvex.dev.console import show
+from sarvex.dev.demo_buyers import BUDGET_BUYER, email_of
 from sarvex.dev.private import write_private
 from sarvex.dev.supervisor import Supervisor
 
 MERCHANT = "demo"
 WOO_MERCHANT, WOO_MEMBER = "demo-woo", "woo-manager"
+GALLERY_MERCHANT, GALLERY_MEMBER = "demo-failures", "failures"
+MIGRATE = ["sarvex", "migrate", "--no-input", "--verbosity=0"]
+ATTEMPTS = 3  # of a step that is safe to repeat, and can time out on a busy machine
 BUY_PATH = "/buy"  # at the demo shop
 DISCOUNT_CODE = "WELCOME10"
 PAYPAL_RECIPIENT = "supplier@example.com"
@@ -42,6 +47,17 @@ class WooDemo:
 
 
 @dataclass
+class Gallery:
+    """The merchant whose samples show disputes, declines and other failures."""
+
+    stripe_secret_key: str = field(default_factory=lambda: SAMPLE_ACCOUNT + secrets.token_hex(16))
+    stripe_webhook_secret: str = field(default_factory=lambda: f"whsec_{secrets.token_hex(16)}")
+    password: str = field(default_factory=new_password)
+    api_keys: dict[str, str] = field(default_factory=dict)
+    finished: list[int] = field(default_factory=list)  # the stories' order numbers
+
+
+@dataclass
 class Demo:
     """What a developer needs to use the demonstration; the database keeps only hashes of it."""
 
@@ -57,14 +73,25 @@ class Demo:
     has_catalogue: bool = False
     has_remote_store: bool = False
     cart_order: str = ""  # the id of the latest cart demo's order
-    samples: list[int] = field(default_factory=list)  # order numbers of those that are seeded
+    samples: list[int] = field(default_factory=list)  # written by 0.4.0 and earlier
     has_samples: bool = False
     woo: WooDemo = field(default_factory=WooDemo)
+    gallery: Gallery = field(default_factory=Gallery)
 
 
 def path_in(home: Path) -> Path:
     """The file that keeps the demonstration's secrets for its owner."""
     return home / "demo.json"
+
+
+def existing(home: Path, database_url: str) -> Demo | None:
+    """Return the demo that an earlier start began in this database."""
+    demo = read(home)
+    return demo if demo and demo.database == _digest(database_url) else None
+
+
+def _digest(database_url: str) -> str:
+    return hashlib.sha256(database_url.encode()).hexdigest()[:16]
 
 
 def prepared(home: Path, database_url: str) -> Demo:
@@ -73,11 +100,10 @@ def prepared(home: Path, database_url: str) -> Demo:
     They are written down before they are used, so that a seeding which was interrupted goes on
     where it was.
     """
-    name = hashlib.sha256(database_url.encode()).hexdigest()[:16]
-    demo = read(home)
-    if demo is None or demo.database != name:
+    demo = existing(home, database_url)
+    if demo is None:
         demo = Demo(
-            database=name,
+            database=_digest(database_url),
             stripe_secret_key=f"sk_test_{secrets.token_hex(16)}",
             stripe_webhook_secret=f"whsec_{secrets.token_hex(16)}",
             passwords={person: new_password() for person in (*MEMBERS, *STAFF)},
@@ -87,7 +113,7 @@ def prepared(home: Path, database_url: str) -> Demo:
 
 
 def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> Demo:
-    """Have the demonstration's merchant and people in the database, and return it with its keys.
+    """Migrate, create the missing demo merchants and users, and return the demo.
 
     The merchant is connected to the simulators of `handlers` at every start.
 
@@ -95,7 +121,7 @@ def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> De
         Refused: a command refused; the line has its reason.
     """
     command = [sys.executable, "-m", "sarvex.dev.seeding", *handlers]
-    supervisor.ask(command, purpose="seeding the demo merchant")
+    supervisor.ask(command, purpose="setting up the database")
     return _known(home)
 
 
@@ -116,6 +142,11 @@ def tell(demo: Demo, address: str) -> None:
         for person in people:
             show(f"  {site} {kind:6} {person:12} {demo.passwords[person]}")
             site = " " * len(site)
+    if demo.gallery.api_keys:
+        sign_in = f"member {GALLERY_MEMBER:12} {demo.gallery.password}"
+        show(f"  failures     {address}/orders/ {sign_in}")
+        buyer = email_of(BUDGET_BUYER)
+        show(f"  buyer        {address}/account/{MERCHANT}   {buyer} (code appears here)")
     for role in ROLES:
         show(f"  API key      {role:8} {demo.api_keys[role]}")
 
@@ -154,7 +185,8 @@ def read(home: Path) -> Demo | None:
     """Return the demonstration that was written down in this home."""
     try:
         fields = json.loads(path_in(home).read_text("utf-8"))
-        return Demo(**fields | {"woo": WooDemo(**fields.get("woo", {}))})
+        woo, gallery = WooDemo(**fields.get("woo", {})), Gallery(**fields.get("gallery", {}))
+        return Demo(**fields | {"woo": woo, "gallery": gallery})
     except (OSError, ValueError, TypeError, AttributeError):
         return None
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from orders.handlers.registry import configured_handlers, schema_of
-from orders.merchants.credentials import save_credentials
-from orders.models import ProviderCredential
+from orders.merchants.credentials import readable_values, save_credentials
+from orders.models import Merchant, ProviderCredential
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.demo import MERCHANT, Demo
+from sarvex.dev.demo import MERCHANT, Demo, Gallery, WooDemo
+from sarvex.dev.demo_agents import seed_public_keys
 
 
 def connect(sandbox: SandboxControl, handler: str, *, service_url: str) -> bool:
@@ -26,7 +27,21 @@ def connect(sandbox: SandboxControl, handler: str, *, service_url: str) -> bool:
         path = f"/handlers/{handler}/{MERCHANT}/events"
         remove_endpoints(sandbox, path)
         provider.register_webhook(service_url + path)
+    if handler == "adyen":  # it cannot be reconciled before its first report
+        provider.act("publish_reports")
     return True
+
+
+def connect_stripe(
+    sandbox: SandboxControl, merchant_id: str, keys: WooDemo | Gallery, *, service_url: str
+) -> None:
+    """Give one of the other demo merchants Stripe's public key and webhooks."""
+    account, path = keys.stripe_secret_key, f"/handlers/stripe/{merchant_id}/events"
+    stored = readable_values(ProviderCredential.of(Merchant.objects.get(id=merchant_id), "stripe"))
+    if stored.get("secret_key") == account:
+        seed_public_keys(sandbox, ["stripe"], merchant_id=merchant_id, account=account)
+    remove_endpoints(sandbox, path)
+    sandbox.register_webhook(service_url + path, keys.stripe_webhook_secret, account=account)
 
 
 def remove_endpoints(sandbox: SandboxControl, path: str) -> None:

@@ -6,51 +6,19 @@ from typing import Any
 
 from django.utils import timezone
 
-from orders.merchants.credentials import readable_values
-from orders.models import DiscountCode, Merchant, Product, ProviderCredential
+from orders.models import DiscountCode, Merchant, Product
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
 from orders.stores.catalogue.entries import create_entry, update_entry
 from orders.stores.connect import set_store
 from sarvex.dev.demo import DISCOUNT_CODE, MERCHANT, WOO_MERCHANT, WooDemo
-from sarvex.dev.demo_agents import seed_public_keys
-from sarvex.dev.demo_providers import remove_endpoints
+from sarvex.dev.demo_catalogue import CATALOGUE, DETAILS
+from sarvex.dev.demo_providers import connect_stripe
 
 ACTOR = "system:command"
 PICTURES = "/static/sarvex/demo/"
-# SKU, name, price in cents, stock. Without shipping options or tax rates, no address is needed.
-CATALOGUE = (
-    ("TEE-S", "Black tee, small", 1500, 100_000),
-    ("TEE-M", "Black tee, medium", 1500, 100_000),
-    ("TEE-L", "Black tee, large", 1500, 100_000),
-    ("MUG", "Blue mug", 1200, 250),
-    ("PRINT", "Signed print", 4500, 3),
-    ("EBOOK", "Field guide, PDF", 900, None),
-)
 # The demo has no storefront, so its product pages are at a domain that is reserved for examples.
 PAGES = "https://shop.example/products/"
-DETAILS: dict[str, dict[str, Any]] = {
-    **{
-        f"TEE-{size}": {
-            "description": "A crew-neck T-shirt in heavy organic cotton.",
-            "category": "Clothing > T-shirts",
-            "group": "black-tee",
-            "options": {"Size": size, "Colour": "Black"},
-        }
-        for size in "SML"
-    },
-    "MUG": {
-        "description": "A glazed stoneware mug for coffee or tea. It holds 350 ml.",
-        "category": "Kitchen > Mugs",
-        "gtin": "2000000000015",  # in the range for a shop's internal use
-    },
-    "PRINT": {"description": "A numbered landscape on A3 cotton paper.", "category": "Art"},
-    "EBOOK": {
-        "description": "An illustrated guide to coastal birds, as a download.",
-        "category": "Books",
-        "requires_shipping": False,
-    },
-}
 
 
 def seed_catalogue() -> None:
@@ -91,6 +59,8 @@ def connect_shop(sandbox: SandboxControl, woo: WooDemo, *, service_url: str) -> 
     A merchant that was since connected to another store stays with it.
     """
     shop = sandbox.woocommerce(WOO_MERCHANT)
+    if not woo.credentials:  # an interrupted start may have filled half of it
+        sandbox.call("POST", "reset", {"handler": "woocommerce", "account": WOO_MERCHANT})
     if not shop.request("GET", "wc/v3/products").json():
         _fill(shop)
     credentials = shop.credentials()
@@ -108,16 +78,7 @@ def connect_shop(sandbox: SandboxControl, woo: WooDemo, *, service_url: str) -> 
             moved=has_moved,
         )
     woo.credentials = credentials
-    stored = readable_values(ProviderCredential.of(merchant, "stripe"))
-    if stored.get("secret_key") == woo.stripe_secret_key:
-        seed_public_keys(
-            sandbox, ["stripe"], merchant_id=WOO_MERCHANT, account=woo.stripe_secret_key
-        )
-    path = f"/handlers/stripe/{WOO_MERCHANT}/events"
-    remove_endpoints(sandbox, path)
-    sandbox.register_webhook(
-        service_url + path, woo.stripe_webhook_secret, account=woo.stripe_secret_key
-    )
+    connect_stripe(sandbox, WOO_MERCHANT, woo, service_url=service_url)
 
 
 def _fill(shop: ShopControl) -> None:

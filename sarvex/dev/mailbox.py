@@ -16,13 +16,14 @@ from email.policy import default as modern
 from aiosmtpd.smtp import SMTP, Envelope, Session
 
 from sarvex.dev.console import show
+from sarvex.dev.demo import GALLERY_MEMBER
+from sarvex.dev.demo_buyers import NAMES, email_of
 from sarvex.dev.samples.baskets import basket
 from sarvex.dev.samples.stories import STORIES
 
 SAMPLE_BUYERS = {
     basket(story.buyer, currency="usd")["buyer"]["email"] for story in STORIES.values()
-}
-BURST_BUYER = re.compile(r"buyer(-[0-9a-f]{6})?@example\.com")
+} | set(map(email_of, NAMES))
 
 
 class Mailbox:
@@ -30,18 +31,18 @@ class Mailbox:
 
     async def handle_DATA(self, server: SMTP, session: Session, envelope: Envelope) -> str:  # noqa: N802
         text = text_of(envelope)
-        notice = re.match(r"mail to demo-manager@.* for order #(\d+) ", text)
-        is_security_notice = re.match(r"mail to \S+: +Security notice ", text)
-        is_for_demo_buyer = all(map(_is_demo_buyer, envelope.rcpt_tos))
-        if is_security_notice or is_for_demo_buyer or (notice and int(notice[1]) in STORIES):
+        if is_background_mail(envelope.rcpt_tos, text.partition("\n")[0]):
             print(text, file=sys.stderr)
         else:
             show(text)
         return "250 Printed"
 
 
-def _is_demo_buyer(address: str) -> bool:
-    return address in SAMPLE_BUYERS or BURST_BUYER.fullmatch(address) is not None
+def is_background_mail(recipients: list[str], heading: str) -> bool:
+    """Whether the demo itself caused the email. A user can sign in as any of its buyers."""
+    if re.match(rf"mail to (\S+: +Security notice |{GALLERY_MEMBER}@.* for order #)", heading):
+        return True
+    return SAMPLE_BUYERS.issuperset(recipients) and "sign-in code" not in heading
 
 
 def text_of(envelope: Envelope) -> str:

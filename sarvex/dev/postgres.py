@@ -214,7 +214,7 @@ def _make_role_and_database(places: Places, server: RunningPostgres) -> None:
         password=passwords[OWNER],
         dbname=OWNER,
         autocommit=True,
-        connect_timeout=10,
+        connect_timeout=int(START_PATIENCE),
     ) as connection:
         if not connection.execute("select 1 from pg_roles where rolname = %s", [ROLE]).fetchone():
             # CREATEDB: the tests make their own databases.

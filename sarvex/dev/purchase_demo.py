@@ -2,29 +2,29 @@
 
 from __future__ import annotations
 
-import sys
 from dataclasses import replace
 
 from sarvex.dev import burst, demo
-from sarvex.dev.burst import REQUESTS, Api, Failed, Row
+from sarvex.dev.burst import Row
 from sarvex.dev.cart_burst import CartResult, buy_cart
+from sarvex.dev.client import Api, Failed
 from sarvex.dev.console import say, show
 from sarvex.dev.servers import default_home
 
 
 def main() -> None:
-    """Print the table and record the cart's order. Exit 1 if a count is wrong."""
+    """Print the table and record the cart's order. Only a broken guarantee fails."""
     home = default_home()
     known = demo.read(home)
     assert known is not None, "the demo merchant has been seeded"
     clients = burst.clients_of(known)
     rows, cart = _compare(*clients), _buy_cart(known, *clients)
-    say(f"one purchase, sent {REQUESTS} times at once (naive: straight to the provider)")
+    say(f"one purchase, sent {burst.REQUESTS} times at once (naive: straight to the provider)")
     lines = burst.table([*rows, cart.row]) + cart.notes() if cart else burst.table(rows)
     show("\n".join(lines))
-    burst.check(rows)
+    burst.check([*rows, cart.row] if cart else rows)
     if cart and not cart.is_consistent:
-        sys.exit("sarvex: expected one order and one charge for the cart, counted by its mandate")
+        burst.exit_broken("the mandate's spend differs from the cart's charge")
     if cart and cart.orders:
         demo.write(home, replace(known, cart_order=cart.orders[0]["order_id"]))
 
@@ -36,9 +36,7 @@ def _compare(merchant: Api, agent: Api, sandbox: Api) -> list[Row]:
         rows.append(burst.naive(replace(sandbox, key=f"{sandbox.key}naive")))
         rows.append(burst.sarvex(merchant, agent, sandbox))
     except Failed as failure:
-        if failure.code != burst.MANDATE_REQUIRED:
-            sys.exit(f"sarvex: {failure}")
-        say(str(failure))
+        say(f"skipping the purchase demo: {failure}")
     return rows
 
 

@@ -21,8 +21,8 @@ from django.core.exceptions import ImproperlyConfigured
 from idempotency.stopping import set_on_signals
 from sarvex.config.readers import whole
 from sarvex.config.variables import variables
-from sarvex.dev import demo, endpoints, liveness, ports, servers
-from sarvex.dev.console import say, show
+from sarvex.dev import burst, demo, endpoints, liveness, logs, ports, servers
+from sarvex.dev.console import progress, say, show
 from sarvex.dev.places import places_of
 from sarvex.dev.private import write_private
 from sarvex.dev.procfile import DEVELOPMENT, commands_of
@@ -31,7 +31,7 @@ from sarvex.dev.supervisor import MARK, Supervisor, end_marked
 from sarvex.dev.tether import follow_parent
 from sarvex.installation import IMPORT_ROOT, run_command, working_folder
 
-READY_PATIENCE = 300.0  # seconds; a cold first start on a slow, busy machine
+READY_PATIENCE = 300.0  # seconds of waiting for a process, before its logs are pointed out
 HOPELESS = 4  # crashes in a row before the stack was ever ready
 
 
@@ -53,7 +53,7 @@ def run_stack(argv: list[str], *, prog: str) -> None:
     parser.add_argument(
         "--verbose",
         action="store_true",
-        help="also print each step, the provider and spending demos, an MCP client configuration,"
+        help="also run the provider and spending demos, and print an MCP client configuration,"
         " the WooCommerce shop's keys and incoming webhooks",
     )
     arguments = parser.parse_args(argv)
@@ -97,6 +97,11 @@ class Stack:
         self.simulated: list[str] = []  # the handlers whose API base is not given
         self.wants_mailbox = not os.environ.get("EMAIL_HOST")
         self.wants_demo = os.environ.get("DEMO", "").lower() not in {"0", "no", "false", "off"}
+        # The embedded database has no fixed URL to identify it by.
+        self.database = "embedded" if self.wants_database else os.environ["DATABASE_URL"]
+        # DEMO=0 begins no demo, but one that exists still needs its simulators and its shop.
+        self.has_demo = self.wants_demo or demo.existing(home, self.database) is not None
+        self.commands: dict[str, list[str]] = {}  # of the processes that are yet to start
         self.environment = self._environment()
         self.sandbox_url = f"http://127.0.0.1:{self.environment['SANDBOX_PORT']}"
         self.supervisor = Supervisor(self.environment, working_folder(), home / "logs", ending)
@@ -105,12 +110,23 @@ class Stack:
         """Bring the stack up, serve, and end everything that was started."""
         write_private(self.details_file, "")
         try:
-            steps = (self._check, self._choose_providers, self._clear, self._start_servers)
-            for step in (*steps, self._migrate, self._start, self._demonstrate, self._serve):
+            for step in (
+                self._choose_providers,
+                self._clear,
+                self._start_servers,
+                self._start_listeners,
+                self._set_up_database,
+                self._start_service,
+                self._demonstrate,
+                self._announce,
+                self._add_samples,
+                self._serve,
+            ):
                 if not self.ending.is_set():
                     step()
         finally:
-            self._end()
+            with progress("stopping", announce=bool(self.supervisor.processes)):
+                self._end()
 
     def _environment(self) -> dict[str, str]:
         """What every process is given; an address that was set from outside stands."""
@@ -132,7 +148,7 @@ class Stack:
         }
         if working_folder() != IMPORT_ROOT:
             own_values["PYTHONSAFEPATH"] = "1"  # import nothing from the user's folder
-        if self.wants_demo and not inherited.get("SARVEX_DEFAULT_MERCHANT"):
+        if self.has_demo and not inherited.get("SARVEX_DEFAULT_MERCHANT"):
             own_values["SARVEX_DEFAULT_MERCHANT"] = demo.MERCHANT
         if self.wants_mailbox:
             own_values["EMAIL_HOST"] = "127.0.0.1"
@@ -153,15 +169,11 @@ class Stack:
         with self._details():
             say(line)
 
-    def _check(self) -> None:
-        self._say_detail("checking the settings")
-        manage = [sys.executable, "-m", "sarvex", "check"]
-        self.supervisor.ask(manage, purpose="the settings check")
-
     def _choose_providers(self) -> None:
         """Point every handler at the sandbox, unless its API base is given."""
         command = [sys.executable, "-m", "sarvex.dev.api_bases"]
-        printed = self.supervisor.ask(command, purpose="reading the settings")
+        with progress("checking the settings", announce=self.verbose):
+            printed = self.supervisor.ask(command, purpose="reading the settings")
         if self.ending.is_set():
             return
         self.api_base_settings = json.loads(printed)
@@ -173,7 +185,9 @@ class Stack:
 
     def _clear(self) -> None:
         """End what a supervisor that was killed left running; its lock is ours now."""
-        if left := end_marked(str(self.home)):
+        with progress("stopping an earlier run's processes", announce=False):
+            left = end_marked(str(self.home))
+        if left:
             say(f"ended {len(left)} processes of an earlier run that was killed")
         self.reservation = ports.reserve(self.port)
 
@@ -187,38 +201,35 @@ class Stack:
         say(f"starting {names}{f' in {places.root}' if places.is_far else ''}, then Sarvex")
         if line := servers.where_the_data_lies(places):
             self._say_detail(line)
-        addresses = servers.start(
-            self.home, kept=False, database=self.wants_database, redis=self.wants_redis
-        )
+        with progress(f"starting {names}", announce=False):
+            addresses = servers.start(
+                self.home, kept=False, database=self.wants_database, redis=self.wants_redis
+            )
         if self.wants_database:
             self.environment["DATABASE_URL"] = addresses.database_url
         if self.wants_redis:
             self.environment["REDIS_URL"] = addresses.redis_url
 
-    def _migrate(self) -> None:
-        self._say_detail("applying migrations")
-        manage = [sys.executable, "-m", "sarvex", "migrate", "--no-input"]
-        self.supervisor.ask(manage, purpose="migrating")
-
-    def _start(self) -> None:
-        commands = commands_of(self.procfile or DEVELOPMENT, self.environment)
+    def _start_listeners(self) -> None:
+        """Start the processes that can load while the database is migrated."""
+        commands = self.commands = commands_of(self.procfile or DEVELOPMENT, self.environment)
         if not self.simulated:
             commands.pop("sandbox", None)
-        elif self.wants_demo and "sandbox" in commands:
+        elif self.has_demo and "sandbox" in commands:
             demonstration = self._demo()
             events = f"{self.address}/handlers/stripe/{demo.MERCHANT}/events"
             commands["sandbox"] += ["--webhook-url", events]
             commands["sandbox"] += ["--webhook-secret", demonstration.stripe_webhook_secret]
             commands["sandbox"] += ["--demo-key", demonstration.stripe_secret_key]
         self._say_detail(f"starting {', '.join(commands)}")
-        mailbox = {name: commands.pop(name) for name in ("mailbox",) if name in commands}
-        self.supervisor.start(commands)
-        if self.wants_mailbox:
-            self.supervisor.start(mailbox, prints=True)
-        if "sandbox" in commands:
+        self.supervisor.start(
+            {name: commands.pop(name) for name in ("sandbox", "web") if name in commands}
+        )
+        if (mailbox := commands.pop("mailbox", None)) and self.wants_mailbox:
+            self.supervisor.start({"mailbox": mailbox}, prints=True)
+        if any(process.name == "sandbox" for process in self.supervisor.processes):
             self._await("the sandbox", int(self.environment["SANDBOX_PORT"]), "/healthz")
             self._tell_where_the_sandbox_is()
-        self._await("the service", self.port, "/readyz")
 
     def _tell_where_the_sandbox_is(self) -> None:
         """Have commands that are run beside this stack use the same providers."""
@@ -226,45 +237,43 @@ class Stack:
         bases = {name: self.environment[name] for name in self.api_base_settings.values()}
         endpoints.write_sandbox(self.home, url=url, database_url=database_url, api_bases=bases)
 
+    def _set_up_database(self) -> None:
+        """Migrating also runs Django's system checks."""
+        if self.has_demo:
+            self._demo()  # the seeding reads its secrets from the home
+            with progress("applying migrations and setting up the demo"):
+                demo.seed(self.home, self.supervisor, self.simulated)
+        else:
+            with progress("applying migrations"):
+                self.supervisor.ask([sys.executable, "-m", *demo.MIGRATE], purpose="migrating")
+
+    def _start_service(self) -> None:
+        self.supervisor.start(self.commands)
+        self._await("the service", self.port, "/readyz")
+        if self.has_demo and not self.ending.is_set():
+            self._start_shop()
+
     def _demonstrate(self) -> None:
-        """Seed the demonstration, send the fifty requests and show what came of them."""
+        """Run the bursts. They come before `ready` because they change charge counts and stock."""
         if not self.wants_demo:
             return
-        option = "VERBOSE=1" if run_command() == "make run" else "--verbose"
-        hint = "" if self.verbose else f"; `{run_command()} {option}` shows all, and the MCP setup"
-        say(f"running the demos{hint}")
-        self._demo()  # the seeding reads its secrets from the home
-        demonstration = demo.seed(self.home, self.supervisor, self.simulated)
-        if "stripe" in demonstration.handlers and not demonstration.has_samples:
-            self._seed_samples()  # before the shop, which prints every event
-        if self.ending.is_set():
-            return
-        self._start_shop()
+        handlers = self._demo().handlers
         for handler, setting in self.api_base_settings.items():
             if handler not in self.simulated:
                 say(f"{setting} is set: skipping the demo for {handler}")
-            elif handler not in demonstration.handlers:
+            elif handler not in handlers:
                 say(f"the demo merchant has other credentials: skipping the demo for {handler}")
-        with self._details():
-            self._show_other_demos(demonstration)
-        if "stripe" in demonstration.handlers:
-            self._run_demo("sarvex.dev.purchase_demo")
+        sending = f"sending one purchase {burst.REQUESTS} times at once"
+        if self.verbose and handlers:
+            self._run_demo("burst", f"{sending}, for each provider")
+        if "stripe" in handlers:
+            if self.verbose:
+                self._run_demo("spending_burst", "spending at once under one mandate")
+            self._run_demo("purchase_demo", sending)
             if order_id := self._demo().cart_order:
                 self._say_detail(f"the cart's order is at {self.address}/orders/{order_id}")
-        demo.tell(demonstration, self.address)
 
-    def _seed_samples(self) -> None:
-        with self._details():
-            self._run_demo("sarvex.dev.samples")
-        if not self._demo().has_samples and not self.ending.is_set():
-            say(f"some sample purchases are missing: {self._see_details()}")
-
-    def _show_other_demos(self, demonstration: demo.Demo) -> None:
-        """These also give the pages their payouts, cards and orders of other providers."""
-        if demonstration.handlers:
-            self._run_demo("sarvex.dev.burst")
-        if "stripe" in demonstration.handlers:
-            self._run_demo("sarvex.dev.spending_burst")
+    def _show_details(self, demonstration: demo.Demo) -> None:
         show(f"\n  catalogue      TEE-M and more, discount code {demo.DISCOUNT_CODE}")
         show(f"  simulators     {', '.join(self.simulated) or 'none'}")
         show(f"  test cards     {self.address}/admin/docs/sandbox.md\n")
@@ -272,15 +281,16 @@ class Stack:
         if "stripe" in self.simulated and demonstration.woo.credentials:
             demo.show_woo(demonstration.woo)
 
-    def _run_demo(self, module: str) -> None:
+    def _run_demo(self, module: str, activity: str) -> None:
         if self.ending.is_set():
             return
-        code = self.supervisor.run([sys.executable, "-m", module], output=sys.stdout.fileno())
+        with progress(activity):
+            command = [sys.executable, "-m", f"sarvex.dev.{module}"]
+            code = self.supervisor.run(command, meanwhile=self._tend)
+        if code == burst.BROKEN:
+            raise Refused("the demonstration failed: see the lines above")
         if code != 0 and not self.ending.is_set():
-            raise Refused(f"the demonstration failed: {self._see_details()}")
-
-    def _see_details(self) -> str:
-        return "see the lines above" + ("" if self.verbose else f" and {self.details_file}")
+            say("this demo did not finish; starting without it")
 
     def _start_shop(self) -> None:
         """Receive the demo merchant's webhooks, and hand out buyer links."""
@@ -291,23 +301,44 @@ class Stack:
         self.buy_url = f"http://127.0.0.1:{port}{demo.BUY_PATH}"
 
     def _demo(self) -> demo.Demo:
-        """Return this database's demo. The embedded one has no fixed URL to name it by."""
-        database = "embedded" if self.wants_database else self.environment["DATABASE_URL"]
-        return demo.prepared(self.home, database)
+        return demo.prepared(self.home, self.database)
 
-    def _serve(self) -> None:
-        """Say ready, then keep everything running until told to end."""
+    def _announce(self) -> None:
+        if self.has_demo:
+            with self._details():
+                self._show_details(self._demo())
+            if not self.verbose:
+                option = "VERBOSE=1" if run_command() == "make run" else "--verbose"
+                say(f"`{run_command()} {option}` runs more demos, and shows the MCP setup")
+            demo.tell(self._demo(), self.address)
         if self.simulated:
             show(f"  sandbox Stripe controlled at {self.sandbox_url}/_sandbox/")
-        if self.wants_demo and "stripe" in self.simulated:
+        if self.has_demo and "stripe" in self.simulated:
             account_key = self._demo().stripe_secret_key
             show(f"  Stripe API   {self.sandbox_url}   account key {account_key}")
         show(f"ready {self.address}")
-        if self.wants_demo:
+        if self.has_demo:
             show(demo.first_step(self._demo(), self.address, self.buy_url))
+
+    def _add_samples(self) -> None:
+        """Add the missing samples while the stack serves. It keeps serving if that fails."""
+        if not self.has_demo or self._demo().has_samples or "stripe" not in self._demo().handlers:
+            return
+        command, log = [sys.executable, "-m", "sarvex.dev.samples"], self.home / "logs/samples.log"
+        with os.fdopen(logs.opened(log), "ab") as errors:
+            for _ in range(demo.ATTEMPTS):
+                code = self.supervisor.run(command, errors=errors.fileno(), meanwhile=self._tend)
+                if code == 0 or self.ending.is_set():
+                    return
+        say(f"some samples are missing until the next start: see {log}")
+
+    def _serve(self) -> None:
         while not self.ending.wait(0.5):
-            self.supervisor.tend()
-            self._tend_servers()
+            self._tend()
+
+    def _tend(self) -> None:
+        self.supervisor.tend()
+        self._tend_servers()
 
     def _tend_servers(self) -> None:
         """Start an embedded server again that died; web and worker come back to it."""
@@ -322,21 +353,19 @@ class Stack:
                 )
 
     def _await(self, name: str, port: int, path: str) -> None:
-        """Wait until an address answers 200, tending the processes meanwhile."""
-        deadline = time.monotonic() + READY_PATIENCE
-        while not self.ending.wait(0.05) and not _answers(port, path):
-            self.supervisor.tend()
-            if self.supervisor.crashes() >= HOPELESS:
-                raise Refused("a process keeps exiting: see the lines above")
-            if time.monotonic() > deadline:
-                raise Refused(
-                    f"{name} is not ready after {READY_PATIENCE:g} s: see {self.home}/logs"
-                )
+        """Wait for a 200 for as long as the processes stay up."""
+        hint_at = time.monotonic() + READY_PATIENCE
+        with progress(f"waiting for {name}", announce=False):
+            while not self.ending.wait(0.05) and not _answers(port, path):
+                self._tend()
+                if self.supervisor.crashes() >= HOPELESS:
+                    raise Refused("a process keeps exiting: see the lines above")
+                if time.monotonic() > hint_at:
+                    say(f"{name} is not ready yet: see {self.home}/logs")
+                    hint_at += READY_PATIENCE
 
     def _end(self) -> None:
         """End the processes, then the servers, unless somebody wanted those to stay."""
-        if self.supervisor.processes:
-            say("stopping")
         endpoints.forget_sandbox(self.home)
         self.supervisor.stop(self.impatient)
         addresses = endpoints.read(self.home)

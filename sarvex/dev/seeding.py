@@ -1,39 +1,77 @@
-"""`python -m sarvex.dev.seeding HANDLER…`: create the demo merchants of `make run`."""
+"""`python -m sarvex.dev.seeding HANDLER…`: migrate, and create the demo merchants of `make run`.
+
+One process does both, because loading Django takes seconds.
+"""
 
 from __future__ import annotations
 
 import json
 import os
 import sys
+from datetime import timedelta
 from io import StringIO
 from pathlib import Path
 from typing import Any
 
-import django
+from django.conf import settings
+from django.contrib.auth.hashers import PBKDF2PasswordHasher
 from django.core.management import CommandError, call_command
+from django.db import OperationalError, connection
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import demo
-from sarvex.dev.demo import MEMBERS, MERCHANT, ROLES, STAFF, WOO_MEMBER, WOO_MERCHANT, Demo, WooDemo
+from sarvex.dev.demo import (
+    MEMBERS,
+    MERCHANT,
+    ROLES,
+    STAFF,
+    WOO_MEMBER,
+    WOO_MERCHANT,
+    Demo,
+    Gallery,
+    WooDemo,
+)
 from sarvex.dev.servers import default_home
+from sarvex.management.execute import execute
+
+CONTACT_DETAILS = (
+    "--support-email=hello@shop.example",
+    "--seller-address=Demo Goods LLC\n48 Alder Street\nPortland, OR 97205\n+1 503 555 0142",
+)
 
 
 def main() -> None:
     """Create the merchant, its members and the staff; exit 1 with one line when one is refused."""
-    os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
-    django.setup()
-    home = default_home()
+    execute(demo.MIGRATE)
+    # A full hash takes half a second for each user. These passwords are random, and Django
+    # strengthens a hash at the first sign-in.
+    PBKDF2PasswordHasher.iterations = 10_000
+    for attempts_left in reversed(range(demo.ATTEMPTS)):
+        try:
+            _seed(default_home())
+        except OperationalError:
+            if not attempts_left:
+                raise
+            connection.close()
+        else:
+            return
+
+
+def _seed(home: Path) -> None:
     demonstration = demo.read(home)
     assert demonstration is not None, "`make run` writes down what is to be created"
     try:
         if not demonstration.complete:
             demonstration.api_keys = _merchant_keys(MERCHANT, "Demo shop", demonstration)
             demo.write(home, demonstration)
+            call_command("set_merchant", MERCHANT, *CONTACT_DETAILS, stdout=StringIO())
             _create_people(demonstration)
             demonstration.complete = True
             demo.write(home, demonstration)
         _connect(demonstration, sys.argv[1:])
         _seed_stores(home, demonstration, with_shop="stripe" in sys.argv[1:])
+        if "stripe" in demonstration.handlers:
+            _prepare_samples(home, demonstration)
     except CommandError as refusal:
         sys.exit(str(refusal))
     demo.write(home, demonstration)
@@ -79,14 +117,39 @@ def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
     woo = demonstration.woo
     if not woo.api_keys:
         demo.write(home, demonstration)  # the secrets, before they are used
-        keys = _merchant_keys(WOO_MERCHANT, "Demo WooCommerce shop", woo)
-        _create("create_member", [WOO_MERCHANT, WOO_MEMBER, "--role=manager"], woo.password)
-        woo.api_keys = keys
+        _create_shop(WOO_MERCHANT, "Demo WooCommerce shop", WOO_MEMBER, woo)
         demo.write(home, demonstration)
     connect_shop(_sandbox(), woo, service_url=_service_url())
 
 
-def _merchant_keys(merchant_id: str, name: str, demonstration: Demo | WooDemo) -> dict[str, str]:
+def _prepare_samples(home: Path, demonstration: Demo) -> None:
+    """Create the gallery's merchant, unless an earlier release has added its own samples."""
+    # All import models.
+    from orders.models import Merchant
+    from orders.reconciliation.read_balances import read_balance
+    from sarvex.dev.demo_providers import connect_stripe
+
+    gallery = demonstration.gallery
+    if not gallery.api_keys and not demonstration.has_samples:
+        demo.write(home, demonstration)  # the secrets, before they are used
+        _create_shop(demo.GALLERY_MERCHANT, "Gallery of failures", demo.GALLERY_MEMBER, gallery)
+        demo.write(home, demonstration)
+    if gallery.api_keys:
+        connect_stripe(_sandbox(), demo.GALLERY_MERCHANT, gallery, service_url=_service_url())
+    if len(demonstration.handlers) == len(settings.API_BASE_SETTINGS):  # all are simulators
+        # After a long break, the dashboard would warn of a late sync until the worker's next turn.
+        read_balance(Merchant.objects.get(id=MERCHANT), at_most=timedelta(seconds=30))
+
+
+def _create_shop(merchant_id: str, name: str, manager: str, shop: WooDemo | Gallery) -> None:
+    keys = _merchant_keys(merchant_id, name, shop)
+    _create("create_member", [merchant_id, manager, "--role=manager"], shop.password)
+    shop.api_keys = keys
+
+
+def _merchant_keys(
+    merchant_id: str, name: str, demonstration: Demo | WooDemo | Gallery
+) -> dict[str, str]:
     """Create the merchant; one that an interrupted seeding created gets new keys."""
     options = [f"--name={name}", "--currency=usd", "--skip-key-check"]
     options += [f"--stripe-secret-key={demonstration.stripe_secret_key}"]
@@ -97,7 +160,9 @@ def _merchant_keys(merchant_id: str, name: str, demonstration: Demo | WooDemo) -
         if "already" not in str(refusal):
             raise
         keys = {
-            role: _json("create_api_key", merchant_id, f"--role={role}")["api_key"]
+            role: _json("create_api_key", merchant_id, f"--role={role}", "--name=default")[
+                "api_key"
+            ]
             for role in ROLES
         }
     return keys

@@ -6,7 +6,6 @@ former addresses. docs/webhooks.md says how a real shop does it.
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -16,7 +15,7 @@ from typing import Any
 from standardwebhooks import Webhook, WebhookVerificationError
 
 from sarvex.dev import demo
-from sarvex.dev.burst import Api, Failed
+from sarvex.dev.client import Api, Failed
 from sarvex.dev.console import show
 
 PATH = "/demo-shop"
@@ -49,9 +48,8 @@ class Shop(BaseHTTPRequestHandler):
 
     def _open_cart(self) -> None:
         """Create a cart as the demo agent, and redirect to its buyer's page."""
-        body, headers = json.dumps(CART).encode(), {"Content-Type": "application/json"}
         try:
-            checkout = self.agent.read("POST", "/checkout", body=body, headers=headers)
+            checkout = self.agent.create("/checkout", CART)
         except Failed as failure:
             self.send_error(502, "The demo cart could not be created", str(failure))
             return
@@ -78,9 +76,8 @@ def register(api: Api, url: str) -> str:
     """Have events sent to this URL, and return the secret that signs them. Raises `Failed`."""
     for endpoint in api.read("GET", ENDPOINTS)["data"]:
         if endpoint["url"].endswith(PATH):
-            api.read("DELETE", f"{ENDPOINTS}/{endpoint['id']}")
-    body, headers = json.dumps({"url": url}).encode(), {"Content-Type": "application/json"}
-    secret: str = api.read("POST", ENDPOINTS, body=body, headers=headers)["secret"]
+            api.send("DELETE", f"{ENDPOINTS}/{endpoint['id']}")
+    secret: str = api.create(ENDPOINTS, {"url": url})["secret"]
     return secret
 
 
@@ -93,7 +90,7 @@ def main(port: int) -> None:
     try:
         Shop.secret = register(api, f"http://127.0.0.1:{port}{PATH}")
     except Failed as failure:
-        sys.exit(str(failure))
+        print(f"shop: receiving no webhooks: {failure}", file=sys.stderr)
     ThreadingHTTPServer(("127.0.0.1", port), Shop).serve_forever()
 
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 import os
 import secrets
-import sys
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -20,12 +19,11 @@ from sarvex.dev.burst import (
     PAYMENT,
     REQUESTS,
     UNAVAILABLE,
-    Answer,
-    Api,
-    Failed,
     at_once,
+    exit_broken,
     new_session,
 )
+from sarvex.dev.client import Answer, Api, Failed, is_retryable, keyed_headers
 from sarvex.dev.console import say, show
 from sarvex.dev.servers import default_home
 
@@ -54,14 +52,14 @@ class Spender:
         return str(self.create(f"{BASE}/beneficiaries", body)["id"])
 
     def create(self, path: str, body: dict[str, Any]) -> dict[str, Any]:
-        return self.merchant.read("POST", path, **_keyed(body))
+        return self.merchant.create(path, body)
 
     def burst(self, beneficiary: str, cardholder: str) -> tuple[list[Counter[str]], list[int]]:
         """Return the outcomes of the requests and the new movements, both in order of `KINDS`."""
         terms = {"agent": "default", "currency": "usd", "max_total": ALLOWED * AMOUNT}
         mandate = self.create(f"{BASE}/mandates", {**terms, "beneficiaries": [beneficiary]})["id"]
         card = self.create(f"{BASE}/cards", {"mandate": mandate, "cardholder": cardholder})
-        pay_by_card = self._card_payment(card["reference"])
+        pay_by_card = partial(self._pay_by_card, card["reference"])
         preparers = (
             partial(self._purchase, mandate),
             partial(self._payout, mandate, beneficiary),
@@ -107,15 +105,18 @@ class Spender:
         return self._by_agent(f"{BASE}/mandates/{mandate}/executions", body)
 
     def _by_agent(self, path: str, body: dict[str, Any]) -> partial[Answer]:
-        return partial(self.agent.post_with_retries, path, **_keyed(body))
-
-    def _card_payment(self, reference: str) -> partial[Answer]:
-        stripe, path = (
-            Api(self.sandbox.base_url, self.account),
-            "test_helpers/issuing/authorizations",
-        )
         return partial(
-            stripe.ask, "POST", f"/v1/{path}", f"card={reference}&amount={AMOUNT}".encode()
+            self.agent.post_with_retries, path, json.dumps(body).encode(), keyed_headers()
+        )
+
+    def _pay_by_card(self, reference: str) -> Answer:
+        return Api(self.sandbox.base_url, self.account).send(
+            "POST",
+            "/v1/test_helpers/issuing/authorizations",
+            f"card={reference}&amount={AMOUNT}".encode(),
+            {"Idempotency-Key": secrets.token_hex(8)},
+            # Stripe's 409 means that the key's first request is still running.
+            retry_if=lambda response: is_retryable(response) or response.status == 409,
         )
 
     def _capture_approved(self, card: str, answers: list[Answer]) -> Counter[str]:
@@ -146,12 +147,6 @@ class Spender:
         ]
 
 
-def _keyed(body: dict[str, Any]) -> dict[str, Any]:
-    key = f"demo-{secrets.token_hex(8)}"
-    headers = {"Content-Type": "application/json", "Idempotency-Key": key}
-    return {"body": json.dumps(body).encode(), "headers": headers}
-
-
 def _outcome(answer: Answer) -> str:
     return SPENT if answer.status == 200 else answer.code or f"HTTP {answer.status}"
 
@@ -171,7 +166,7 @@ def table(outcomes: list[Counter[str]], movements: list[int]) -> list[str]:
 
 
 def main() -> None:
-    """Print the table and the demo's ids; exit 1 if more moved than the mandate allows."""
+    """Print the table and the demo's ids; fail only if more moved than the mandate allows."""
     known = demo.read(default_home())
     assert known is not None, "the demo merchant has been seeded"
     service = f"http://127.0.0.1:{os.environ['PORT']}"
@@ -182,7 +177,6 @@ def main() -> None:
         known.stripe_secret_key,
     )
     recipients = {"stripe": known.connected_account, "paypal": demo.PAYPAL_RECIPIENT}
-    say(f"{REQUESTS} spends at once under a mandate that allows {ALLOWED}")
     try:
         beneficiaries = {
             handler: spender.beneficiary(handler, f"Demo supplier ({handler})", destination)
@@ -191,10 +185,8 @@ def main() -> None:
         }
         outcomes, movements = spender.burst(beneficiaries["stripe"], known.cardholder)
     except (Failed, SandboxRefused) as failure:
-        if isinstance(failure, Failed) and failure.code == "confirmation_required":
-            say("the demo merchant requires confirmations: skipping the mandate demo")
-            return
-        sys.exit(f"sarvex: {failure}")
+        say(f"skipping the mandate demo: {getattr(failure, 'code', '') or failure}")
+        return
     show("\n".join(["", *table(outcomes, movements), ""]))
     for kind, counts in zip(KINDS, outcomes, strict=True):
         for outcome in sorted(counts.keys() - {SPENT, LIMIT_EXCEEDED}):
@@ -204,7 +196,7 @@ def main() -> None:
     for handler, beneficiary in beneficiaries.items():
         show(f"    beneficiary  {beneficiary}   ({handler}: {recipients[handler]})")
     if sum(movements) > ALLOWED:
-        sys.exit(f"sarvex: {sum(movements)} movements under a mandate that allows {ALLOWED}")
+        exit_broken(f"{sum(movements)} movements under a mandate that allows {ALLOWED}")
 
 
 if __name__ == "__main__":

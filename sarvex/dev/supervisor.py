@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -85,12 +85,37 @@ class Supervisor:
         self.processes.clear()
         end_marked(self.environment[MARK])
 
-    def run(self, command: list[str], *, output: int | None = None) -> int:
+    def run(
+        self,
+        command: list[str],
+        *,
+        output: int | None = None,
+        errors: int | None = None,
+        meanwhile: Callable[[], None] = lambda: None,
+    ) -> int:
         """Run a command to its end, and return its exit code.
 
-        It prints to the terminal, or to the descriptor `output`. A signal to us ends it first.
+        It prints to the terminal, or to the descriptors `output` and `errors`. `meanwhile` is
+        called repeatedly while it runs. A signal to us ends it first.
         """
-        return self._run(command, output=output, errors=None)
+        child = subprocess.Popen(
+            command,
+            cwd=self.folder,
+            env=self.environment,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=errors,
+            start_new_session=True,
+            preexec_fn=tethered(signal.SIGKILL),
+        )
+        while child.poll() is None:
+            if self.ending.wait(0.05):
+                _send(child, signal.SIGTERM)
+                _wait(child, 5.0)
+            else:
+                meanwhile()
+        _kill_group(child)
+        return child.returncode
 
     def ask(self, command: list[str], *, purpose: str) -> str:
         """Run a command and return what it printed.
@@ -103,7 +128,7 @@ class Supervisor:
         began = log.stat().st_size
         try:
             with tempfile.TemporaryFile("w+", encoding="utf-8") as output:
-                code = self._run(command, output=output.fileno(), errors=errors)
+                code = self.run(command, output=output.fileno(), errors=errors)
                 output.seek(0)
                 printed = output.read()
         finally:
@@ -116,24 +141,6 @@ class Supervisor:
                 show(f"    {line}")
             raise Refused(f"{purpose} failed: see the lines above, or {log}")
         return printed
-
-    def _run(self, command: list[str], *, output: int | None, errors: int | None) -> int:
-        child = subprocess.Popen(
-            command,
-            cwd=self.folder,
-            env=self.environment,
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=errors,
-            start_new_session=True,
-            preexec_fn=tethered(signal.SIGKILL),
-        )
-        while child.poll() is None:
-            if self.ending.wait(0.02):
-                _send(child, signal.SIGTERM)
-                _wait(child, 5.0)
-        _kill_group(child)
-        return child.returncode
 
     def _spawn(self, process: Process) -> None:
         output = logs.opened(process.log)

@@ -42,6 +42,22 @@ def home(folder: Path) -> Iterator[Path]:
 
 
 @pytest.fixture(scope="package")
+def empty_cluster():
+    with short_folder() as made:
+        servers.start(made / "home", kept=False, redis=False)
+        servers.stop(made / "home")
+        (made / "home/ports.json").unlink()  # each copy chooses its own
+        yield made / "home"
+        clear_away(made / "home")
+
+
+@pytest.fixture
+def initialised(home, empty_cluster):
+    """Spare the test's home its `initdb`."""
+    copy_home(empty_cluster, home)
+
+
+@pytest.fixture(scope="package")
 def migrated(database: str) -> Iterator[Path]:
     """Prepare a home once, so that not every test waits for `initdb` and the migrations.
 

@@ -88,9 +88,9 @@ class RunningStack:
 
     @property
     def details(self) -> str:
-        """The output that only `--verbose` prints."""
+        """The output, including the part that only `--verbose` prints."""
         files = (self.home / "details.txt", self.home / "logs/shop.log")
-        return "".join(file.read_text() for file in files)
+        return f"{self.printed}\n" + "".join(file.read_text() for file in files)
 
     def await_line(self, part: str) -> str:
         """Wait until a line with `part` was printed, and return it."""

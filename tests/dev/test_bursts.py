@@ -6,7 +6,7 @@ import pytest
 from django.db import transaction
 
 from orders.models import Mandate
-from sarvex.dev import burst, demo, spending_burst
+from sarvex.dev import burst, client, demo, spending_burst
 from sarvex.dev.burst import Api, Row, at_once
 from sarvex.dev.cart_burst import ALREADY_COMPLETED, PAID, buy_cart
 from sarvex.dev.spending_burst import Spender
@@ -31,6 +31,7 @@ def impatient_web(database, stripe_url, tmp_path_factory):
 @pytest.fixture
 def shop(acme, impatient_web, monkeypatch):
     """The merchant that the demos use."""
+    monkeypatch.setattr(client, "backoff", lambda _: 1)
     monkeypatch.setattr(demo, "MERCHANT", acme.id)
     monkeypatch.setattr(spending_burst, "BASE", f"/merchants/{acme.id}")
     return acme.at(impatient_web)
@@ -50,13 +51,14 @@ def spend_with_cards_only(shop, sandbox, **settings):
     return outcomes[2], movements
 
 
-def test_a_duplicate_that_gets_a_409_is_retried(shop, stripe):
-    stripe.fault("delay", ms=2000, kind="charge", account=shop.account)
+@pytest.mark.parametrize("fault", ["delay", "drop_after", "rate_limited"])
+def test_a_409_a_202_and_a_503_are_retried(shop, stripe, fault):
+    stripe.fault(fault, ms=1000, kind="charge", account=shop.account)
     merchant, agent = (Api(shop.url, shop.keys[role]) for role in ("merchant", "agent"))
 
     row = burst.sarvex(merchant, agent, Api(stripe.base_url, shop.account))
 
-    assert row == Row("sarvex", requests=50, answers=50, orders=1, charges=1, replays=49)
+    assert (row.answers, row.orders, row.charges, row.violation) == (50, 1, 1, "")
 
 
 def buy_tees(shop, sandbox, *, price):
@@ -67,7 +69,8 @@ def buy_tees(shop, sandbox, *, price):
 
 
 def test_every_protocol_retries_until_the_cart_is_paid(shop, stripe):
-    stripe.fault("delay", ms=1000, kind="charge", account=shop.account)
+    for fault in ("delay", "drop_after"):
+        stripe.fault(fault, ms=1000, kind="charge", account=shop.account)
 
     cart = buy_tees(shop, stripe, price=1500)
 

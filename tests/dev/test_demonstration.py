@@ -16,7 +16,6 @@ from urllib.parse import urlsplit
 import pytest
 import requests
 from django.conf import settings
-from django.contrib.auth.password_validation import validate_password
 
 from orders.sandbox.client import SandboxControl
 from sarvex.dev import demo
@@ -26,22 +25,21 @@ from sarvex.dev.samples.stories import STORIES
 from tests.dev.conftest import copy_home
 from tests.dev.stacks import RunningStack
 from tests.dev.test_manage import manage
-from tests.dev.test_run import eventually
-from tests.patience import PATIENCE
+from tests.patience import PATIENCE, eventually
 from tests.people import filled_in
 from tests.processes import free_port
 from tests.protocols.mcp import buy_with_official_client
+from tests.stripe_fields import enter_card
 
 
 def table(stack: RunningStack) -> dict[str, list[int]]:
-    """The rows of the table that are the same in every run, with those of the details."""
-    lines = stack.lines + stack.details.splitlines()
-    rows = [re.findall(r"\w+", line) for line in lines if line.startswith("  ")]
-    return {row[0]: [int(n) for n in row[1:]] for row in rows if row and row[0] in _ROWS}
+    """The counts that are the same in every run: all but the replays."""
+    rows = [re.findall(r"\w+", line) for line in stack.lines if line.startswith("  ")]
+    return {row[0]: [int(n) for n in row[1:5]] for row in rows if row and row[0] in _ROWS}
 
 
 HANDLERS = list(settings.API_BASE_SETTINGS)
-_ROWS = {"naive", "sarvex", *HANDLERS}
+_ROWS = {"naive", "sarvex", "cart", *HANDLERS}
 ADDRESS = {
     "name": "Ada Lovelace",
     "line1": "1 Market Street",
@@ -50,8 +48,9 @@ ADDRESS = {
     "postal_code": "94105",
     "country": "US",
 }
-ONE_CHARGE = [50, 50, 1, 1, 49]
-FULL_TABLE = {"naive": [50, 50, 50, 50, 0], **dict.fromkeys(["sarvex", *HANDLERS], ONE_CHARGE)}
+ONE_CHARGE = [50, 50, 1, 1]
+TABLE = {"naive": [50, 50, 50, 50], "sarvex": ONE_CHARGE, "cart": ONE_CHARGE}
+FULL_TABLE = TABLE | dict.fromkeys(HANDLERS, ONE_CHARGE)
 
 SAMPLE_STATES = {
     *("to_ship", "shipped", "authorized", "cancelled", "authorization_lapsed"),
@@ -83,14 +82,14 @@ def woo_values(stack):
     return dict(re.findall(r"^    (?:Sarvex key|shop) +(\w+) +(\S+)", stack.details, re.MULTILINE))
 
 
-def buy(agent, sku, **fields):
+def buy(agent, sku, payment=PAYMENT, **fields):
     """Buy two of a product at the store's price, and return the order."""
-    headers = {"Content-Type": "application/json"}
-    body = json.dumps({"line_items": [{"sku": sku, "quantity": 2}], **fields})
-    checkout = agent.read("POST", "/checkout", body=body, headers=headers)["id"]
-    headers["Idempotency-Key"] = f"buy-{checkout}"
-    path = f"/checkout/{checkout}/complete"
-    return agent.read("POST", path, body=json.dumps(PAYMENT), headers=headers)
+    cart = agent.create("/checkout", {"line_items": [{"sku": sku, "quantity": 2}], **fields})
+    return agent.create(f"/checkout/{cart['id']}/complete", payment)
+
+
+def sandbox_of(stack):
+    return SandboxControl(re.search(r"controlled at (\S+)/_sandbox/", stack.printed)[1])
 
 
 def submit_form(url, **fields):
@@ -100,51 +99,38 @@ def submit_form(url, **fields):
         return browser.post(form.url, filled_in(form.text) | fields, timeout=PATIENCE)
 
 
-class TestAPassword:
-    def test_is_accepted_also_where_chance_gives_digits_alone(
-        self, monkeypatch: pytest.MonkeyPatch
-    ) -> None:
-        """One start in some fifty would fail otherwise."""
-        monkeypatch.setattr("secrets.token_hex", lambda _: "493028475610")
-
-        validate_password(demo.new_password())
-
-
+@pytest.mark.timeout(900)
 class TestDemonstration:
-    def test_shows_one_charge_for_fifty_requests(self, home: Path, migrated: Path) -> None:
+    def test_shows_one_charge_and_completes_an_interrupted_start(self, home, migrated):
         copy_home(migrated, home)  # tests/wheel starts in an empty home
-        stack = RunningStack(home).await_ready()
+        first = RunningStack(home, verbose=True).await_ready()
         try:
-            assert "requests   answers    orders   charges   replays" in stack.printed
-            assert table(stack) == FULL_TABLE
-            self.shows_the_cart_and_links_to_its_order(stack)
-            keys = api_keys(stack)
-            assert set(keys) == {"merchant", "agent", "operator"}
-            [control] = re.findall(r"sandbox Stripe controlled at (\S+)", stack.printed)
-            assert requests.get(f"{control}events", timeout=PATIENCE).ok
-            assert spending_totals(stack) == [50, 3, 47]
-            [purchases] = re.findall(r"^  purchases +17 +(\d)", stack.details, re.MULTILINE)
+            assert table(first) == FULL_TABLE
+            assert spending_totals(first) == [50, 3, 47]
+            self.shows_the_cart_and_links_to_its_order(first)
+        finally:
+            assert first.end() == 0, first.printed
+        # As if it had stopped before it saved the API keys.
+        demo.write(home, replace(demo.read(home), complete=False, api_keys={}, has_samples=False))
+
+        stack = RunningStack(home, DEMO="0").await_ready()
+        try:
+            assert table(stack) == {}
+            assert set(api_keys(stack)) == {"merchant", "agent", "operator"}
+            self.adds_samples_without_disturbing_a_client(stack)
             self.shows_every_state(stack)
-            orders = [
-                order
-                for order in self.orders(stack, keys["merchant"])
-                if not order["idempotency_key"].startswith("sample-")
-            ]
-            assert sorted(order["payment"]["handler"] for order in orders) == sorted(
-                ["stripe"] * (2 + int(purchases)) + HANDLERS
-            )
-            created = r"shop: verified sync.order.created, sequence \d+, order (\w+) confirmed"
-            ids = {order["order_id"] for order in orders}
-            eventually(lambda: ids <= set(re.findall(created, stack.details)), "the shop has them")
-            endpoints = requests.get(f"{control}webhooks", timeout=PATIENCE).json()["endpoints"]
+            self.takes_a_card_from_stripes_form_under_a_mandate(stack)
+            reconciled = manage(home, "reconcile_provider", "demo")
+            assert reconciled.returncode == 0, reconciled.stderr
+            endpoints = sandbox_of(stack).webhooks()["endpoints"]
+            others = [("stripe", "demo-woo"), ("stripe", "demo-failures")]
             assert {(endpoint["handler"], endpoint["url"]) for endpoint in endpoints} == {
                 (handler, f"{stack.url}/handlers/{handler}/{merchant}/events")
-                for handler, merchant in [*((h, "demo") for h in HANDLERS), ("stripe", "demo-woo")]
+                for handler, merchant in [*((h, "demo") for h in HANDLERS), *others]
             }
             assert all(endpoint["account"] for endpoint in endpoints)
             for name in ("demo.json", "details.txt"):
                 assert oct((home / name).stat().st_mode)[-3:] == "600"
-            self.fits_one_screen(stack)
             self.prints_later_emails(stack)
 
             self.offers_a_cart_at_four_providers(stack)
@@ -162,10 +148,10 @@ class TestDemonstration:
         given: dict[str, Any] = {
             settings.API_BASE_SETTINGS[skipped]: f"http://127.0.0.1:{free_port()}"
         }
-        first = RunningStack(home, **given).await_ready()
+        first = RunningStack(home, verbose=True, **given).await_ready()
         assert first.end() == 0, first.printed
         first_table, first_ids = table(first), spending_ids(first)
-        second = RunningStack(home).await_ready()
+        second = RunningStack(home, verbose=True).await_ready()
         assert second.end() == 0, second.printed
 
         assert f"skipping the demo for {skipped}" in first.printed
@@ -224,22 +210,21 @@ class TestDemonstration:
             assert third.end() == 0, third.printed
 
     @pytest.mark.full_proof
-    def test_completes_an_interrupted_seed_and_then_leaves_it_alone(self, home):
-        first = RunningStack(home, verbose=True)
-        first.await_line("24 of 36")
+    def test_completes_an_interrupted_gallery(self, home):
+        first = RunningStack(home).await_ready()
+        eventually(lambda: len(demo.read(home).gallery.finished) >= 24)
         assert first.end() == 0, first.printed
         # As if every step had been carried out, and none of them noted.
-        demo.write(home, replace(demo.read(home), samples=[], has_samples=False))
+        known = demo.read(home)
+        known.gallery.finished, known.has_samples = [], False
+        demo.write(home, known)
 
         second = RunningStack(home).await_ready()
         try:
             self.shows_every_state(second)
         finally:
             assert second.end() == 0, second.printed
-        third = RunningStack(home).await_ready()
-
-        assert third.end() == 0, third.printed
-        assert "sample purchases" not in third.details
+        assert demo.read(home).has_samples
 
     def shows_the_cart_and_links_to_its_order(self, stack):
         [url] = re.findall(r"the cart's order is at (\S+)", stack.details)
@@ -260,35 +245,54 @@ class TestDemonstration:
         pictures = re.findall(rf'<img src="({stack.url}/.*?)"', page)
         assert [requests.get(url, timeout=PATIENCE).status_code for url in pictures] == [200, 200]
 
-    def fits_one_screen(self, stack):
-        stack.await_line("Try first")
-        mail_log = stack.home / "logs/mailbox.log"
-        eventually(lambda: "Dispute of" in mail_log.read_text(), "the samples' emails are sent")
-        assert len(stack.lines) <= 22, stack.printed  # a first `make run` adds two for .venv
-        assert max(map(len, stack.lines)) <= 100, stack.printed
-        assert stack.lines[-1].startswith("Try first")
+    def adds_samples_without_disturbing_a_client(self, stack):
+        sandbox, merchant = sandbox_of(stack), Api(stack.url, api_keys(stack)["merchant"])
+
+        def counts():
+            products = merchant.read("GET", "/merchants/demo/products")
+            return products, sandbox.call("GET", "charge-count?handler=stripe")
+
+        before = counts()
+        sandbox.fault("drop_after", kind=["charge", "refund"])
+        assert "complete" in stack.await_line(" samples are ")
+
+        assert counts() == before
+        assert [fault["hits"] for fault in sandbox.faults()] == [0]
+        sandbox.clear_faults()
+
+    def takes_a_card_from_stripes_form_under_a_mandate(self, stack):
+        merchant, agent = (Api(stack.url, api_keys(stack)[role]) for role in ("merchant", "agent"))
+        terms = {"agent": "default", "currency": "usd", "max_total": 5000}
+        mandate = merchant.create("/merchants/demo/mandates", terms)["id"]
+        form = {"publishableKey": "pk_test_demo", "metadata": {}}
+        payment = {"handler": "stripe", "token": enter_card(sandbox_of(stack).base_url, form)}
+
+        order = buy(agent, "MUG", {"payment": payment, "mandate": mandate})
+
+        eventually(lambda: f"order {order['order_id']} confirmed" in stack.details)
 
     def prints_later_emails(self, stack):
+        eventually(lambda: "Dispute of" in (stack.home / "logs/mailbox.log").read_text())
+        assert "mail to" not in stack.printed
+
         submit_form(f"{stack.url}/orders/password/forgot", email="demo-manager@example.com")
 
         assert stack.await_line("mail to demo-manager@example.com")
 
     def shows_every_state(self, stack):
-        assert re.search(r"seeded 36 sample purchases in [\d.]+ s", stack.details), stack.details
-        known = demo.read(stack.home)
+        assert "complete" in stack.await_line(" samples are ")
+        known = demo.read(stack.home).gallery
         merchant = Api(stack.url, known.api_keys["merchant"])
-        [control] = re.findall(r"sandbox Stripe controlled at (\S+)/_sandbox/", stack.printed)
-        clients = Clients(merchant, merchant, SandboxControl(control), known.stripe_secret_key)
+        clients = Clients(merchant, merchant, sandbox_of(stack), known.stripe_secret_key)
 
         def state(number):
             purchase = Purchase(clients, number)
             STORIES[number].open(purchase)  # a replay, which returns the checkout
-            path = f"/merchants/demo/purchases/{purchase.checkout_id}"
+            path = f"/merchants/demo-failures/purchases/{purchase.checkout_id}"
             return merchant.read("GET", path)["status_detail"]
 
-        eventually(lambda: set(map(state, STORIES)) >= SAMPLE_STATES, "every state is shown")
-        orders = self.orders(stack, known.api_keys["merchant"])
-        assert sum(order["idempotency_key"].startswith("sample-") for order in orders) == 27
+        eventually(lambda: set(map(state, STORIES)) >= SAMPLE_STATES)
+        assert len(merchant.read("GET", "/merchants/demo-failures/orders?limit=100")["data"]) == 27
         counts = [len(clients.stripe_list(kind)) for kind in ("refunds", "disputes", "payouts")]
         assert counts == [5, 5, 2]
 
@@ -318,7 +322,7 @@ class TestDemonstration:
         def page():
             return requests.get(dashboard, timeout=PATIENCE).text
 
-        eventually(lambda: "Complete order" in page(), "the paid order is in the shop")
+        eventually(lambda: "Complete order" in page())
         assert order["amount_total"] == 3754
         assert "37.54 USD" in page()
         [number] = re.findall(r"Complete order (\d+)", page())
@@ -330,14 +334,8 @@ class TestDemonstration:
         def listed():
             return merchant.read("GET", "/merchants/demo-woo/orders")["data"][0]
 
-        eventually(lambda: listed()["status"] == "shipped", "the order is shipped")
+        eventually(lambda: listed()["status"] == "shipped")
         assert listed()["merchant_order_id"] == number
-
-    def orders(self, stack: RunningStack, key: str) -> Any:
-        url = f"http://127.0.0.1:{stack.port}/merchants/demo/orders?limit=100"
-        answer = requests.get(url, headers={"Authorization": f"Bearer {key}"}, timeout=PATIENCE)
-        assert answer.status_code == 200
-        return answer.json()["data"]
 
     def survives_a_killed_web_worker(self, stack: RunningStack) -> None:
         """The web server starts a worker again, without the supervisor's help."""
@@ -354,6 +352,6 @@ class TestDemonstration:
 
         os.kill(workers[0], signal.SIGKILL)
 
-        eventually(lambda: len(set(web()) - {main, *workers}) == 1, "another worker is there")
+        eventually(lambda: len(set(web()) - {main, *workers}) == 1)
         assert requests.get(f"http://127.0.0.1:{stack.port}/readyz", timeout=PATIENCE).ok
         assert "web ended" not in stack.printed

@@ -78,7 +78,7 @@ class TestRun:
         assert endpoints.read(stack.home) is None
         assert serving.processes() == others
         assert (ask(serving.home, "select 1"), ping(serving.home)) == (1, True)
-        assert "sarvex: applying migrations" in set(stack.lines) - set(serving.lines)
+        assert "sarvex: checking the settings" in set(stack.lines) - set(serving.lines)
 
     def test_ends_with_0_on_ctrl_c_also_before_it_is_ready(self, start: Start) -> None:
         stack = start()
@@ -165,12 +165,11 @@ class TestRun:
         [
             ("PORT", "eighty"),
             ("SARVEX_STALE_AFTER", "5"),
-            ("SARVEX_DUPLICATE_WAIT", "soon"),
             ("DATABASE_URL", "mysql://localhost/sarvex"),
         ],
     )
-    def test_names_the_setting_that_is_wrong(self, start: Start, name: str, value: str) -> None:
-        stack = start(**{name: value})
+    def test_names_the_setting_that_is_wrong(self, home, name, value):
+        stack = RunningStack(home, **{name: value})
 
         assert stack.wait() == 1
         assert name in stack.lines[-1]

@@ -94,6 +94,7 @@ class TestServers:
         assert client.config_get("maxmemory-policy") == {"maxmemory-policy": "noeviction"}
         client.close()
 
+    @pytest.mark.usefixtures("initialised")
     def test_ask_for_their_passwords(self, home: Path) -> None:
         found = servers.start(home, kept=True)
 
@@ -116,6 +117,7 @@ class TestServers:
         assert printed[0].splitlines()[-2:] == printed[1].splitlines()[-2:]
         assert ask(home, "select 1") == 1
 
+    @pytest.mark.usefixtures("initialised")
     def test_keep_every_committed_row_when_they_are_killed(self, home: Path) -> None:
         before = servers.start(home, kept=True)
         ask(home, "create table kept (n int)")
@@ -130,6 +132,7 @@ class TestServers:
         assert after.redis_url == before.redis_url
         assert after.database_url == before.database_url
 
+    @pytest.mark.usefixtures("initialised")
     def test_do_not_believe_a_pid_file_that_names_somebody_else(self, home: Path) -> None:
         before = servers.start(home, kept=True)
         places = places_of(home)
@@ -170,6 +173,7 @@ class TestServers:
         finally:
             clear_away(home)
 
+    @pytest.mark.usefixtures("initialised")
     def test_live_beside_those_of_another_home(self, home: Path, folder: Path) -> None:
         other = folder / "other"
         try:
@@ -181,6 +185,7 @@ class TestServers:
         finally:
             clear_away(other)
 
+    @pytest.mark.usefixtures("initialised")
     def test_stop_and_say_so(self, home: Path) -> None:
         found = servers.start(home, kept=True)
 
@@ -189,6 +194,7 @@ class TestServers:
         assert run("status", "--home", home) == (1, f"the servers of {home} are not running\n")
         assert not any(map(liveness.lives, (found.postgres_pid, found.valkey_pid)))
 
+    @pytest.mark.usefixtures("initialised")
     def test_end_with_a_starter_that_was_killed(self, home: Path) -> None:
         program = (
             "import sys, time; from pathlib import Path; from sarvex.dev import servers;"

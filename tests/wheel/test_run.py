@@ -6,10 +6,12 @@ import re
 
 import pytest
 
-from tests.dev.test_demonstration import FULL_TABLE, table
+from tests.dev.test_demonstration import TABLE, table
 from tests.dev.test_run import eventually
 from tests.journeys.browser import visitor
 from tests.wheel.installations import BARE_ENVIRONMENT, run
+
+pytestmark = pytest.mark.timeout(900)  # the first test waits for the installations
 
 
 class TestTheInstalledFiles:
@@ -24,8 +26,16 @@ class TestTheInstalledFiles:
 
 class TestSarvexRun:
     def test_charges_once_for_fifty_requests(self, stack):
-        assert table(stack) == FULL_TABLE
+        assert table(stack) == TABLE
         eventually(lambda: "verified sync.order.created" in stack.details, "a webhook arrives")
+
+    def test_fits_its_results_and_credentials_on_one_screen(self, stack):
+        first, last = (
+            stack.lines.index(stack.await_line(part)) for part in ("replays", "Try first")
+        )
+
+        assert last - first < 24, stack.printed
+        assert max(map(len, stack.lines[first : last + 1])) <= 100, stack.printed
 
     def test_keeps_its_data_in_the_current_folder(self, stack, installations):
         assert (stack.home / "demo.json").exists()

@@ -44,7 +44,7 @@ def balance_transactions(
             created={"gte": int(begin.timestamp()), "lt": int(end.timestamp())},
             expand=["data.source"],
         ):
-            yield _read(transaction)
+            yield transaction_data(transaction)
 
 
 def paid_out_with(client: stripe.StripeClient, payout: str) -> Iterator[str]:
@@ -66,7 +66,7 @@ def paid_out_with(client: stripe.StripeClient, payout: str) -> Iterator[str]:
             yield id_of(transaction)
 
 
-def _read(transaction: dict[str, Any]) -> BalanceTransactionData:
+def transaction_data(transaction: dict[str, Any]) -> BalanceTransactionData:
     source = member(transaction, "source")
     category = str(transaction.get("reporting_category") or transaction["type"])
     fees = transaction.get("fee_details") or []

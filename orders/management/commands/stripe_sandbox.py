@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 from argparse import ArgumentParser
 from pathlib import Path
 from typing import Any
@@ -52,3 +53,7 @@ class Command(BaseCommand):
             )
         except (JournalInUse, JournalUnreadable, OSError) as error:
             raise CommandError(str(error)) from error
+
+
+if __name__ == "__main__":  # for `make run`: loading Django's apps would triple the start-up time
+    Command().run_from_argv(["sarvex", "stripe_sandbox", *sys.argv[1:]])

@@ -1,1 +1,1 @@
-"""Sample purchases for the demo merchant, made through the HTTP API."""
+"""Sample data that `make run` adds once it serves: a month of history and a gallery of failures."""

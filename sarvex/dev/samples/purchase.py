@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from orders.sandbox.client import SandboxControl
-from sarvex.dev.burst import Answer, Api, Failed
-from sarvex.dev.demo import MERCHANT
+from sarvex.dev.client import Answer, Api, Failed, is_retryable, keyed_headers
+from sarvex.dev.demo import GALLERY_MERCHANT
 
 Document = dict[str, Any]
 EXPECTED_STATUSES = {200, 201, 202, 402}  # the last two: pending, and declined
@@ -16,7 +16,7 @@ EXPECTED_STATUSES = {200, 201, 202, 402}  # the last two: pending, and declined
 
 @dataclass(frozen=True)
 class Clients:
-    """The demo merchant's API clients, and its account at Stripe's simulator."""
+    """The gallery merchant's API clients, and its account at Stripe's simulator."""
 
     merchant: Api
     agent: Api
@@ -35,6 +35,7 @@ class Purchase:
     number: int
     checkout_id: str = ""
     order: Document = field(default_factory=dict)
+    stays_pending: bool = False
 
     def open(self, checkout: Document) -> None:
         response = self._post(self.clients.merchant, "/checkout", checkout, step="checkout")
@@ -49,12 +50,16 @@ class Purchase:
         if response.status == 200:
             self.order = json.loads(response.body)
 
+    def expect_pending(self) -> None:
+        """Accept a 202 from the next steps, whose outcome is meant to stay open."""
+        self.stays_pending = True
+
     def cancel(self) -> None:
         self._post(self.clients.merchant, f"/checkout/{self.checkout_id}/cancel", {}, step="cancel")
 
     def act(self, verb: str, **body: Any) -> None:
         """Capture, void, ship or refund the order."""
-        path = f"/merchants/{MERCHANT}/orders/{self._paid['order_id']}/{verb}"
+        path = f"/merchants/{GALLERY_MERCHANT}/orders/{self._paid['order_id']}/{verb}"
         self._post(self.clients.merchant, path, body, step=verb)
 
     def ship(self, carrier: str, tracking_number: str) -> None:
@@ -70,7 +75,7 @@ class Purchase:
             self.clients.sandbox.dashboard_refund(self._payment, amount)
 
     def keep_refund_pending(self) -> None:
-        """Stop the simulator from completing a pending refund after a few seconds."""
+        """Keep the refund pending, even if the account is settled."""
         [refund] = self._refunds()
         if refund["status"] == "pending":
             self.clients.sandbox.end_refund(refund["id"], "pending")
@@ -102,10 +107,13 @@ class Purchase:
         return self.clients.stripe_list("refunds", payment_intent=self._payment)
 
     def _post(self, api: Api, path: str, body: Document, *, step: str) -> Answer:
-        key = f"sample-{self.number}-{step}"
-        headers = {"Content-Type": "application/json", "Idempotency-Key": key}
-        response = api.post_with_retries(path, json.dumps(body).encode(), headers)
-        if response.status not in EXPECTED_STATUSES:
-            text = response.body.decode("utf-8", "replace")[:300]
-            raise Failed(f"POST {path} returned {response.status}: {text}", response.code)
+        headers = keyed_headers(f"sample-{self.number}-{step}")
+        response = api.send(
+            "POST", path, json.dumps(body).encode(), headers, retry_if=self._retries
+        )
+        if response.status not in EXPECTED_STATUSES or self._retries(response):
+            raise Failed(f"POST {path} returned {response}", response.code)
         return response
+
+    def _retries(self, response: Answer) -> bool:
+        return is_retryable(response) and not (self.stays_pending and response.status == 202)

@@ -44,6 +44,7 @@ def refund(reason: str, **amount: int) -> Step:
 
 
 CAPTURE, VOID = step("act", "capture"), step("act", "void")
+PENDING = step("expect_pending")
 
 BEFORE_PAYOUT = [
     Story("Olivia Bennett", [pay(), step("ship", "UPS", "1Z999AA10123456784")]),
@@ -65,14 +66,17 @@ BEFORE_PAYOUT = [
 AFTER_PAYOUT = [
     # The simulator charges these two and then misbehaves, so their look-ups start first.
     Story("Isabel Moreno", [step("pay", "pm_sandbox_drop_after", retries=1)]),
-    Story("Victor Novak", [step("pay", "pm_sandbox_wrong_amount")]),
+    Story("Victor Novak", [PENDING, step("pay", "pm_sandbox_wrong_amount")]),
     Story("Chloe Martin", [pay(), step("dispute", "fraudulent")]),
     Story("Daniel Kim", [pay(), step("dispute", "product_unacceptable", status="under_review")]),
     Story("Ruth Goldberg", [pay(), step("dispute", "duplicate", status="lost")]),
     Story("Omar Haddad", [pay("createDisputeInquiry")]),
     Story("Ethan Brooks", [pay("createIssuerFraudRecord")]),
     Story("Sofia Rossi", [pay("riskLevelElevated")]),
-    Story("Maya Patel", [pay("pendingRefund"), refund("Wrong size"), step("keep_refund_pending")]),
+    Story(
+        "Maya Patel",
+        [pay("pendingRefund"), PENDING, refund("Wrong size"), step("keep_refund_pending")],
+    ),
     Story(
         "Liam O'Connor",
         [pay(), refund("Out of stock"), step("fail_refund", "expired_or_canceled_card")],

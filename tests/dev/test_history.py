@@ -1,0 +1,127 @@
+"""The demo merchant's month of history agrees with its provider, and disturbs no other client."""
+
+from datetime import timedelta
+from unittest.mock import patch
+
+import pytest
+from django.test import override_settings
+from django.utils import timezone
+
+from audit.chain import seal_trail
+from audit.verify import findings
+from idempotency.models import OutboxEvent
+from orders.models import Connection, Merchant, Order
+from orders.reconciliation.differences import Comparison
+from orders.reconciliation.read_balances import read_balance
+from orders.reconciliation.record_comparison import record_comparison
+from orders.reports.period_totals import period_totals
+from orders.sandbox.client import SandboxControl, SandboxRefused
+from orders.sandbox.faults import SAMPLE_ACCOUNT
+from sarvex.dev.client import Api
+from sarvex.dev.demo_buyers import BUDGET_BUYER, contact_of
+from sarvex.dev.samples.history import add_history
+from sarvex.dev.samples.past_purchase import PastPurchase
+from tests.budgets import Assistant
+from tests.oauth import token_for
+from tests.people import member_of
+from tests.processes import api_bases
+from tests.shop import open_shop
+from tests.stores import add_product
+
+pytestmark = pytest.mark.usefixtures("stripe")
+
+
+@pytest.fixture(scope="module")
+def shop(alone, stripe_url):
+    """A merchant whose history was interrupted, completed and then added again."""
+    sandbox = SandboxControl(stripe_url)
+    with override_settings(**api_bases(stripe_url)):
+        shop = open_shop("acme", handlers=("stripe", "adyen", "braintree"))
+        read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(minutes=1))
+    sandbox.fault("drop_before", times=None)
+    interrupt = patch.object(PastPurchase, "refund_first_item", side_effect=KeyboardInterrupt)
+    with interrupt, pytest.raises(KeyboardInterrupt):
+        add_history(shop.id, sandbox, shop.account)
+    for _ in range(2):
+        add_history(shop.id, sandbox, shop.account)
+    sandbox.clear_faults()
+    return shop
+
+
+def test_leaves_charge_counts_and_webhooks_alone(shop, stripe):
+    past = Order.objects.filter(merchant=shop.id, serial__lte=1000)
+
+    assert stripe.summary(shop.account).charges == len(shop.orders()) - past.count()
+    assert all(
+        event["created"] > past.latest("created_at").created_at.timestamp()
+        for event in stripe.events(shop.account)
+    )
+    assert not OutboxEvent.objects.filter(subject=past.earliest("created_at").id).exists()
+
+
+def test_reconciles_and_verifies(shop):
+    merchant = Merchant.objects.get(id=shop.id)
+    month = {"begin": merchant.created_at, "end": timezone.now(), "counts": Comparison()}
+
+    assert not list(record_comparison(merchant=merchant, handler="stripe", actor="test", **month))
+    assert shop.get(f"/merchants/{shop.id}/anomalies").json()["data"] == []
+    assert sum(bool(payment.captured) for payment in shop.provider().payments()) == len(
+        shop.orders()
+    )
+    seal_trail()
+    assert list(findings()) == []
+
+
+def test_has_sales_and_fees_on_every_day(shop):
+    merchant = Merchant.objects.get(id=shop.id)
+    first = merchant.created_at.date()
+
+    [usd] = period_totals(merchant, first=first, last=first + timedelta(days=29))
+
+    assert sum(bool(day.gross and day.fees) for day in usd.days.values()) == 30
+    assert usd.total.fees_complete
+    assert usd.total.gross > usd.total.payouts > usd.total.refunds > 0
+
+
+def test_unused_providers_cause_no_warning(shop):
+    manager = member_of(shop, "manager")
+
+    assert "sync" not in manager.see("/orders/dashboard")
+    assert "could not be read" not in manager.see("/orders/exports")
+    assert "Adyen's fees" not in manager.see(f"/orders/month-end?month={timezone.now():%Y-%m}")
+
+
+def test_a_past_order_can_be_refunded(shop):
+    order = Order.objects.get(merchant=shop.id, serial=1000)
+
+    assert shop.ask(order.id, "refund", {}).json()["order"]["amount_refunded"] == order.amount_total
+
+
+def test_the_assistant_can_spend_the_budget(shop):
+    add_product(shop)
+    connection = Connection.objects.get(buyer__merchant=shop.id)
+    assistant = Assistant(shop, token_for(connection), f"/merchants/{shop.id}/mcp", connection)
+
+    assistant.pay_saved(assistant.cart(1, **contact_of(BUDGET_BUYER)))
+
+    assert Order.objects.get(merchant=shop.id, serial=1001).mandate.owner == connection.buyer
+
+
+def test_faults_and_counts_cover_a_sample_account_only_by_name(stripe):
+    api, before = Api(stripe.base_url, f"{SAMPLE_ACCOUNT}1"), stripe.summary().charges
+    form = b"amount=100&currency=usd&confirm=true&payment_method=pm_card_visa"
+    form += b"&allowed_payment_method_types[]=card"
+
+    stripe.fault("rate_limited")
+    assert api.ask("POST", "/v1/payment_intents", form).status == 200
+    stripe.fault("rate_limited", account=api.key)
+    assert api.ask("POST", "/v1/payment_intents", form).status == 429
+
+    assert stripe.call("GET", "charge-count?handler=stripe") == {"count": before}
+    assert stripe.summary(api.key).charges == 1
+
+
+@pytest.mark.parametrize("at", ["yesterday", 0, 2**40])
+def test_only_a_past_time_can_backdate(stripe, at):
+    with pytest.raises(SandboxRefused, match="at must be a past time"):
+        stripe.call("POST", "payouts", {"account": "sk_test_payouts", "at": at})
