@@ -57,7 +57,7 @@ PROTOCOL_CELLS = (
     Cell("protocol: acp", "web: accepted, not sent", "same key"),
 )
 SAMPLED = 8
-SMOKE = (
+COMMON_CELLS = (
     Cell("complete", "web: accepted, not sent", "nobody"),
     Cell("complete", "web: provider acted", "same key"),
     Cell("complete", "worker: answered, not settled", "new key"),
@@ -82,6 +82,8 @@ def description() -> str:
 
 
 def is_always_run(cell: Cell) -> bool:
+    if cell in COMMON_CELLS:
+        return True
     if cell.verb in SPENDING:
         return cell in SPENDING_CELLS
     if cell.verb in PROTOCOLS:

@@ -7,10 +7,10 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.crashes.cells import Cell
 from tests.crashes.run_cell import run_cell, shop_for
-from tests.crashes.selection import SMOKE, selected_cells
+from tests.crashes.selection import selected_cells
 from tests.crashes.stack import CrashStack
 
-CELLS = [cell for cell in selected_cells() if cell not in SMOKE]
+CELLS = selected_cells()
 
 
 class TestTheCrashMatrix:
