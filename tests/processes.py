@@ -138,7 +138,7 @@ def web_process(
     port = free_port()
     url = f"http://127.0.0.1:{port}"
     command = [
-        str(Path(sys.executable).parent / "granian"),
+        *(sys.executable, "-P", "sarvex/preloaded_granian.py"),
         "--interface",
         "wsgi",
         "--host",
