@@ -1,7 +1,7 @@
 """What every test finds: real PostgreSQL and Redis, a sandbox Stripe, and merchants of its own.
 
-Tests commit for real and share one database; each opens merchants of its own instead of clearing
-tables, which the append-only triggers would rightly refuse.
+Tests commit for real. Each file starts with an empty database, and each test opens its own
+merchants.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from hypothesis.internal.conjecture import providers
 from pytest_django.plugin import DjangoDbBlocker
 
 from idempotency import replay_cache, timeline
+from idempotency.redis_client import redis_client
 from orders.api import authentication
 from orders.api.protocols import caches
 from orders.clock import Stopwatch
@@ -31,6 +32,7 @@ from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
 from sarvex.database.pool import Pool
 from tests import proof
+from tests.cleaning import Snapshot
 from tests.databases import own_database
 from tests.processes import LONG_DATABASE_WAITS, api_bases, sandbox_process, web_process
 from tests.shop import Shop, open_shop
@@ -53,12 +55,26 @@ def database(
         yield name
 
 
+@pytest.fixture(scope="session", autouse=True)
+def initial_rows(database):
+    return Snapshot()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def clean_database(database, initial_rows):
+    """Remove the rows and rate limit counters of earlier files."""
+    # A folder's running stack has its own database, which must not be emptied under its workers.
+    if connection.settings_dict["NAME"] == database:
+        initial_rows.restore()
+        timeline.timeline()  # known, as in a process that has served a request
+        connection.close()
+    if counters := redis_client().keys("sarvex:limits*"):
+        redis_client().delete(*counters)
+
+
 @pytest.fixture(scope="module")
 def alone(database: str) -> Iterator[None]:
-    """Have an empty database for one module, whose tests speak of everything in it.
-
-    Needed by whatever depends on other merchants' rows: periodic tasks, restores, query plans.
-    """
+    """Give a file its own database, whose schema, settings and statistics it may change."""
     with own_database(f"{database}_alone"):
         yield
 

@@ -82,12 +82,12 @@ def own_database(name: str) -> Iterator[str]:
     """Let this process work in a new migrated database until the block ends; yield its URL."""
     copy_database(name)
     before = django_connection.settings_dict["NAME"]
-    _forget_database()
+    forget_database()
     _connect_to(name)
     try:
         yield database_url_of(name)
     finally:
-        _forget_database()
+        forget_database()
         _connect_to(str(before))
         drop_database(name)
 
@@ -146,10 +146,14 @@ def take_over() -> None:
     timeline.forget()
 
 
-def _forget_database() -> None:
-    """This process remembers indexed names and a timeline, which the next database lacks."""
-    from orders.search import similar_names  # this module loads before Django
+def forget_database() -> None:
+    """Write the buffered rows, and forget names and a timeline that the next database lacks."""
+    # This module loads before Django.
+    from idempotency import request_log
+    from orders.search import similar_names
 
+    request_log._writer.write_out()
+    similar_names.write_names()
     similar_names._note_name.cache_clear()
     similar_names._note_word.cache_clear()
     timeline._cached = ("", 0.0)

@@ -7,7 +7,7 @@ import pytest
 from tests.shop import Shop, open_shop
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def quiet(database: str) -> Shop:
-    """Open a merchant for the session; it may have checkouts, and never an operation."""
+    """Open a merchant for the file; it may have checkouts, and never an operation."""
     return open_shop("quiet")

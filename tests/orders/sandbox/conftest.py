@@ -13,12 +13,6 @@ from tests.orders.sandbox.server import Till
 from tests.processes import sandbox_process
 
 
-@pytest.fixture(scope="session", autouse=True)
-def database() -> str:
-    """Need no database: the sandbox has none."""
-    return ""
-
-
 @pytest.fixture(scope="session")
 def url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     with sandbox_process(tmp_path_factory.mktemp("sandbox")) as url:
