@@ -4,15 +4,15 @@ PYTHON ?= python3
 VENV := .venv
 BIN := $(VENV)/bin
 SCRIPTS := requirements/scripts
-# System tests often wait for other processes, so they get three workers even on two CPUs.
-WORKERS = $(if $(filter test-system,$@),3,logical --maxprocesses=3)
+# Slow and system tests often wait for other processes, so they get three workers even on two CPUs.
+WORKERS = $(if $(filter test-%,$@),3,logical --maxprocesses=3)
 PYTEST = -m pytest -n $(or $(JOBS),$(if $(findstring -k,$(ARGS)),0,$(WORKERS)))
 INSTALL_CLUSTER = for needed in "pg_ctl postgresql" "patroni patroni python3-etcd" "etcd etcd-server" haproxy pgbouncer; \
 	do sh sarvex/dev/package.sh $$needed || exit; done
 INSTALL_PATRONI = $(BIN)/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes --no-deps \
 	--only-binary=:all: --upgrade --target $(VENV)/patroni -r requirements/patroni.txt
 .DEFAULT_GOAL := help
-.PHONY: help run test test-system coverage check lint check-scripts system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots lock
+.PHONY: help run test test-slow test-system test-all coverage check lint check-scripts system-packages test-wheel conformance bench proof crash-matrix storms failover screenshots lock
 MAKEFLAGS += --no-print-directory
 # Some containers set it; then each of the hundred processes of a test run compiles Sarvex anew.
 unexport PYTHONDONTWRITEBYTECODE
@@ -24,24 +24,31 @@ run: ## Start a local stack and run the fifty-request demo (PORT, SARVEX_HOME, D
 	@sh sarvex/dev/venv.sh "$(PYTHON)" run
 	@DEMO=$(DEMO) $(BIN)/python -m sarvex.dev.run $(if $(filter-out 0,$(VERBOSE)),--verbose)
 
-test: ## Run the fast tests, which need only Python (ARGS="-k name", JOBS=2)
+test: ## Run the fast tests, before each commit (ARGS="-k name", JOBS=2)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
-	@$(BIN)/python $(PYTEST) --suite=fast $(ARGS)
+	@$(BIN)/python $(PYTEST) --tier=fast $(ARGS)
 
-test-system: system-packages ## Run the remaining tests: browser, pooler, alerts, packaging, upgrades, crashes (ARGS, JOBS)
+test-slow: ## Run the other tests that need only Python: further cases, races, crashes (ARGS, JOBS)
+	@sh sarvex/dev/venv.sh "$(PYTHON)" test
+	@$(BIN)/python $(PYTEST) --tier=slow $(ARGS)
+
+test-system: ## Run the tests that need other programs: browser, proxies, packaging, upgrades (ARGS, JOBS)
+	@$(MAKE) test-all TIERS=system
+
+test-all: system-packages ## Run the fast, slow and system tests (ARGS, JOBS, TIERS="slow system")
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(INSTALL_PATRONI)
-	@$(BIN)/python $(PYTEST) --suite=system $(ARGS)
+	@$(BIN)/python $(PYTEST) $(addprefix --tier=,$(TIERS)) $(ARGS)
 
 coverage: ## Run the fast tests and report branch coverage of the payment core (ARGS, JOBS)
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
 	@$(BIN)/python -m coverage erase
-	@$(BIN)/python -m coverage run $(PYTEST) --suite=fast $(ARGS)
+	@$(BIN)/python -m coverage run $(PYTEST) --tier=fast $(ARGS)
 	@$(BIN)/python -m coverage combine --quiet
 	@$(BIN)/python -m coverage report
 	@$(BIN)/python -m coverage html
 
-check: lint test test-system ## Run lint, test and test-system
+check: lint test-all ## Run lint and test-all
 
 lint: check-scripts ## Check style, types, import layers, migrations and deployment settings
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test
@@ -77,10 +84,13 @@ bench: ## Measure throughput, latency and the speed targets (ARGS=--targets, ARG
 		--only-binary=:all: -r requirements/bench.txt
 	@$(BIN)/python -m sarvex.dev.bench $(ARGS)
 
-proof: ## Run both suites at full depth, the crash matrix and storms (an hour or more)
-	@SARVEX_PROOF=full $(MAKE) test test-system
+proof: ## Run all tests at full depth, the crash matrix and storms (an hour or more)
+	@SARVEX_PROOF=full $(MAKE) test-all
 	@$(MAKE) crash-matrix TIMES=$(or $(TIMES),3)
 	@$(MAKE) storms
+
+# These load the machine with several stacks.
+crash-matrix storms failover: export SARVEX_TEST_PATIENCE ?= 600
 
 crash-matrix: ## Kill a process at each step of a payment (TIMES=50, STACKS=8, ONLY="refund")
 	@sh sarvex/dev/venv.sh "$(PYTHON)" test

@@ -30,17 +30,6 @@ TOGETHER = (
     ("tests/wheel/",),
     ("tests/journeys/",),
     ("tests/dev/test_run.py", "tests/dev/test_manage.py"),
-    (  # the web server, in the fast suite
-        "tests/adversarial/test_at_once.py",
-        "tests/orders/api/mcp/test_tools.py",
-        "tests/orders/api/test_signed_requests.py",
-        "tests/orders/api/ucp/test_tools.py",
-        "tests/orders/cards/test_over_http.py",
-        "tests/orders/checkouts/test_checkouts.py",
-        "tests/orders/checkouts/test_decline_limits.py",
-        "tests/orders/purchases/test_verdicts.py",
-        "tests/orders/webhooks/test_guide.py",
-    ),
     tuple(
         f"tests/crashes/test_{name}.py"
         for name in ("matrix", "harness", "back_office", "order_pages", "crashtest", "last_items")

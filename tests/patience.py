@@ -1,12 +1,14 @@
-"""How long a test waits for what must come: only what hangs takes so long, however busy."""
+"""How long a test, or one wait in it, may take before it counts as hanging."""
 
 from __future__ import annotations
 
 import os
 import time
 
+from tests import proof
+
 # In seconds. Lower it to see a hanging test fail sooner.
-PATIENCE = float(os.environ.get("SARVEX_TEST_PATIENCE") or 600)
+PATIENCE = float(os.environ.get("SARVEX_TEST_PATIENCE") or (900 if proof.IS_FULL else 120))
 
 
 def eventually(holds):

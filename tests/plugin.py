@@ -28,13 +28,14 @@ from sarvex.dev.refusals import Refused
 from sarvex.home import metrics_folder
 from tests import databases, distribution, proof
 from tests.crashes import selection
-from tests.suites import suite_of
+from tests.patience import PATIENCE
 
-pytest_plugins = ["tests.network.plugin"]
+pytest_plugins = ["tests.midnight", "tests.network.plugin", "tests.tiers"]
 
 _SLOTS = servers.CHECKOUT / ".sarvex" / "test"
 _started: list[Path] = []
-FULL_PROOF = "full_proof"
+# This server's data is disposable. Autovacuum would change query plans at random moments.
+_POSTGRES_SETTINGS = {"fsync": "off", "full_page_writes": "off", "autovacuum": "off"}
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)
@@ -54,43 +55,12 @@ def pytest_load_initial_conftests() -> Generator[None, object, object]:
         raise
 
 
-def pytest_configure(config: pytest.Config) -> None:
-    """Make known what marks a test that takes long and proves little more than others."""
-    config.addinivalue_line("markers", f"{FULL_PROOF}: runs with SARVEX_PROOF=full only")
-
-
-def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption(
-        "--suite",
-        choices=["fast", "system"],
-        help="run one suite (see tests/suites.py); ignored when paths are given",
-    )
-
-
 def pytest_report_header(config: pytest.Config) -> list[str]:
-    suite = _suite(config)
-    summary = f"suite: {suite or 'any'}, proof: {proof.LEVEL}"
-    return [summary] if suite == "fast" else [summary, selection.description()]
+    return [] if config.option.tier == ["fast"] else [selection.description()]
 
 
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Save the fast suite from importing files that hold only system tests."""
-    path = os.path.relpath(collection_path, config.rootpath)
-    return True if _suite(config) == "fast" and suite_of(path) == "system" else None
-
-
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Keep the tests of this suite and proof level, and put the slowest first."""
-    suite = _suite(config)
-    left_out = {
-        item
-        for item in items
-        if (suite and suite_of(item.nodeid) != suite)
-        or (not proof.IS_FULL and item.get_closest_marker(FULL_PROOF))
-    }
-    if left_out:
-        config.hook.pytest_deselected(items=list(left_out))
-    items[:] = distribution.longest_first([item for item in items if item not in left_out])
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    items[:] = distribution.longest_first(items)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -117,6 +87,8 @@ def pytest_runtestloop(session: pytest.Session) -> Generator[None, object, objec
         if session.config.pluginmanager.has_plugin("dsession"):
             # If this fails, the workers migrate again and report the error.
             background.submit(databases.prepare_template)
+        elif session.items and not session.config.option.collectonly:
+            databases.prepare_template()  # before the first test's timeout begins
         return (yield)
 
 
@@ -136,10 +108,6 @@ def _reserve_stack() -> None:
     wrap_session.__code__ = wrap_session.__code__.replace(co_stacksize=2**16)
 
 
-def _suite(config: pytest.Config) -> str | None:
-    return None if config.option.file_or_dir else config.option.suite
-
-
 def _prepare_run() -> None:
     """Start the servers that the environment does not name, and say where everything is."""
     if proof.LEVEL not in {"quick", "full"}:
@@ -153,8 +121,7 @@ def _prepare_run() -> None:
     if not all(given.values()):
         _started.append(home)
         try:
-            # Each DROP DATABASE forces a checkpoint, and this server's data is disposable.
-            with patch.dict(postgres.SETTINGS, fsync="off", full_page_writes="off"):
+            with patch.dict(postgres.SETTINGS, _POSTGRES_SETTINGS):
                 found = servers.start(
                     home,
                     kept=False,
@@ -167,6 +134,7 @@ def _prepare_run() -> None:
             databases.connect_cheaply(found.database_url)
         os.environ.setdefault("DATABASE_URL", found.database_url)
         os.environ.setdefault("REDIS_URL", found.redis_url)
+    os.environ.setdefault("PYTEST_TIMEOUT", str(PATIENCE))
     os.environ["SARVEX_HOME"] = str(home)
     os.environ["SECRET_KEY"] = "only-for-tests-" + "0123456789abcdef" * 4
     os.environ["SARVEX_INSECURE_HTTP"] = "1"

@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from orders.handlers.base import Handler
 from orders.handlers.defaults import (
     DECLARATIONS,
@@ -10,6 +12,8 @@ from orders.handlers.defaults import (
     OPTIONAL_METHODS,
 )
 from sarvex.dev.handler_reference import PAGE, render
+
+pytestmark = pytest.mark.slow
 
 
 def documented(heading):

@@ -6,6 +6,8 @@ import pytest
 
 from tests.journeys import pictures
 
+pytestmark = pytest.mark.slow
+
 ONE_PIXEL = bytes.fromhex(
     "89504e470d0a1a0a0000000d4948445200000001000000010802000000907753de"
     "0000000c49444154789c63606060000000040001f61738550000000049454e44ae426082"

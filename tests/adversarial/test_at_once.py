@@ -16,6 +16,7 @@ from tests.shop import Shop, new_key
 
 
 class TestFiftyEqualRequestsAtOnce:
+    @pytest.mark.fast
     @pytest.mark.parametrize("token", ["pm_card_visa", "pm_sandbox_slow_250ms"])
     def test_are_one_charge_one_order_and_fifty_equal_answers(
         self, acme: Shop, stripe: SandboxControl, web: str, token: str
@@ -62,6 +63,7 @@ class TestFiftyEqualRequestsAtOnce:
 
 
 class TestManyKeysForOneCheckoutAtOnce:
+    @pytest.mark.fast
     def test_are_one_charge_and_refusals_that_name_it(
         self, acme: Shop, stripe: SandboxControl, web: str
     ) -> None:

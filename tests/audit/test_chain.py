@@ -34,7 +34,7 @@ from tests.audit.lines import a_written_line, days_ago
 from tests.audit.rules import sql, undone
 from tests.patience import PATIENCE
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 class TestARoleThatCannotChangeTheTrail:
@@ -120,6 +120,7 @@ class TestTheChain:
 
             assert f"BROKEN {link}" in verified()
 
+    @pytest.mark.fast
     def test_is_not_continued_from_a_link_that_somebody_else_made(self) -> None:
         with undone():
             lines = three_sealed_lines()
@@ -195,6 +196,7 @@ class TestLinesThatNobodySealedInTime:
             assert "links were taken away" in verified()
             assert "; 0 broken" in verified(late_through=made.number)
 
+    @pytest.mark.fast
     def test_are_told_when_they_are_dated_back(self) -> None:
         with undone():
             three_sealed_lines()

@@ -102,6 +102,7 @@ class TestAFile:
                 hand_over(str(witness))
             assert witness.read_bytes() == before
 
+    @pytest.mark.slow
     def test_shows_digests_that_were_taken_out_of_it(self, witness: Path) -> None:
         with undone():
             for _ in range(3):
@@ -112,6 +113,7 @@ class TestAFile:
 
             assert "are missing there" in verified(digests=witness)
 
+    @pytest.mark.slow
     def test_shows_that_nothing_was_handed_over_for_a_while(
         self, witness: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
@@ -130,6 +132,7 @@ class TestAFile:
 
 
 class TestAnEndpoint:
+    @pytest.mark.slow
     def test_gets_again_what_it_did_not_take(self, witness: Path) -> None:
         with undone(), receiver() as endpoint:
             three_sealed_lines()

@@ -28,6 +28,8 @@ from tests.audit.forgeries import LINKS, TRAIL, as_owner, prune_all, verified
 from tests.audit.lines import a_written_line
 from tests.audit.rules import sql, undone
 
+pytestmark = pytest.mark.slow
+
 CHAIN = json.loads(Path(__file__).with_name("chain_0.1.0.json").read_text())
 SEALS, ALL_LINKS, NEW_KEY = "audit_seal", 999, "another" * 10
 

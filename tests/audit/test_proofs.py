@@ -16,6 +16,7 @@ from tests.audit.lines import a_written_line
 pytestmark = pytest.mark.usefixtures("alone")
 
 
+@pytest.mark.slow
 class TestATree:
     @pytest.mark.parametrize("count", [1, 2, 3, 5, 8, 13])
     def test_proves_each_of_its_leaves_and_no_other(self, count: int) -> None:

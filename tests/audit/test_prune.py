@@ -13,7 +13,7 @@ from tests.audit.forgeries import TRAIL, as_owner, change, prune_all, three_seal
 from tests.audit.lines import a_written_line, days_ago
 from tests.audit.rules import undone
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 class TestAPrune:

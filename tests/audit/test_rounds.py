@@ -18,7 +18,7 @@ from tests.audit.forgeries import change, prune_all, take_away, three_sealed_lin
 from tests.audit.rules import undone
 from tests.audit.test_handover import rewrite_history
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def a_day_passes() -> datetime | None:
@@ -73,6 +73,7 @@ class TestARound:
             assert steps == Link.objects.count() + 1
             assert is_whole()
 
+    @pytest.mark.fast
     def test_misses_no_lines_that_were_pruned(self) -> None:
         with undone():
             three_sealed_lines()

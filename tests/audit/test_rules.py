@@ -135,6 +135,7 @@ class TestRulesOfTheTrail:
     def test_refuse_what_breaks_them(self, violation: Violation) -> None:
         assert refused_by(violation.breaks) == (violation.says or violation.rule)
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_are_all_that_refuses_it(self, violation: Violation) -> None:
         assert refused_without(violation) == ""

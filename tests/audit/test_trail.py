@@ -15,6 +15,8 @@ from orders.models import Merchant
 from tests.audit.lines import Phase, a_line, a_written_line, days_ago, open_the_prune_door
 from tests.audit.rules import sql, undone
 
+pytestmark = pytest.mark.slow
+
 FOREIGN_KEYS = """
 SELECT conname FROM pg_constraint
 WHERE contype = 'f' AND 'audit_mutationattempt'::regclass IN (conrelid, confrelid)

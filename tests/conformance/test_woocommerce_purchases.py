@@ -15,8 +15,6 @@ from tests.conformance.woocommerce_cases import cases, set_up
 from tests.shop import new_key
 from tests.stores import change_cart, create_cart, stop_calling
 
-pytestmark = pytest.mark.usefixtures("alone")
-
 PORTLAND = {"city": "Portland", "state": "OR", "postal_code": "97201", "country": "US"}
 PARIS = {"city": "Paris", "postal_code": "75001", "country": "FR"}
 # Where the shop's own buyer gave more than the agent: Sarvex's error, and the agent's answer.

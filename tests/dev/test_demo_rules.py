@@ -16,6 +16,8 @@ from sarvex.dev.mailbox import is_background_mail
 from sarvex.installation import RESOURCES
 from tests.patience import eventually
 
+pytestmark = pytest.mark.fast
+
 
 def response(http_status, replayed=False, **fields):
     return Answer(http_status, json.dumps(fields).encode(), replayed)
@@ -67,6 +69,7 @@ class TestRetries:
         assert asks_for_retry(response(200, status="complete_in_progress"))
         assert asks_for_retry(response(200, result={"structuredContent": {"status": "pending"}}))
 
+    @pytest.mark.slow
     def test_repeat_the_key_and_body(self, server):
         server.statuses = [0, 202, 429, 503, 201]
 
@@ -74,6 +77,7 @@ class TestRetries:
         [(key, _)] = set(server.received)
         assert key
 
+    @pytest.mark.slow
     def test_end_with_the_last_response(self, server):
         server.statuses = [503] * 100
 
@@ -121,6 +125,7 @@ class TestVerdict:
         assert stopped.value.code == burst.BROKEN
 
 
+@pytest.mark.slow
 def test_a_long_wait_shows_progress(monkeypatch, capsys):
     monkeypatch.setattr(console, "PROGRESS_INTERVAL", 0.01)
 

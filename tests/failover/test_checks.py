@@ -12,6 +12,8 @@ from tests.failover.carts import SHIPPING, STOCK
 from tests.failover.cluster import Leader
 from tests.failover.records import Audit, Counts, Fault, Purchase, Records
 
+pytestmark = pytest.mark.slow
+
 
 def clean_records():
     amounts = (1, 2, 3)

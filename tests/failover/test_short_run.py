@@ -6,12 +6,15 @@ import re
 import subprocess
 import sys
 
+import pytest
 from django.conf import settings
 
 from sarvex.dev.places import places_of
 from sarvex.dev.programs import postgres_programs
 from sarvex.dev.servers import CHECKOUT
 from tests.databases import own_database
+
+pytestmark = pytest.mark.system
 
 # Commands for psql, and a setting that is newer than PostgreSQL 15.
 NOT_PORTABLE = re.compile(r"^(\\(un)?restrict |SET transaction_timeout).*$", re.MULTILINE)
@@ -24,6 +27,7 @@ def dump_migrated_database():
         return NOT_PORTABLE.sub("", subprocess.check_output([pg_dump, *options, url], text=True))
 
 
+@pytest.mark.timeout(900)
 def test_keeps_the_guarantees_through_all_four_faults(tmp_path):
     schema = tmp_path / "schema.sql"
     schema.write_text(dump_migrated_database())

@@ -28,6 +28,8 @@ from tests.idempotency.rows import (
 from tests.patience import PATIENCE
 from tests.threads import Threads, at_once
 
+pytestmark = pytest.mark.slow
+
 WAITERS_FOR_US = """
 SELECT count(*) FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY(pg_blocking_pids(pid))
 """

@@ -16,7 +16,7 @@ from tests.audit.rules import rows_read, sql
 from tests.idempotency.rows import a_written_event, an_event
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def add_a_column() -> None:

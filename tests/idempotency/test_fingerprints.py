@@ -96,10 +96,12 @@ class TestFingerprint:
 
         assert told == sha256(spelt.encode()).hexdigest()
 
+    @pytest.mark.slow
     @given(body=VALUES, random=st.randoms(use_true_random=False))
     def test_does_not_depend_on_the_order_of_members(self, body: Any, random: Random) -> None:
         assert print_of(shuffled(body, random)) == print_of(body)
 
+    @pytest.mark.slow
     @given(body=VALUES, ascii_only=st.booleans(), indent=st.sampled_from([None, 0, 3]))
     def test_does_not_depend_on_white_space_and_escapes(
         self, body: Any, ascii_only: bool, indent: int | None
@@ -117,6 +119,7 @@ class TestFingerprint:
 
         assert len({print_of(json.loads(spelling)) for spelling in spellings}) == 1
 
+    @pytest.mark.slow
     @given(body=VALUES, data=st.data())
     @example(body={"a": 1}, data=None)
     def test_changes_with_any_value(self, body: Any, data: st.DataObject | None) -> None:
@@ -126,6 +129,7 @@ class TestFingerprint:
 
         assert (print_of(replaced(body, way, new)) == print_of(body)) == same
 
+    @pytest.mark.slow
     @given(items=st.lists(LEAVES, min_size=2, max_size=5), random=st.randoms(use_true_random=False))
     def test_depends_on_the_order_of_a_list(self, items: list[Any], random: Random) -> None:
         other = items.copy()
@@ -213,6 +217,7 @@ class TestFingerprint:
         assert print_of(number) != print_of(number // 2)
 
 
+@pytest.mark.slow
 @given(VALUES)
 @example({"\uff5e": 1, "\U0001f600": 2})  # UTF-8 and UTF-16 sort these differently
 @example({"a": [{"b": 1.0}, 1e21, -0.0]})

@@ -13,6 +13,8 @@ from idempotency.statements import fetch_row
 from orders.models import CheckoutSession
 from tests.idempotency.test_rows import event
 
+pytestmark = pytest.mark.slow
+
 
 def versioned_checkout(shop):
     rows = CheckoutSession.objects.annotate(xmin=RawSQL("xmin::text", []))
@@ -20,6 +22,7 @@ def versioned_checkout(shop):
     return remembered(checkout, checkout.xmin)
 
 
+@pytest.mark.fast
 def test_rolls_back_when_one_update_finds_no_row(acme):
     guarded, other, new = versioned_checkout(acme), versioned_checkout(acme), event(acme)
     CheckoutSession.objects.filter(id=other.id).update(status="canceled")

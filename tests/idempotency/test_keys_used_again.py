@@ -29,6 +29,8 @@ from tests.idempotency.rows import (
 )
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 LONG_AGO = datetime(1999, 1, 1, tzinfo=UTC)
 

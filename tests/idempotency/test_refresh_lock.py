@@ -15,6 +15,8 @@ from orders.core import rate_counters
 from tests.patience import PATIENCE
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 THREADS = 8
 
 

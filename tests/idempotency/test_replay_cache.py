@@ -17,10 +17,13 @@ from tests.databases import take_over
 from tests.idempotency.rows import DAY, a_claim, an_answer
 from tests.idempotency.shelf import LASTING, NOON, entries, entry_of, find, keep, put, wipe
 
+pytestmark = pytest.mark.slow
+
 MOMENT = timedelta(microseconds=1)
 
 
 class TestForget:
+    @pytest.mark.fast
     def test_deletes_the_named_keys_of_every_timeline(
         self, server: redis.Redis, monkeypatch: pytest.MonkeyPatch
     ) -> None:
@@ -176,6 +179,7 @@ class TestEntry:
 
         assert find(claim) is None
 
+    @pytest.mark.fast
     def test_reads_as_missing_when_another_secret_sealed_it(
         self, server: redis.Redis, monkeypatch: pytest.MonkeyPatch
     ) -> None:

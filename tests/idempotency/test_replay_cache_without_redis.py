@@ -19,6 +19,8 @@ from tests.idempotency.rows import a_claim
 from tests.idempotency.shelf import LASTING, find, keep
 from tests.patience import PATIENCE
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def redis_at(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[str], None]]:

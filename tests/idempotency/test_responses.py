@@ -24,6 +24,8 @@ from tests.idempotency.rows import (
 )
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 
 class TestStates:
     @pytest.mark.parametrize(

@@ -17,6 +17,8 @@ from orders.models import CheckoutSession
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop
 
+pytestmark = pytest.mark.slow
+
 
 def event(shop: Shop, **changes: Any) -> OutboxEvent:
     """Return an event that was not written."""
@@ -33,6 +35,7 @@ def event(shop: Shop, **changes: Any) -> OutboxEvent:
 
 
 class TestWriting:
+    @pytest.mark.fast
     def test_writes_each_row_as_django_would(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = remembered(CheckoutSession.objects.get(id=acme.checkout()))
         one, two = (
@@ -52,6 +55,7 @@ class TestWriting:
         checkout.refresh_from_db()
         assert checkout.status == "completing"
 
+    @pytest.mark.fast
     def test_writes_nothing_when_a_row_has_gone_another_way(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

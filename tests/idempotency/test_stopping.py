@@ -6,8 +6,12 @@ import signal
 import subprocess
 import sys
 
+import pytest
+
 from sarvex.dev.servers import CHECKOUT
 from tests.patience import PATIENCE
+
+pytestmark = pytest.mark.slow
 
 # Waits as a stack does that serves, and as a sender that has nothing to send, only more often.
 WAITING = """

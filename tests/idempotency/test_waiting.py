@@ -95,6 +95,7 @@ def after(pause: int, do: Callable[[], object]) -> Callable[[int], object]:
 
 
 class TestWaiter:
+    @pytest.mark.slow
     @pytest.mark.parametrize("pause", [1, 2, 3, 10])
     def test_gets_the_owners_answer_from_the_database(self, clock: SetClock, pause: int) -> None:
         claim = a_claim()
@@ -151,6 +152,7 @@ class TestWaiter:
         assert isinstance(wait_for_owner(claim, at_most=PATIENT), ClaimedKey)
         assert len(waiter.pauses) == 2
 
+    @pytest.mark.slow
     def test_leaves_when_its_time_is_up(self, clock: SetClock) -> None:
         claim = a_claim()
         claimed(claim)
@@ -159,6 +161,7 @@ class TestWaiter:
         assert wait_for_owner(claim, at_most=timedelta(seconds=10)) is None
         assert waiter.now == pytest.approx(10)
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("milliseconds", [5, 10, 24, 60, 1000])
     def test_looks_once_more_before_it_leaves(self, clock: SetClock, milliseconds: int) -> None:
         claim = a_claim()
@@ -215,6 +218,7 @@ class TestWaiter:
         assert len(waiter.pauses) == 4
 
 
+@pytest.mark.slow
 class TestFiftyWaiters:
     def start(self, threads: Threads, claim: Claim) -> list[Future[ClaimedKey | Answer | None]]:
         """Have fifty threads wait, and return when all of them have begun."""

@@ -24,6 +24,8 @@ from tests.databases import database_url_of
 from tests.idempotency.rows import a_claim
 from tests.patience import PATIENCE
 
+pytestmark = pytest.mark.slow
+
 LAST = -1
 Note = TypeVar("Note")
 
@@ -91,6 +93,7 @@ class TestLaterWriter:
         assert paper.notes == expected
         assert max(map(len, paper.batches)) == BATCH
 
+    @pytest.mark.fast
     @pytest.mark.parametrize("error", [OperationalError("away"), InterfaceError("closed")])
     def test_keeps_what_could_not_be_written(self, error: Exception) -> None:
         paper = Paper(fail_at_first(error))
@@ -113,6 +116,7 @@ class TestLaterWriter:
 
         assert paper.complete.wait(PATIENCE)
 
+    @pytest.mark.fast
     def test_lets_go_of_what_the_database_refuses_for_ever(self) -> None:
         paper = Paper(fail_at_first(DataError("too long")))
         writer = Quiet("paper", paper.write)
@@ -123,6 +127,7 @@ class TestLaterWriter:
 
         assert paper.notes == [BATCH]
 
+    @pytest.mark.fast
     def test_goes_on_after_a_mistake_of_ours(self) -> None:
         failed = Event()
 
@@ -139,6 +144,7 @@ class TestLaterWriter:
 
         assert paper.complete.wait(PATIENCE)
 
+    @pytest.mark.fast
     def test_lets_the_oldest_go_when_there_are_too_many(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
@@ -181,6 +187,7 @@ def outcomes(key: str) -> list[str]:
 
 
 class TestDatabaseAwayAndBack:
+    @pytest.mark.fast
     def test_costs_no_note_when_the_table_is_locked(self, database: str) -> None:
         key = a_claim().key
         writer = Quiet("arrivals", Arrival.objects.bulk_create)

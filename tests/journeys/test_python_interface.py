@@ -15,7 +15,7 @@ from tests.http_store import http_store  # noqa: F401
 from tests.patience import PATIENCE
 from tests.processes import api_bases, web_process
 
-pytestmark = pytest.mark.usefixtures("alone")  # deliver_outbox serves every merchant
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

@@ -13,6 +13,8 @@ from sarvex.dev.doclint.checks import anchors
 from sarvex.dev.servers import CHECKOUT
 from sarvex.metrics.installation import QUEUES
 
+pytestmark = pytest.mark.system
+
 RULES = CHECKOUT / "docs" / "alerts.yml"
 ALERTS = {
     rule["alert"]: rule

@@ -21,6 +21,8 @@ from tests.patience import PATIENCE
 from tests.processes import free_port, running
 from tests.shop import new_key, open_shop
 
+pytestmark = pytest.mark.system
+
 DASHBOARD = json.loads((CHECKOUT / "docs" / "dashboard.json").read_text("utf-8"))
 QUERIES = {
     f"{panel['title']}: {target['legendFormat']}": target["expr"]

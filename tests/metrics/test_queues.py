@@ -13,8 +13,6 @@ from tests.orders.anomalies.test_store_anomalies import ago, new_store, store_or
 from tests.shop import Shop
 from tests.spending_operations import unknown_operation
 
-pytestmark = pytest.mark.usefixtures("alone")
-
 
 @pytest.fixture
 def waiting(acme: Shop, monkeypatch: pytest.MonkeyPatch) -> Callable[..., list[float]]:

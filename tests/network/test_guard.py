@@ -17,6 +17,8 @@ from sarvex.dev.servers import CHECKOUT
 from tests.network.guard import NetworkBlocked, is_loopback
 from tests.network.plugin import BLOCKED, installer_environment
 
+pytestmark = pytest.mark.slow
+
 OUTSIDE = ("192.0.2.1", 9)  # reserved for documentation
 TOO_LONG = b"a" * 300  # does not fit into a DNS query
 SWALLOW_ERROR = f"""

@@ -11,6 +11,8 @@ import pytest
 
 from orders.aliases import ALIASES
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).parents[2]
 
 

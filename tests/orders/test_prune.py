@@ -19,7 +19,7 @@ from tests.orders.models.invitations import an_invitation
 from tests.shop import Shop, new_key
 from tests.stores import add_product, open_cart
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def pruned_in(days: int) -> str:

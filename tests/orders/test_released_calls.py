@@ -15,6 +15,8 @@ from idempotency.models import OutboxEvent
 from orders.models import Merchant, secrets
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 def call(name, **arguments):
     return resolve_name(f"orders.actions.{name}")(**arguments, now=timezone.now())

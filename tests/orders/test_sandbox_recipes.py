@@ -8,9 +8,12 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
 import requests
 
 from tests.orders.sandbox.server import issue_card, new_key
+
+pytestmark = pytest.mark.system
 
 PAGE = Path(__file__).parents[2] / "docs" / "sandbox.md"
 

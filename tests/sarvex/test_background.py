@@ -21,7 +21,7 @@ from tests.patience import PATIENCE, eventually
 from tests.processes import api_bases, started
 from tests.shop import new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 BACKGROUND = ("-m", "sarvex", "background")
 # The parts share their output with the supervisor, and print() would write a line in two pieces.

@@ -32,6 +32,8 @@ from tests.operators import new_operator
 from tests.processes import api_bases
 from tests.shop import new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 RECORD_THE_CALL = """#!/bin/sh
 echo "$@" >> "$0.log"
 [ -z "$PGSERVICEFILE" ] || cp -p "$PGSERVICEFILE" "$0.$PGSERVICE"

@@ -16,6 +16,8 @@ from sarvex.celery import app
 from sarvex.dev.procfile import commands_of
 from sarvex.dev.servers import CHECKOUT
 
+pytestmark = pytest.mark.slow
+
 NOW = datetime(2026, 5, 4, 12, 0, tzinfo=UTC)
 REGULAR = {
     name

@@ -15,6 +15,8 @@ from sarvex import heartbeats
 from sarvex.celery import app
 from tests.shop import Shop
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def idle_task() -> Iterator[Task[[], None]]:

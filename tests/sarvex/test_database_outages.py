@@ -36,6 +36,8 @@ from tests.protocols.ucp import Ucp
 from tests.shop import BASKET, new_key
 from tests.threads import Threads, at_once
 
+pytestmark = pytest.mark.slow
+
 WRITE_NOTHING = "UPDATE idempotency_outboxevent SET id = id WHERE false"
 
 
@@ -45,7 +47,7 @@ def own_server(alone, tmp_path_factory):
         yield server
 
 
-@pytest.fixture(params=["direct", "pgbouncer"])
+@pytest.fixture(params=["direct", pytest.param("pgbouncer", marks=pytest.mark.system)])
 def server(request, own_server, tmp_path):
     """Connect this process to the server. List it before fixtures that write."""
     pooler = request.param == "pgbouncer"

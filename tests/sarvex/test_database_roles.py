@@ -26,6 +26,8 @@ from tests.database_roles import as_app_role, as_owner_role, superuser_url
 from tests.people import member_of
 from tests.restores import after_restore, close_all
 
+pytestmark = pytest.mark.slow
+
 PRUNE = "SELECT prune_audit_entries(0, 1000000, {})"
 NO_RETENTION = "audit_retention() RETURNS interval RETURN interval '0'"
 

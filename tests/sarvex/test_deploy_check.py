@@ -9,6 +9,8 @@ from django.db import connection, transaction
 
 from sarvex import checks
 
+pytestmark = pytest.mark.slow
+
 PRODUCTION = {
     "SECRET_KEY": "key",
     "SARVEX_ENCRYPTION_KEYS": "A" * 43 + "=",

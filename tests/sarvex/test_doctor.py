@@ -32,6 +32,8 @@ from tests.orders.webhooks.receivers import certificate_for
 from tests.patience import PATIENCE
 from tests.processes import free_port, running, web_process
 
+pytestmark = pytest.mark.slow
+
 PROBE = "/.well-known/sarvex-doctor"
 KEY = Fernet.generate_key().decode()
 

@@ -11,6 +11,8 @@ from django.core.exceptions import ImproperlyConfigured
 
 from sarvex.dev.servers import CHECKOUT
 
+pytestmark = pytest.mark.slow
+
 SECRET = "hunter2"
 
 

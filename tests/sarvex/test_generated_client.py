@@ -19,6 +19,8 @@ from sarvex.dev.servers import CHECKOUT
 from tests.patience import PATIENCE
 from tests.shop import Shop
 
+pytestmark = pytest.mark.slow
+
 HTML = b"<html><body>Bad Gateway</body></html>"
 PROGRAMS = Path(sys.executable).parent
 GUIDE = (CHECKOUT / "docs" / "api.md").read_text("utf-8")

@@ -22,6 +22,8 @@ from tests.patience import PATIENCE
 from tests.processes import LONG_DATABASE_WAITS, free_port, running, web_process
 from tests.shop import BASKET, Reply, Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 IMPATIENT = {**LONG_DATABASE_WAITS, "WAITS_FOR_DATABASE": "0.5"}
 
 

@@ -7,6 +7,8 @@ import pytest
 
 from tests.operators import new_operator
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def operator(tmp_path):

@@ -18,6 +18,8 @@ from tests.processes import web_process
 from tests.sarvex.wire import request, wire
 from tests.shop import BASKET, Shop, new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 EMAIL = "jane.doe+secret@private-mail.example"
 NAME = "Jane Q. Private"
 STREET = "221b Hidden Street"

@@ -23,6 +23,8 @@ from tests.databases import database_url_of
 from tests.idempotency.rows import a_written_event
 from tests.sarvex.failing_process import EMAIL, NAME, PRIVATE, SECRET
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def output(database: str) -> str:

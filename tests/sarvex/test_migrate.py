@@ -26,6 +26,8 @@ from tests.databases import copy_database, database_url_of, drop_database, own_d
 from tests.own_postgres import connected_to
 from tests.upgrades.stored_data import new_database
 
+pytestmark = pytest.mark.slow
+
 TABLE, MIGRATION = "otp_static_staticdevice", "0003_add_timestamps"
 NAME = "sarvex_test_migrate"
 # What only makes reading faster and holds the first columns of another index, in whatever order.

@@ -17,6 +17,8 @@ from orders.models import ProviderCredential
 from orders.models.secrets import decrypt, encrypt, needs_former_key
 from tests.audit.lines import a_written_line, days_ago
 
+pytestmark = pytest.mark.slow
+
 DEVELOPMENT_KEY = "made-up"
 FERNET, OTHER_FERNET = "A" * 43 + "=", "B" * 42 + "A="
 KEY_SETTINGS = (

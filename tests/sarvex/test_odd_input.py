@@ -24,6 +24,8 @@ from tests.people import CONFIRMED, Person, member_of, staff_of
 from tests.proof import times
 from tests.shop import Shop
 
+pytestmark = pytest.mark.slow
+
 ODD = {
     "NUL": "a%00b",
     "300 characters": "x" * 300,

@@ -27,6 +27,8 @@ from tests.patience import PATIENCE
 from tests.shop import Shop
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 FROM_PROVIDERS = {"receiveProviderEvent", "decideCardAuthorization"}
 
 

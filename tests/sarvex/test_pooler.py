@@ -22,6 +22,8 @@ from tests.processes import web_process
 from tests.shop import Shop, new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.system
+
 
 @pytest.fixture(scope="module")
 def pooler(alone: None, tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:

@@ -9,6 +9,8 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 READ = "from sarvex import settings; print(settings.SARVEX_WEBHOOK_ALLOW_PRIVATE)"
 
 

@@ -3,6 +3,7 @@
 import subprocess
 import sys
 
+import pytest
 from django.conf import settings as configured
 
 from orders.handlers.stripe import StripeHandler
@@ -10,6 +11,8 @@ from orders.models import Merchant
 from orders.models.secrets import encrypt
 from sarvex.checks import production_has_its_secrets
 from sarvex.dev.servers import CHECKOUT
+
+pytestmark = pytest.mark.slow
 
 SCRIPT = """
 from django.core import checks

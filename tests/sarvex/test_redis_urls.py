@@ -26,6 +26,8 @@ from tests.orders.webhooks.receivers import certificate_for
 from tests.patience import eventually
 from tests.processes import end, free_port
 
+pytestmark = pytest.mark.system
+
 PASSWORD, ENCODED_PASSWORD = "p@ss/;+1", "p%40ss%2F%3B%2B1"
 TLS = "rediss://:{password}@localhost:{port}/3"
 VERIFIED = TLS + "?ssl_ca_certs={certificate}"

@@ -8,6 +8,8 @@ from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 

@@ -17,6 +17,8 @@ from tests.dev.test_run import eventually
 from tests.patience import PATIENCE
 from tests.processes import end, free_port, running
 
+pytestmark = pytest.mark.slow
+
 SERVERS = {"DATABASE_URL": "postgresql://127.0.0.1:1/x", "REDIS_URL": "redis://127.0.0.1:1"}
 
 

@@ -23,6 +23,8 @@ from tests.orders.api.problems import problem
 from tests.people import member_of
 from tests.shop import BASKET, Reply, Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 READ_ONLY = "SET SESSION CHARACTERISTICS AS TRANSACTION READ ONLY"
 
 

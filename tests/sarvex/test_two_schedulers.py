@@ -20,7 +20,7 @@ from tests.sarvex.test_beat import NOW, REGULAR, Beat
 from tests.shop import new_key
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def run_twice_at_once(*names):

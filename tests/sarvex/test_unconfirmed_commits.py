@@ -19,6 +19,8 @@ from tests.patience import eventually
 from tests.shop import new_key, open_shop
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 WAITING = "FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
 
 

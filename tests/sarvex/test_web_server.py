@@ -16,6 +16,8 @@ from tests.patience import PATIENCE
 from tests.sarvex.wire import BODY, JSON, bearer, request, wire
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestAKeyInTwoLines:
     def test_is_refused_before_it_can_name_another_request(self, shop: Shop) -> None:

@@ -11,6 +11,8 @@ from tests.people import member_of, staff_of
 from tests.sarvex.wire import BODY, JSON, Closed, bearer, in_chunks, request, wire
 from tests.shop import BASKET, Reply, Shop, new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 LARGE = 1_000_000_000  # many times what the kernel buffers for a connection
 
 

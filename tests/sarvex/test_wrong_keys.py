@@ -18,7 +18,7 @@ from orders.models import Merchant, ProviderCredential
 from orders.models.secrets import encrypt
 from tests.orders.merchants.test_set_provider import run as set_provider
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 OLD, NEW = Fernet.generate_key().decode(), Fernet.generate_key().decode()
 

@@ -11,7 +11,7 @@ from django.db.migrations.writer import MigrationWriter
 from tests.database_roles import documented_roles
 from tests.upgrades.stored_data import connect, new_database, read_schema, read_tables
 
-pytestmark = pytest.mark.timeout(600)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
 APPS = ("audit", "idempotency", "orders")
 
@@ -114,6 +114,7 @@ def test_both_routes_give_the_same_models():
         assert models(app, key) == models(app, squashed.replaces[-1])
 
 
+@pytest.mark.system
 def test_an_upgraded_release_has_the_baselines_schema(migrated, baseline):
     assert_same(read_schema(migrated, "--no-acl"), read_schema(baseline, "--no-acl"))
 

@@ -48,6 +48,7 @@ class TestEveryOtherVerb:
         ]
         assert line["local_status"] == "succeeded"
 
+    @pytest.mark.fast
     def test_keeps_with_whom_an_order_is_on_its_way(self, acme: Shop, finance: Person) -> None:
         order_id = order_of(acme)
 

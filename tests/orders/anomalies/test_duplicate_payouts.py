@@ -2,11 +2,15 @@
 
 from datetime import timedelta
 
+import pytest
+
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.models import Finding
 from tests.orders.ui.spending.pages import BASE
 from tests.payouts import connect, new_payee
 from tests.people import member_of
+
+pytestmark = pytest.mark.slow
 
 KIND = "likely_duplicate_payout"
 

@@ -26,7 +26,7 @@ from tests.people import Person, staff_of
 from tests.shop import Shop
 from tests.threads import Threads
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def findings(shop: Shop, **facts: Any) -> list[Finding]:

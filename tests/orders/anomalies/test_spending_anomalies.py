@@ -20,7 +20,7 @@ from tests.shop import open_shop
 from tests.spending_operations import mute, unknown_operation
 from tests.staff_actions import mark_failed
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def anomalies(shop, query=""):

@@ -14,7 +14,7 @@ from orders.purchases.verdicts import checkout_verdict
 from tests.orders.payments.test_merchant_orders import anomalies
 from tests.shop import open_shop
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 BUYER = {"email": "zoe@example.com"}
 

@@ -35,6 +35,7 @@ def test_two_payments_are_listed_from_before_and_after_a_run_until_refunded(stri
 
 
 class TestLookingForAnomalies:
+    @pytest.mark.slow
     def test_has_not_succeeded_where_nobody_could_look(self) -> None:
         """An alert tells if that lasts."""
 

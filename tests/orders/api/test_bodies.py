@@ -16,6 +16,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, begins_nothing, complete_raw, create, problem
 from tests.shop import BASKET, Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 PAY_TEXT = b'{"payment": {"handler": "stripe", "token": "pm_card_visa"}%s}'
 
 MALFORMED: dict[str, bytes] = {

@@ -21,6 +21,8 @@ from tests.protocols.mcp import result_of
 from tests.stores import items
 from tests.vat_shop import units
 
+pytestmark = pytest.mark.slow
+
 FORM = "application/x-www-form-urlencoded"
 # Routes that answer anyone. All others must refuse or redirect.
 PUBLIC = re.compile(

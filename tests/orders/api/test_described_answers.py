@@ -22,6 +22,8 @@ from tests.payouts import new_payee, post_beneficiary
 from tests.shop import Shop, new_key, open_shop
 from tests.stores import add_product, change_cart, open_cart
 
+pytestmark = pytest.mark.slow
+
 LATER = {"Prefer": "respond-async"}
 
 

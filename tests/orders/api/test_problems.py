@@ -15,6 +15,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, problem
 from tests.shop import BASKET, Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 A_CHECKOUT = "cs_" + "0" * 32
 AN_ORDER = "0" * 24
 AN_OPERATION = "op_" + "0" * 32

@@ -14,6 +14,8 @@ from tests.protocols.mcp import Mcp
 from tests.protocols.ucp import Ucp, profile, stock_shop
 from tests.signing import Signer, p256
 
+pytestmark = pytest.mark.slow
+
 WINDOW = 3600
 CHECKOUT = f"cs_{0:032}"
 

@@ -26,6 +26,8 @@ from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.signing import Signer, p256, row_of
 
+pytestmark = pytest.mark.slow
+
 PAYMENT = json.dumps({"payment": {"handler": "stripe", "token": "pm_card_visa"}}).encode()
 BY_TEST = {"actor": "system:test", "now": timezone.now()}
 

@@ -28,6 +28,8 @@ from tests.shop import new_key, open_shop
 from tests.stores import items
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 ELSEWHERE = ADDRESS | {"line1": "2 Side Street"}
 
 
@@ -123,6 +125,7 @@ class TestSpending:
 
         assert len(charges(assistant.shop)) == 2
 
+    @pytest.mark.fast
     def test_an_errand_that_is_repeated_at_once_is_paid_once(self, assistant, consent):
         carts = [assistant.cart(2) for _ in range(3)]
 
@@ -160,6 +163,7 @@ class TestSpending:
         assert code_of(assistant.pay_saved(cart, key)) == "buyer_required"
         assert charges(assistant.shop) == [1500, 1500]
 
+    @pytest.mark.fast
     def test_nobody_else_can_spend_it(self, assistant, consent):
         shop, mandate = assistant.shop, consent.mandate_id
         other = Assistant.of(shop, host="other.example")
@@ -265,6 +269,7 @@ class TestGranting:
 
 
 class TestChanging:
+    @pytest.mark.fast
     def test_the_buyer_lowers_pauses_and_removes(self, assistant, consent):
         ids, now = (assistant.connection.id, consent.mandate_id), timezone.now()
         cart = assistant.create(items(MUG=2), shipping_address=ADDRESS)
@@ -280,6 +285,7 @@ class TestChanging:
         with pytest.raises(NotFound):
             budgets.resume_budget(*ids, now=now)
 
+    @pytest.mark.fast
     def test_the_merchant_can_only_narrow_it(self, acme, consent):
         mandate = consent.mandate_id
 

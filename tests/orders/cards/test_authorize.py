@@ -19,6 +19,8 @@ from tests.cards import IssuedCard, new_card
 from tests.mandates import change_mandate, purchase
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 
 def reasons(card):
     return [request["reason"] for row in card.authorizations() for request in row["requests"]]

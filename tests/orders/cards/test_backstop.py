@@ -12,6 +12,8 @@ from orders.models import Card, CardTransaction
 from orders.payments.effects import reservations
 from tests.cards import new_card, run_outbox, run_periodic_sync
 
+pytestmark = pytest.mark.slow
+
 UPDATE = {"method": "POST", "path": "/v1/issuing/cards/*"}
 
 

@@ -15,6 +15,8 @@ from tests.cards import new_card, resolve, run_outbox, run_periodic_sync
 from tests.mandates import change_mandate
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 UPDATE = {"method": "POST", "path": "/v1/issuing/cards/*"}
 READ = {"method": "GET", "path": "/v1/issuing/cards/*"}
 

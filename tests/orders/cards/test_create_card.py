@@ -20,6 +20,8 @@ from tests.mandates import change_mandate, new_mandate
 from tests.shop import new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 CREATE = {"method": "POST", "path": "/v1/issuing/cards"}
 UPDATE = {"method": "POST", "path": "/v1/issuing/cards/*"}
 
@@ -78,6 +80,7 @@ class TestCreateCard:
         controls = card.issuing.card(card.reference)["spending_controls"]["spending_limits"]
         assert {limit["interval"]: limit["amount"] for limit in controls} == limits
 
+    @pytest.mark.fast
     @pytest.mark.parametrize("terms", [{"skus": ["TEE-M"]}, {"handlers": ["paypal"]}])
     def test_needs_a_mandate_that_a_card_can_obey(self, acme, terms):
         response = post_card(acme, new_mandate(acme, **terms))
@@ -146,6 +149,7 @@ class TestLostCreation:
 
         assert card.statuses == ("active", "active")
 
+    @pytest.mark.fast
     def test_stays_inactive_if_the_mandate_was_revoked_meanwhile(self, acme, create):
         issuing_of(acme).fault("drop_after", **CREATE)
         card = card_from(acme, create())
@@ -179,6 +183,7 @@ class TestLostCreation:
 
         assert (card.read()["status"], len(issuing_of(acme).cards())) == ("indeterminate", 1)
 
+    @pytest.mark.fast
     def test_ends_a_queued_freeze_if_the_card_never_existed(self, acme, create):
         issuing_of(acme).fault("drop_before", **CREATE)
         card = card_from(acme, create())
@@ -234,6 +239,7 @@ class TestActivation:
 
         assert card_from(acme, response).statuses == ("active", "active")
 
+    @pytest.mark.fast
     def test_leaves_a_frozen_card_if_stripe_rejects_it(self, acme, create):
         rejection = {"status": 400, "type": "invalid_request_error", "message": "Terms needed."}
         issuing_of(acme).fault("error_before", **UPDATE, **rejection)

@@ -12,6 +12,8 @@ from orders.payments.effects import reservations
 from tests.cards import new_card, run_periodic_sync
 from tests.orders.cards.test_backstop import limits
 
+pytestmark = pytest.mark.slow
+
 DAY = timedelta(days=1)
 
 
@@ -38,6 +40,7 @@ def test_a_tip_counts_on_the_day_of_the_meal(acme, captured, today, is_active):
     assert (mandate["spent"], mandate["left"]) == (captured, 4600 - today)
 
 
+@pytest.mark.fast
 def test_earlier_holds_do_not_loosen_todays_limit_at_stripe(acme):
     card = new_card(acme, max_per_day=5000)
     paid_yesterday(card, 5000)

@@ -16,6 +16,8 @@ from tests.cards import new_card, resolve, run_outbox, run_periodic_sync
 from tests.mandates import change_mandate
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 READ = {"method": "GET", "path": "/v1/issuing/authorizations/*"}
 
 
@@ -45,6 +47,7 @@ def capture_of(card):
 
 
 class TestApproval:
+    @pytest.mark.fast
     def test_is_held_until_it_is_captured(self, card):
         authorization = card.pay(1000)
         assert (synced(card), payments(card)) == ((0, 1000), [("succeeded", 1000, False)])
@@ -72,6 +75,7 @@ class TestApproval:
         assert (card.spent_and_held, card.authorizations()[0]["status"]) == (amounts, status)
         assert card.read()["status"] == "active"
 
+    @pytest.mark.fast
     def test_spreads_a_capture_over_its_increments(self, card):
         authorization = card.pay(1000)
         card.issuing.increment(authorization, 500)

@@ -3,8 +3,12 @@
 from collections import Counter
 from functools import partial
 
+import pytest
+
 from tests.cards import new_card
 from tests.threads import at_once
+
+pytestmark = pytest.mark.slow
 
 
 def test_fifty_simultaneous_payments_stay_within_the_limit(acme, web):

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver, give_up
 from tests.orders.payments.outcomes.test_money_in_doubt import held
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
+
+pytestmark = pytest.mark.slow
 
 
 class TestACanceledCheckoutThatWasPaidFor:

@@ -10,6 +10,8 @@ from idempotency.models import OutboxEvent
 from orders.checkouts.charge import Charge
 from tests.shop import BASKET, new_key
 
+pytestmark = pytest.mark.slow
+
 ADDRESS = {"line1": "1 Main St", "city": "Leeds", "country": "GB"}
 CUSTOMERS = {"stripe": "cus_123"}
 

@@ -12,6 +12,8 @@ from orders.models import CheckoutSession
 from tests.orders.api.late_money import deliver, strayed, take_back
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 ASYNC = {"Prefer": "respond-async"}
 
 

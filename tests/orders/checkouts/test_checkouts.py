@@ -16,6 +16,8 @@ from tests.patience import PATIENCE
 from tests.shop import BASKET, Reply, Shop, new_key
 from tests.threads import Threads, at_once
 
+pytestmark = pytest.mark.slow
+
 
 def cancel(shop: Shop, checkout: str, key: str | None = None, *, role: str = "agent") -> Reply:
     """Ask for a checkout's cancellation."""

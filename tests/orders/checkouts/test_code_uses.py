@@ -10,6 +10,8 @@ from tests.shop import new_key
 from tests.stores import add_product, change_cart, create_cart, open_cart
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def mug(acme):
@@ -89,6 +91,7 @@ def test_only_a_void_returns_an_orders_use(acme, verbs, uses):
     assert times_used(acme, code) == uses
 
 
+@pytest.mark.fast
 def test_a_late_charge_counts(acme, stripe):
     code = add_code(acme)
 
@@ -107,6 +110,7 @@ def test_going_live_returns_the_uses_of_test_orders(acme):
     assert create_cart(acme, discount_codes=["ONCE"]).json()["amount_total"] == 1500
 
 
+@pytest.mark.fast
 def test_a_limit_that_is_added_later_counts_earlier_uses_of_the_renamed_code(acme):
     code = add_code(acme, max_uses=None)
     acme.complete(cart(acme), new_key())
@@ -116,6 +120,7 @@ def test_a_limit_that_is_added_later_counts_earlier_uses_of_the_renamed_code(acm
     assert create_cart(acme, discount_codes=["NEW"]).json()["amount_total"] == 3000
 
 
+@pytest.mark.fast
 def test_a_used_up_code_does_not_block_the_next_one(acme):
     add_code(acme, combinable=False)
     add_code(acme, "TEN", percent_off="10")

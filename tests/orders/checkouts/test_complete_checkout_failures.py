@@ -15,6 +15,8 @@ from tests.giving_up import giving_up
 from tests.orders.api.payments import charges
 from tests.shop import Shop, new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 AMBIGUOUS_AND_CHARGED = [
     "pm_sandbox_drop_after",
     "pm_sandbox_error_after",
@@ -100,6 +102,7 @@ class TestAnUnknownOutcome:
 
         assert (response.status, response.json()["status"]) == (202, "indeterminate")
 
+    @pytest.mark.fast
     def test_stays_unknown_when_the_provider_speaks_of_another_amount(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -129,6 +132,7 @@ class TestAnUnknownOutcome:
         trail = acme.mutations(idempotency_key=key, mutation_type="create")
         assert trail[0]["handler_response"]["settled_by"] == "system:reconcile"
 
+    @pytest.mark.fast
     def test_never_expires(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         first = acme.complete(checkout, key, "pm_sandbox_wrong_amount")

@@ -13,6 +13,8 @@ from tests.mandates import change_mandate, new_mandate, spent_and_held
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.stores import add_product, change_cart, items, open_cart
 
+pytestmark = pytest.mark.slow
+
 DECLINED = "pm_card_chargeDeclined"
 
 
@@ -143,6 +145,7 @@ class TestChangedTotal:
         assert agent.complete(checkout_id, DECLINED, key="k").code == "payment_declined"
 
 
+@pytest.mark.fast
 class TestNamedMandate:
     def test_limits_and_counts_the_payment(self, acme, agent):
         small, large = new_mandate(acme, max_total=1000), new_mandate(acme, max_total=2000)

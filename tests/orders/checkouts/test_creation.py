@@ -9,6 +9,8 @@ from tests.protocols.mcp import Mcp
 from tests.shop import BASKET
 from tests.stores import add_product, create_cart, items
 
+pytestmark = pytest.mark.slow
+
 BODIES = [BASKET, {"line_items": items(MUG=1)}]
 
 

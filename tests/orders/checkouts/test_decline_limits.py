@@ -19,6 +19,8 @@ from tests.protocols.ucp import Ucp, stock_shop
 from tests.shop import new_key, open_shop
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 DECLINED = "pm_card_chargeDeclined"
 WINDOW = timedelta(minutes=10)
 
@@ -189,6 +191,7 @@ def test_only_declines_count(result, code, counts):
     assert decline_limits.is_decline(Outcome(result=result, code=code)) is counts
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("declined_ago", "agent_wait", "retry_after", "expires_first"),
     [(500, 0, 100, False), (500, 250.5, 251, False), (0, 5, 600, True), (-3, 0, 600, True)],

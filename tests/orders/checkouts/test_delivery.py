@@ -17,6 +17,8 @@ from orders.stores.quotes import (
 from tests.shop import new_key
 from tests.stores import add_download, add_product, change_cart, create_cart, items, open_cart
 
+pytestmark = pytest.mark.slow
+
 HARTFORD = {
     "line1": "1 Elm St",
     "city": "Hartford",
@@ -83,6 +85,7 @@ def test_blank_fields_are_absent_unless_the_merchant_sets_the_prices(shop):
         assert shop.call("POST", "/checkout", body, role="merchant").status == status
 
 
+@pytest.mark.fast
 def test_a_download_needs_an_email_and_no_street(shop):
     region = {"state": "CT", "country": "US"}
     session = create_cart(shop, items(EBOOK=1), shipping_address=region).json()
@@ -113,6 +116,7 @@ REQUIRED, UNDELIVERABLE = "address_required", "address_undeliverable"
 UNAVAILABLE = "shipping_option_unavailable"
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("cart", "quote", "expected"),
     [

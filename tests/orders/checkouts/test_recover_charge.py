@@ -7,7 +7,7 @@ from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import bought, lose_purchase, purchase_of
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 @pytest.fixture

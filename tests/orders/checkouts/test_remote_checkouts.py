@@ -17,7 +17,7 @@ from tests.shop import new_key
 from tests.stores import add_product, change_cart, create_cart, items, open_cart
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 HOME = {
     "shipping_address": {
@@ -104,6 +104,7 @@ class TestCompleting:
         monkeypatch.setattr(offers, "QUOTE_LIFETIME", timedelta(0))
         assert acme.complete(old, new_key()).json()["code"] == "store_unavailable"
 
+    @pytest.mark.fast
     def test_takes_a_downloads_email_while_the_store_is_down(self, acme, store):
         store.edit("cart.quote", lambda body: body["line_items"][0].update(requires_shipping=False))
         checkout = open_cart(acme, **HOME)
@@ -112,6 +113,7 @@ class TestCompleting:
         assert list(acme.complete(checkout, new_key()).json()["errors"]) == ["buyer.email"]
         assert acme.complete(checkout, new_key(), buyer={"email": "ada@example.com"}).status == 200
 
+    @pytest.mark.fast
     def test_does_not_use_the_previous_stores_price(self, acme, http_store):  # noqa: F811
         add_product(acme)
         checkout = open_cart(acme, **HOME)
@@ -134,6 +136,7 @@ class TestCompleting:
 
         assert acme.complete(open_cart(acme, items(POSTER=1), **HOME), new_key()).status == 200
 
+    @pytest.mark.fast
     def test_stops_counting_a_refunded_sale_that_the_store_never_took(self, acme, store):
         order = acme.complete(open_cart(acme, items(POSTER=3), **HOME), new_key()).json()
         acme.ask(order["order_id"], "refund")

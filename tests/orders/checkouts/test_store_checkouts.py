@@ -22,6 +22,8 @@ from tests.shop import BASKET, Shop, new_key, open_shop
 from tests.stores import add_product, change_cart, create_cart, items, open_cart, stock_of
 from tests.threads import Threads, at_once
 
+pytestmark = pytest.mark.slow
+
 PORTLAND = {
     "line1": "12 Mill Lane",
     "city": "Portland",
@@ -86,6 +88,7 @@ class TestCreating:
 
         assert create_cart(acme, key=key).content == first.content
 
+    @pytest.mark.fast
     def test_names_an_unknown_sku_and_another_merchants(self, acme, rival):
         add_product(rival, "CAP")
 
@@ -96,6 +99,7 @@ class TestCreating:
     def test_refuses_another_currency(self, acme):
         assert list(create_cart(acme, currency="eur").json()["errors"]) == ["currency"]
 
+    @pytest.mark.fast
     def test_refuses_a_total_that_cannot_be_charged(self, acme):
         response = create_cart(acme, items(MUG=1_000_000))
 
@@ -192,6 +196,7 @@ class TestChanging:
 
         assert change_cart(acme, open_cart(acme), line_items=[line]).status == 400
 
+    @pytest.mark.fast
     def test_is_for_its_own_agent_and_the_merchant(self, acme, rival):
         checkout, other = open_cart(acme), acme.another_key("agent", "other")
 
@@ -264,6 +269,7 @@ class TestCompleting:
         assert change_cart(acme, checkout).json()["amount_total"] == 2 * price
         assert acme.complete(checkout, key).json()["amount_captured"] == 2 * price
 
+    @pytest.mark.fast
     def test_refuses_a_product_that_was_withdrawn(self, acme, mug):
         checkout = open_cart(acme)
         mug.delete()
@@ -316,6 +322,7 @@ class TestCompleting:
         }
         assert charges(acme, stripe) == len(acme.get("{m}/anomalies").json()["data"]) == 1
 
+    @pytest.mark.fast
     def test_reports_a_late_charge_for_a_cart_that_is_free_now(self, acme, stripe):
         add_product(acme, "GIFT", price=0)
         checkout, key = open_cart(acme), new_key()
@@ -405,6 +412,7 @@ class TestStock:
         assert acme.ask(order_id, verb).status == 200
         assert stock_of(acme) == (left, 0)
 
+    @pytest.mark.fast
     def test_applies_to_free_checkouts(self, acme):
         add_product(acme, "GIFT", price=0, stock=1)
         checkouts = [open_cart(acme, items(GIFT=1)) for _ in range(2)]

@@ -11,6 +11,8 @@ from orders.models import Operation
 from tests.orders.api.problems import problem
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 SINGLE_USE = ["card", "shared", "apple_pay", "google_pay", "link"]
 
 

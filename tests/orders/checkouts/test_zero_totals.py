@@ -11,6 +11,8 @@ from orders.prune import NEEDED
 from tests.shop import new_key, open_shop
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 FREE = {"discount_amount": 3500}
 
 

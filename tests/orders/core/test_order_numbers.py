@@ -8,6 +8,8 @@ from orders.reconciliation.after_restore import close_merchants
 from tests.shop import new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 
 def test_each_merchant_counts_from_1001(acme, rival):
     numbers = [shop.order(shop.bought())["number"] for shop in (acme, rival, acme)]

@@ -10,6 +10,8 @@ from orders.models import Order
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop, open_shop
 
+pytestmark = pytest.mark.slow
+
 Reach = Callable[[Shop, SandboxControl], str]
 State = tuple[str, str]
 

@@ -44,6 +44,7 @@ class TestTheCatalogue:
         cart = open_cart(acme, items(MUG=3), shipping_address=ADDRESS, discount_codes=["TEN"])
         return CheckoutSession.objects.get(id=cart)
 
+    @pytest.mark.slow
     def test_lists_prices_and_the_discount_with_tax(self, checkout):
         assert table(checkout) == (
             "9.99 × 3 = 29.97, Discount (TEN) -3.00, Shipping (Tracked 48) 4.95, Total 31.92,"
@@ -86,6 +87,7 @@ class TestAnHttpStore:
             else "about 8.33 × 3 = 24.97, Tax 5.00, Total 29.97"
         )
 
+    @pytest.mark.slow
     def test_states_its_rates_or_has_them_ignored(self):
         vat = {"name": "VAT", "rate": "20", "base": 2497, "amount": 500}
 

@@ -35,6 +35,7 @@ def calls(monkeypatch):
     return recorded
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("amount", [7, 2000])
 def test_processes_and_threads_share_one_limit(subject, amount):
     counters = [RateCounter("test"), RateCounter("test")]
@@ -44,6 +45,7 @@ def test_processes_and_threads_share_one_limit(subject, amount):
     assert sum(at_once(*take)) + sum(call() for call in take[:2]) == amount
 
 
+@pytest.mark.slow
 def test_one_round_trip_serves_a_hundred_requests(subject, calls):
     assert allowed(RateCounter("test"), subject, 300_000, tries=1000) == 1000
     assert len(calls) == 10

@@ -12,7 +12,7 @@ from tests.oauth import token_for
 from tests.orders.erasure.scans import erase
 from tests.orders.erasure.test_erase_buyer import refusal
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 FRIEND = "friend@example.com"
 

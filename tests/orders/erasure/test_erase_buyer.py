@@ -34,7 +34,7 @@ from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
 from tests.stores import stop_calling
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 ADDRESS = {"line1": "12 Mill Lane", "city": "Portland", "state": "OR", "postal_code": "97204"}
 ADDRESS |= {"country": "US"}

@@ -43,7 +43,7 @@ from tests.protocols.acp import Acp
 from tests.protocols.mcp import Mcp
 from tests.shop import BASKET, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 EMAIL, NAME, PHONE = "zephyrine@quillfeather.example", "Zephyrine Quillfeather", "+15035550177123"
 STREET, CITY, POSTAL_CODE = "9 Wistfulbrook Row", "Yarrowmere", "97299-8642"

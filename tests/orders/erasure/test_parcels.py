@@ -1,9 +1,13 @@
 """Erasing a buyer removes the links of their parcels, which can contain a postcode."""
 
+import pytest
+
 from idempotency.models import IdempotencyRecord, OutboxEvent
 from orders.models import ShippingCorrection
 from tests.orders.erasure.scans import erase
 from tests.vat_shop import BUYER, buy_items
+
+pytestmark = pytest.mark.slow
 
 LINK = "https://carrier.example/track?postcode=SW1A1AA&parcel="
 

@@ -17,7 +17,7 @@ from orders.reports.purchase_evidence import purchase_evidence
 from tests.orders.erasure.scans import erase, everything, places
 from tests.shop import new_key, open_shop
 
-pytestmark = pytest.mark.usefixtures("alone", "stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
 NAME = "Quillfeather"
 BUYER = {"email": "ada@example.com"}
@@ -75,6 +75,7 @@ def keeps_details(checkout):
     return [NAME in str(charge.handler_request) for charge in charges]
 
 
+@pytest.mark.fast
 def test_an_erasure_leaves_nothing_personal_in_any_token(shop):
     contact = {"name": name_at(shop)}
     session = json.loads(shop.token(handler="shop_pay"))

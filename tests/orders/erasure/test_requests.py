@@ -7,6 +7,8 @@ from tests.order_requests import decide, requested
 from tests.orders.erasure.scans import erase, everything, places
 from tests.vat_shop import BUYER, buy_items
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.usefixtures("alone")
 def test_the_reason_and_the_reply_are_erased_everywhere(acme):

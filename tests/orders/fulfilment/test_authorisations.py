@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import capture_elsewhere, lines, payment_of, stripe_client
@@ -9,6 +11,7 @@ from tests.shop import Shop, new_key
 
 
 class TestAnAuthorisation:
+    @pytest.mark.slow
     def test_that_the_provider_gives_up_lets_the_checkout_be_bought_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -62,6 +65,7 @@ class TestAnAuthorisation:
         assert acme.ask(order_id, "refund").json()["order"]["status"] == "refunded"
         assert stripe.summary(acme.account).amount_refunded == 3000
 
+    @pytest.mark.slow
     def test_that_is_captured_before_its_order_is_there_makes_an_order_with_that_part(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
 import stripe as sdk
 
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
 from tests.orders.api.verbs import ready, state
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 
 class TestACapture:

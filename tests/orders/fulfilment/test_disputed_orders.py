@@ -12,7 +12,7 @@ from tests.orders.api.late_money import deliver
 from tests.orders.api.merchant_events import events_of
 from tests.orders.api.payments import money, payment_of
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def disputed_order(shop, stripe, amount, status="lost"):
@@ -26,6 +26,7 @@ def disputed_order(shop, stripe, amount, status="lost"):
 
 
 class TestRefundingTheUndisputedRest:
+    @pytest.mark.fast
     def test_is_limited_to_that_rest(self, acme, stripe):
         order_id = disputed_order(acme, stripe, 3000)
         assert events_of(acme, "order")[-1]["amount_refundable"] == 7000
@@ -64,6 +65,7 @@ class TestShipping:
         assert "despite_dispute" in response.json()["detail"]
         assert acme.ask(order_id, "ship", {override: True}).status == 200
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(("refund", "status"), [(6999, 200), (7000, 409)])
     def test_counts_disputes_and_refunds_together(self, acme, stripe, refund, status):
         order_id = disputed_order(acme, stripe, 3000)

@@ -6,8 +6,11 @@ import pytest
 
 from tests.shop import open_shop
 
+pytestmark = pytest.mark.slow
+
 
 class TestAFreeOrder:
+    @pytest.mark.fast
     def test_is_confirmed_and_shipped(self, stripe):
         shop = open_shop("acme", confirm="manual")
         order_id = shop.bought(discount_amount=3500)

@@ -15,6 +15,8 @@ from orders.subscribers.recovery import guard_intention
 from tests.orders.api.verbs import state
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 LATER = {"Prefer": "respond-async"}
 
 

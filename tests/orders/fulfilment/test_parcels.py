@@ -17,6 +17,8 @@ from tests.stores import add_download, items, open_cart
 from tests.threads import at_once
 from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
+pytestmark = pytest.mark.slow
+
 UPS = {"carrier": "UPS", "tracking_number": "1Z1"}
 UPS_LINK = "https://www.ups.com/track?tracknum="
 
@@ -144,6 +146,7 @@ class TestCorrectAParcel:
         assert link_after(tracking_url="https://post.example/x") == "https://post.example/x"
         assert link_after(tracking_number="1Z3") == "https://post.example/x"
 
+    @pytest.mark.fast
     def test_marks_an_order_of_an_earlier_release_delivered(self, acme):
         order_id, at = acme.bought(), now_text()
         Order.objects.filter(id=order_id).update(status="shipped", **UPS)
@@ -160,6 +163,7 @@ class TestCorrectAParcel:
         assert acme.ask(order_id, "shipping", {"delivered_at": now_text()}).status == 200
 
 
+@pytest.mark.fast
 def test_a_corrected_address_passes_the_checkouts_rules(acme):
     order_id = buy_items(acme)
     no_postcode = {name: value for name, value in ADDRESS.items() if name != "postal_code"}
@@ -170,6 +174,7 @@ def test_a_corrected_address_passes_the_checkouts_rules(acme):
     assert acme.ask(order_id, "shipping", {"shipping_address": moved}).status == 200
 
 
+@pytest.mark.fast
 def test_the_order_and_its_export_have_the_option_and_the_parcels(acme):
     stock_shelves(acme)
     shop = ShippingOption.objects.create(merchant_id=acme.id, name="Shop", amount=0, pickup=True)

@@ -7,6 +7,8 @@ import pytest
 from tests.orders.api.payments import capture_elsewhere, money, payment_of
 from tests.orders.api.verbs import sent, state
 
+pytestmark = pytest.mark.slow
+
 
 class TestAPartialCapture:
     @pytest.mark.parametrize("legacy", [False, True])
@@ -36,6 +38,7 @@ class TestAPartialCapture:
 
         assert money(acme, order_id) == (300, 300, 0, 700)
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(("fault", "requests"), [("drop_after", 1), ("rate_limited", 2)])
     def test_keeps_its_amount_on_a_retry(self, acme, stripe, fault, requests):
         order_id = acme.bought(capture="manual")
@@ -47,6 +50,7 @@ class TestAPartialCapture:
         assert acme.order(order_id)["amount_captured"] == 1000
         assert len(sent(stripe, acme, "capture")) == requests
 
+    @pytest.mark.fast
     def test_fails_if_another_amount_was_captured(self, acme, stripe):
         order_id = acme.bought(capture="manual")
         capture_elsewhere(acme, stripe, payment_of(acme, order_id), 3500)

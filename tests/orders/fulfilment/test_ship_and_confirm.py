@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop, new_key, open_shop
+
+pytestmark = pytest.mark.slow
 
 
 class TestShippingAndConfirming:

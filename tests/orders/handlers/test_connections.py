@@ -24,6 +24,8 @@ from orders.sandbox.client import SandboxControl
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 GIVEN_UP_AFTER = 2.0  # seconds; enough for a busy machine to connect and send
 # More than the smallest buffer of a receiver takes, and less than a sender's has room for.
 BODY = b"x" * 12_000

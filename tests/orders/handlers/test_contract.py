@@ -14,6 +14,8 @@ from tests.orders.handlers.acts import Act
 from tests.orders.handlers.providers import FAILURES, KINDS
 from tests.variants import VARIANTS
 
+pytestmark = pytest.mark.slow
+
 each_kind = pytest.mark.parametrize("kind", KINDS)
 
 

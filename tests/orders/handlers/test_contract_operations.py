@@ -17,6 +17,8 @@ from orders.handlers.base import (
 )
 from tests.orders.handlers.acts import Act, paid, paid_with_slow_refunds
 
+pytestmark = pytest.mark.slow
+
 
 def is_providers_id(handler, kind, reference):
     if pattern := handler.capabilities.id_pattern:
@@ -115,6 +117,7 @@ class TestACapture:
         assert (payment.status, payment.captured_amount) == ("captured", 2000)
         assert payment.refunded_amount == 0
 
+    @pytest.mark.fast
     def test_of_captured_money_is_a_success(self, provider):
         first = Act(provider, "capture")
         first.run()
@@ -172,6 +175,7 @@ class TestARefund:
         assert len(set(references)) == 3
         assert [part.look_up().reference for part in parts] == references
 
+    @pytest.mark.fast
     def test_of_a_part_straight_after_the_charge_waits_only_where_it_must(self, provider):
         payment = Act(provider, "charge").run().reference
         act = Act(provider, "refund", amount=1000, payment=payment)

@@ -9,6 +9,8 @@ import pytest
 from orders.handlers.base import ProviderUnreadable
 from tests.orders.handlers.acts import Act, paid, paid_with_slow_refunds
 
+pytestmark = pytest.mark.slow
+
 MINUTE = timedelta(minutes=1)
 
 
@@ -129,6 +131,7 @@ class TestTheLists:
         else:
             assert provider.variant.lists_lag
 
+    @pytest.mark.fast
     def test_raise_if_they_cannot_be_read(self, provider):
         paid(provider)
         now = datetime.now(UTC)

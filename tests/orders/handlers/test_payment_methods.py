@@ -15,6 +15,8 @@ from tests.orders.handlers.acts import Act, paid
 from tests.orders.handlers.providers import Provider
 from tests.patience import PATIENCE
 
+pytestmark = pytest.mark.slow
+
 
 def card(brand: str, last4: str, wallet: str | None = None) -> dict[str, Any]:
     return {"type": "card", "brand": brand, "last4": last4, "wallet": wallet}

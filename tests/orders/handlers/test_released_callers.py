@@ -3,10 +3,14 @@
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
+
 from orders.clock import Moment
 from orders.handlers.base import ChargeOrder, FollowUp, Result, Sighting, handler_key
 from orders.handlers.stripe import documents, errors, look_ups
 from orders.handlers.stripe.client import client_for
+
+pytestmark = pytest.mark.slow
 
 MONEY = {"amount": 3500, "currency": "usd"}
 DEADLINE = timedelta(seconds=30)

@@ -24,7 +24,7 @@ from tests.orders.handlers.examplepay import v0_1
 from tests.people import member_of
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")  # balance reading starts for every merchant
+pytestmark = pytest.mark.slow
 
 V0_1 = ["v0_1.ExamplePay", "v0_1.ExamplePaySubclass"]
 V0_2 = ["v0_2.ExamplePay", "v0_2.ExamplePaySubclass"]

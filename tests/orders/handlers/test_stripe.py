@@ -11,6 +11,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.handlers.acts import Act
 from tests.orders.handlers.providers import Provider
 
+pytestmark = pytest.mark.slow
+
 
 class TestAHoldThatIsOver:
     def test_is_gone_before_stripe_has_canceled_its_intent(

@@ -17,6 +17,8 @@ from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 RETURN_URL = "https://shop.example/return"
 CHALLENGED = "pm_card_threeDSecure2Required"
 ADDRESS = {"name": "Zoë", "line1": "1 Main St", "country": "US"}

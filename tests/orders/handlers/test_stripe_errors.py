@@ -15,6 +15,8 @@ from tests.orders.handlers.providers import KINDS
 from tests.patience import PATIENCE
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 UNUSABLE = "payment_method_unusable"
 
 

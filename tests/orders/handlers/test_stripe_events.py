@@ -14,6 +14,8 @@ from orders.sandbox.stripe.signatures import signature
 from tests.orders.handlers.acts import Act, paid
 from tests.orders.handlers.providers import Provider
 
+pytestmark = pytest.mark.slow
+
 
 class TestAnEvent:
     def notices(self, till: Provider) -> dict[str, ProviderEventData]:

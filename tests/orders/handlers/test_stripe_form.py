@@ -18,6 +18,8 @@ from orders.handlers.stripe.key_check import check_key
 from tests.orders.handlers.acts import Act
 from tests.stripe_fields import enter_card, new_visit
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def form(till):

@@ -8,6 +8,8 @@ from orders.handlers.base import Result
 from tests.orders.handlers.acts import Act, paid, paid_with_slow_refunds
 from tests.orders.handlers.providers import KINDS
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_repeated_request_is_sent_under_the_same_key(till, kind):

@@ -9,6 +9,8 @@ import pytest
 from orders.handlers.base import Result
 from tests.orders.handlers.acts import Act
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_lost_response_is_resolved_by_the_amount_received(till):
     act = Act(till, "capture", amount=1000)

@@ -11,6 +11,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.handlers.acts import Act, paid
 from tests.orders.handlers.providers import Provider
 
+pytestmark = pytest.mark.slow
+
 
 class TestAPayment:
     def test_is_read_with_four_requests(self, till: Provider, stripe: SandboxControl) -> None:

@@ -17,6 +17,8 @@ from tests.restores import lose_purchase
 from tests.shop import new_key
 from tests.stripe_fields import enter_card, new_visit
 
+pytestmark = pytest.mark.slow
+
 RETURN_URL = "https://shop.example/return"
 
 

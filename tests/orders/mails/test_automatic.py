@@ -19,7 +19,7 @@ from tests.orders.merchants.test_set_merchant import told
 from tests.people import member_of
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 BUYER = {"email": "bo@example.com", "name": "Bo"}
 NUMBER = {"merchant_order_id": "W-1047"}
@@ -37,6 +37,7 @@ def deliver_twice(shop: Shop) -> None:
 
 
 class TestAnAutomaticReceipt:
+    @pytest.mark.fast
     def test_is_sent_once_and_replies_go_to_the_shop(self, acme: Shop, mails: MailServer) -> None:
         told(acme.id, "--receipts=automatic", "--support-email=hilfe@straße.de")
         order_id = acme.bought(buyer=BUYER)

@@ -13,7 +13,7 @@ from tests.orders.mails.servers import text_of
 from tests.orders.mails.test_automatic import deliver_twice
 from tests.stores import items
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

@@ -25,7 +25,7 @@ from tests.shop import new_key
 from tests.stores import items, open_cart, stop_calling
 from tests.vat_shop import BUYER, buy_items, stock_shelves, units
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def new_mails(shop, mails, to=BUYER["email"]):

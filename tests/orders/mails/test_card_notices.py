@@ -12,7 +12,7 @@ from tests.orders.mails.test_automatic import deliver_twice
 from tests.orders.mails.test_notices import received, with_address
 from tests.people import member_of
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def test_each_automatic_freeze_is_mailed_once_with_its_reason(acme, mails, monkeypatch):

@@ -15,7 +15,7 @@ from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key, open_shop
 from tests.stores import add_product, open_cart
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def manager_of(shop):

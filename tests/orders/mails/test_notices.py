@@ -18,6 +18,8 @@ from tests.orders.webhooks.test_send import tell
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 
+pytestmark = pytest.mark.slow
+
 
 def with_address(person: Person) -> str:
     """Give somebody an e-mail address of their own."""

@@ -26,6 +26,8 @@ from tests.orders.mails.servers import DIES, HANGS, TAKES, MailServer, text_of
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 BUYER = "b@example.com"
 
 

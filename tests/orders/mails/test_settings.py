@@ -1,8 +1,12 @@
 """The mail switches and the seller's details, at each place that sets them."""
 
+import pytest
+
 from orders.models import Merchant
 from tests.orders.merchants.test_set_merchant import told
 from tests.people import member_of, staff_of
+
+pytestmark = pytest.mark.slow
 
 ADDRESS = "Acme <Ltd>\n1 High Street\nLondon"
 

@@ -18,6 +18,8 @@ from tests.orders.handlers.providers import Provider
 from tests.shop import open_shop, open_shop_at
 from tests.variants import VARIANTS
 
+pytestmark = pytest.mark.slow
+
 STEPS = ["charge", "replay", "look-up", "refund", "authorise", "void"]
 
 

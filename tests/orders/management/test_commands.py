@@ -11,6 +11,8 @@ from orders.merchants.merchants import NameReserved
 from orders.models import ApiKey, Merchant
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 A_LINE_BREAK = "an\nna"
 USERNAMES = ["", A_LINE_BREAK, "anna\n", "a" * 300, "anna smith", "an\0na", "anna\u3164"]
 LIKE_PEOPLE = {

@@ -54,7 +54,7 @@ LARGE = [
 ]
 SEEDED = 20_000
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def seed(shop: Shop, count: int, *options: str) -> str:

@@ -9,6 +9,8 @@ from tests.mandates import change_mandate, new_mandate, post_mandate, purchase, 
 from tests.shop import new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 
 class TestCreate:
     def test_returns_the_terms_and_what_is_left(self, acme):

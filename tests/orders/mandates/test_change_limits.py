@@ -13,7 +13,7 @@ from tests.orders.mandates.test_limits import error_of, priced
 from tests.shop import new_key
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
 
 def test_lowering_keeps_usage_and_cards(acme):

@@ -25,6 +25,8 @@ from tests.payouts import connect, post_beneficiary
 from tests.shop import new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 TERMS = {"agent": "default", "currency": "usd", "max_total": 5000}
 HEADER = "Confirmation-Intent-ID"
 
@@ -145,6 +147,7 @@ class TestDecision:
 
         assert read_intent(acme, intent_id)["status"] == "expired"
 
+    @pytest.mark.fast
     def test_withdraws_an_unused_approval_for_good(self, shop):
         header = approved(shop, "create_mandate", body=TERMS)
 
@@ -172,6 +175,7 @@ class TestDecision:
 
 
 class TestUse:
+    @pytest.mark.fast
     def test_waits_for_the_approval_under_one_key(self, shop):
         create = partial(post_mandate, shop, key=new_key(), **TERMS)
         assert error_of(create()) == (403, "confirmation_required")
@@ -276,6 +280,7 @@ class TestUse:
         assert card.post("unfreeze", headers=header).json()["status"] == "active"
         assert card.post("close").json()["status"] == "closed"
 
+    @pytest.mark.fast
     def test_survives_a_beneficiary_that_cannot_be_checked(self, shop):
         body = {"handler": "stripe", "name": "Ada", "destination": connect(shop).create_account()}
         assert error_of(post_beneficiary(shop, **body)) == (403, "confirmation_required")

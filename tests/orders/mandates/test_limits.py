@@ -16,7 +16,7 @@ from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, 
 from tests.shop import TEE, new_key
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 FREE = {"line_items": [{**TEE, "unit_amount": 0}], "shipping_amount": 0}
 
 

@@ -25,7 +25,7 @@ from tests.shop import open_shop
 from tests.stores import add_product, change_cart, open_cart
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 ADDRESS = {"line1": "12 Mill Lane", "city": "Leeds", "postal_code": "LS1 1AA", "country": "GB"}
 REQUIRED = "approval_required"
 
@@ -117,6 +117,7 @@ class TestPayout:
         assert code(payee.pay("INV-2", amount=2000)) == "paid"
         assert code(payee.pay(amount=5000)) == "mandate_limit_exceeded"
 
+    @pytest.mark.fast
     def test_cannot_be_approved_or_invented_with_an_api_key(self, acme, payee):
         intent_id = payee.pay().json()["confirmation_intent_id"]
 
@@ -137,6 +138,7 @@ class TestPayout:
         assert code(payee.pay()) == "approval_rejected"
         assert statuses(acme) == ["rejected", "expired", "expired"]
 
+    @pytest.mark.fast
     def test_stays_rejected_when_the_threshold_is_removed(self, acme, payee):
         payee.pay()
         decide_newest(acme, "reject")
@@ -162,6 +164,7 @@ class TestPayout:
 
         assert code(payee.pay()) == REQUIRED
 
+    @pytest.mark.fast
     def test_needs_a_new_approval_after_an_unproven_failure(self):
         shop = open_shop("acme", handlers=("paypal",))
         payee = new_payee(shop, approval_above=0)
@@ -188,6 +191,7 @@ class TestPurchase:
 
         assert code(complete()) == "paid"
 
+    @pytest.mark.fast
     def test_keeps_the_deadline_of_a_merchants_checkout(self, acme, mandate):
         purchase(acme, mandate, expires_in=600)
         decide_newest(acme, "approve")
@@ -242,6 +246,7 @@ class TestPurchase:
         assert (code(retry()), intents(acme)) == ("paid", [])
         assert spent_and_held(acme, mandate) == (3500, 0)
 
+    @pytest.mark.fast
     def test_shows_the_cart_without_storing_the_buyer_or_token(self, acme, cart, complete):
         manager, path = member_of(acme, "manager"), f"{BASE}/approvals/{intents(acme)[0]['id']}"
         page = text(manager.see(path))
@@ -264,6 +269,7 @@ class TestCardPayment:
         assert not card.decide(card.swipe(2500, merchant_data={"name": "Another seller"}))
         assert [card.decide(card.swipe(2500)) for _ in range(2)] == [True, False]
 
+    @pytest.mark.fast
     def test_cannot_pass_the_threshold_by_an_increment(self, acme):
         card = new_card(acme, approval_above=2000)
         authorization = card.pay(1500)

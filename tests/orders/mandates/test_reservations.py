@@ -11,7 +11,7 @@ from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
 
-pytestmark = pytest.mark.usefixtures("stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
 
 class TestCharge:
@@ -35,6 +35,7 @@ class TestCharge:
 
         assert retry().json()["code"] == "mandate_limit_exceeded"
 
+    @pytest.mark.fast
     def test_releases_when_it_is_cancelled(self, acme):
         mandate = new_mandate(acme)
         operation = purchase(acme, mandate, headers={"Prefer": "respond-async"}).json()
@@ -67,6 +68,7 @@ class TestAuthorisation:
         assert acme.ask(order, "void").status == 202
         assert spent_and_held(acme, mandate) == (0, 3500)
 
+    @pytest.mark.fast
     def test_is_released_when_it_expires_at_the_provider(self, acme, stripe):
         mandate = new_mandate(acme)
         stripe.expire(purchase(acme, mandate, capture="manual").json()["payment"]["reference"])
@@ -144,6 +146,7 @@ class TestLateMoney:
         assert retry(headers={"Sarvex-Mandate": second}).json()["mandate_id"] == first
         assert (spent_and_held(acme, first), spent_and_held(acme, second)) == ((3500, 0), (0, 0))
 
+    @pytest.mark.fast
     def test_is_not_cancelled_by_a_stop_while_its_recovery_is_queued(self, acme, stripe):
         mandate = new_mandate(acme)
         key, retry = late_charge(acme, stripe, mandate, lambda: None)

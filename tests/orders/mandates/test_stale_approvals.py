@@ -15,6 +15,7 @@ from tests.payouts import new_beneficiary
 from tests.shop import new_key
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("actions", [("resume", "suspend"), ("suspend",)])
 def test_an_unused_approval_cannot_undo_a_later_suspension(acme, actions):
     mandate = new_mandate(acme)
@@ -53,6 +54,7 @@ def expire_approvals(shop):
     intents.update(expires_at=database_now() - timedelta(days=1))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_new_account", [True, False])
 def test_onboarding_links_are_issued_only_while_approved(acme, stripe, is_new_account):
     beneficiary, key = new_beneficiary(acme), new_key()

@@ -28,6 +28,7 @@ def listed(report):
     return {name: [operation["id"] for operation in report[name]] for name in LISTS}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("action", "status"), [("suspend", "suspended"), ("revoke", "revoked")])
 class TestStop:
     def test_cancels_what_is_queued_and_lists_the_rest(self, acme, stripe, action, status):
@@ -121,6 +122,7 @@ class TestStop:
 
 
 class TestResume:
+    @pytest.mark.slow
     def test_is_not_undone_by_a_late_retry_of_the_suspension(self, acme):
         mandate, key = new_mandate(acme), new_key()
         first = change_mandate(acme, mandate, "suspend", key=key)
@@ -165,6 +167,7 @@ class TestWorker:
 
 
 class TestRevocationRace:
+    @pytest.mark.slow
     def test_either_cancels_or_counts_and_says_which(self, acme, stripe, monkeypatch):
         barrier, racer, lock, outcomes = Barrier(2), local(), locks.mandate, Counter()
 

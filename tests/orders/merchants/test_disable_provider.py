@@ -13,6 +13,8 @@ from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key
 from tests.stores import add_product
 
+pytestmark = pytest.mark.slow
+
 STRIPE = "/orders/setup/providers/stripe"
 
 

@@ -38,6 +38,8 @@ from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key, open_shop
 from tests.stores import add_product, items, open_cart, stock_of, stop_calling
 
+pytestmark = pytest.mark.slow
+
 
 def buy_mugs(shop, *, role="agent", mandate="", **cart):
     fields = {"mandate": mandate} if mandate else {}
@@ -89,6 +91,7 @@ def test_an_agent_cannot_pay_a_supplier_with_test_money(acme):
     assert "test mode" in response.json()["detail"]
 
 
+@pytest.mark.fast
 def test_an_unsent_test_payout_is_never_sent_with_real_money(stripe):
     shop = open_shop("acme", handlers=("paypal",))
     supplier = new_beneficiary(shop)
@@ -107,6 +110,7 @@ def test_an_unsent_test_payout_is_never_sent_with_real_money(stripe):
     assert pay(reference="INV-1").json()["livemode"] is True
 
 
+@pytest.mark.fast
 def test_a_test_order_cannot_be_confirmed_or_shipped(acme):
     before = acme.bought()
     go_live(acme)
@@ -220,6 +224,7 @@ def test_capturing_a_test_order_does_not_mark_its_copy_as_paid(acme, store):
     assert "test order" in Order.objects.get(id=order["order_id"]).store_order.detail
 
 
+@pytest.mark.fast
 def test_a_test_payment_does_not_pay_the_shops_order(acme):
     number = {"metadata": {"merchant_order_id": "1001"}}
     acme.bought(**number)

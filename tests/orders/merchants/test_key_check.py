@@ -12,7 +12,7 @@ from tests.orders.merchants.test_set_merchant import stored
 from tests.orders.merchants.test_set_merchant import told as run_set_merchant
 from tests.shop import new_key
 
-pytestmark = pytest.mark.usefixtures("stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
 
 def create(key, *options):

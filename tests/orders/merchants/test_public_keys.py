@@ -21,6 +21,8 @@ from orders.models.client_keys import public_keys_of
 from tests.people import member_of
 from tests.signing import Signer, p256, pem_of, row_of
 
+pytestmark = pytest.mark.slow
+
 SIGNER = Signer(key=p256())
 PEM, JWK = pem_of(SIGNER.key), json.dumps(SIGNER.jwk)
 PRIVATE = SIGNER.key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
@@ -67,6 +69,7 @@ class TestReading:
     def test_accepts(self, name):
         assert parse_public_key(decode_key_file(READABLE[name]))[0] == SIGNER.key.public_key()
 
+    @pytest.mark.fast
     @pytest.mark.parametrize("name", UNREADABLE)
     def test_rejects(self, name):
         text, reason = UNREADABLE[name]
@@ -80,6 +83,7 @@ class TestReading:
         assert thumbprint(from_jwk(jwk)) == "kPrK_qmxVWaYVA9wwBF6Iuo3vVzz7TxHCTwXBygrS4k"
 
 
+@pytest.mark.fast
 def test_commands_add_list_and_revoke(acme, tmp_path, monkeypatch):
     prefix, file = row_of(acme.keys["agent"]).prefix, tmp_path / "public.pem"
     file.write_text(pem_of(Signer().key))

@@ -27,7 +27,7 @@ from tests.orders.models.webhooks import an_endpoint
 from tests.people import CONFIRMED, member_of
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 WHOLE = re.compile(r"svx_agent_[0-9a-f]{8}_[\w-]{43}")
 MANY = 10**6  # links, which a busy machine may make late
 MAY_GO = "SECRET_KEY_FALLBACKS and all but the first of SARVEX_ENCRYPTION_KEYS can be taken out"

@@ -20,6 +20,8 @@ from tests.shop import Shop, new_key
 from tests.stores import add_product
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 
 def told(shop_id: str, *words: str, given: str = "") -> str:
     """Run the command with secrets on standard input, and return all that it says."""

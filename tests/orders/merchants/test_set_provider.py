@@ -16,7 +16,7 @@ from tests.cards import new_card
 from tests.payouts import connect, new_payee
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 SECRET = "sk_test_hunter2"
 
 
@@ -80,6 +80,7 @@ class TestFirstCredentials:
         assert stripe.requests(account=solo.account) == []
         assert row(solo).values() == {"secret_key": solo.account}
 
+    @pytest.mark.fast
     def test_need_confirmation_if_they_cannot_charge(self, solo, stripe):
         key = stripe.restricted_key(solo.account, without=["payment_intents:write"])
 
@@ -132,6 +133,7 @@ class TestBadInput:
 
 
 class TestNewCredentials:
+    @pytest.mark.fast
     def test_replace_all_fields(self, acme):
         run(acme, {"secret_key": f"{acme.account}_rolled"})
 

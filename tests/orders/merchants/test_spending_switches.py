@@ -15,6 +15,8 @@ from tests.mandates import new_mandate, post_mandate, read_mandate
 from tests.orders.mandates.test_limits import FREE
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 def run(*arguments):
     output = StringIO()

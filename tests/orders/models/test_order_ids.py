@@ -12,6 +12,8 @@ from hypothesis import strategies as st
 from orders.models.operations import handler_key
 from orders.models.orders import derive_order_id
 
+pytestmark = pytest.mark.slow
+
 SECOND = datetime(2024, 1, 2, 3, 4, 5, tzinfo=UTC)
 # Texts that are made of what could be mistaken for the encoding itself.
 TRICKY = st.text("0123456789:ab\N{SNOWMAN}", max_size=12)

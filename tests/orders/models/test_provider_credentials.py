@@ -1,11 +1,14 @@
 """Credential rows, and the Stripe columns that earlier releases use."""
 
+import pytest
 from django.db import connection
 
 from orders.handlers.registry import configured_handlers, handler_for
 from orders.merchants.credentials import save_credentials
 from orders.models import Merchant, Operation, ProviderCredential
 from orders.models.secrets import encrypt
+
+pytestmark = pytest.mark.slow
 
 
 def stored(shop):

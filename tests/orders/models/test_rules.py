@@ -11,6 +11,8 @@ from tests.audit.rules import Violation, refused_by, refused_without, rules_of
 from tests.orders.models.rows import a_checkout, an_operation, an_order, brought_to, move
 from tests.orders.models.violations import NOW, VIOLATIONS
 
+pytestmark = pytest.mark.slow
+
 # What the database itself holds of MISSION.md's invariants. What it cannot hold (that no provider
 # is called inside a transaction, that Redis may be empty) has its tests beside the code.
 INVARIANTS = {
@@ -51,6 +53,7 @@ COPYING_TRIGGERS = {
 
 
 class TestRulesOfMoney:
+    @pytest.mark.fast
     @pytest.mark.parametrize("violation", VIOLATIONS, ids=str)
     def test_refuse_what_breaks_them(self, violation: Violation) -> None:
         assert refused_by(violation.breaks) == (violation.says or violation.rule)
@@ -59,6 +62,7 @@ class TestRulesOfMoney:
     def test_are_all_that_refuses_it(self, violation: Violation) -> None:
         assert refused_without(violation) == ""
 
+    @pytest.mark.fast
     def test_are_all_tried_here(self) -> None:
         assert {violation.rule for violation in VIOLATIONS} == rules_of("orders") - COPYING_TRIGGERS
 

@@ -2,6 +2,8 @@
 
 from functools import partial
 
+import pytest
+
 from orders.models import OrderRequest
 from orders.tasks import close_requests
 from orders.webhooks.publish import publish_events
@@ -22,6 +24,7 @@ def fail_next_refund(shop, stripe, action="rate_limited"):
     stripe.fault(action, account=shop.account, path="/v1/refunds", method="POST")
 
 
+@pytest.mark.slow
 def test_a_cancellation_is_made_once_and_refunded_once(acme, stripe):
     order_id, key = buy_items(acme), new_key()
 
@@ -48,6 +51,7 @@ def test_a_cancellation_is_made_once_and_refunded_once(acme, stripe):
     ) == 1
 
 
+@pytest.mark.slow
 def test_a_return_refunds_the_price_paid_and_the_shipping_if_chosen(acme):
     order_id = shipped_items(acme)
     assert "Ask for a return" in send_request(acme, order_id).json()["detail"]
@@ -101,6 +105,7 @@ def test_a_refund_that_was_not_sent_is_sent_by_accepting_again(acme, stripe):
     assert (result_of(acme, request), stock_of(acme)) == (("accepted", "succeeded"), (8, 0))
 
 
+@pytest.mark.slow
 def test_an_accepted_cancellation_stops_shipping_although_its_refund_failed(acme, stripe):
     request = requested(acme, buy_items(acme))
     fail_next_refund(acme, stripe)
@@ -122,6 +127,7 @@ def test_it_is_not_sent_after_the_merchant_has_refunded_by_amount(acme, stripe):
     assert acme.order(request["order_id"])["amount_refunded"] == 999
 
 
+@pytest.mark.slow
 def test_a_pending_unknown_or_failed_refund_is_never_called_refunded(acme, stripe):
     slow, lost = (
         requested(acme, acme.bought(pm)) for pm in ("pm_card_pendingRefund", "pm_card_visa")
@@ -157,6 +163,7 @@ def test_cancelling_a_partly_shipped_order_refunds_the_rest(acme):
     assert (refund["amount"], refund["order"]["status"]) == (2000, "shipped")
 
 
+@pytest.mark.slow
 def test_an_overtaken_request_closes_and_blocks_no_other(acme, stripe):
     shipped, refunded, disputed = (requested(acme, acme.bought()) for _ in range(3))
     acme.ask(shipped["order_id"], "ship")
@@ -189,6 +196,7 @@ def test_a_free_order_is_accepted_without_a_payment(acme):
     assert acme.ask(order_id, "ship").status == 409
 
 
+@pytest.mark.slow
 def test_a_refund_by_amount_since_the_request_is_deducted(acme):
     order_id = shipped_items(acme)
     acme.ask(order_id, "refund", {"amount": 100})
@@ -199,6 +207,7 @@ def test_a_refund_by_amount_since_the_request_is_deducted(acme):
     assert decide(acme, requested(acme, order_id, 1), "accept").json()["amount"] == 999
 
 
+@pytest.mark.slow
 def test_the_replacement_of_an_older_failed_refund_is_not_deducted(acme, stripe):
     order_id = shipped_items(acme)
     stripe.end_refund(acme.ask(order_id, "refund", {"amount": 400}).json()["reference"], "failed")
@@ -224,6 +233,7 @@ def test_a_return_that_was_refunded_in_the_dashboard_is_not_refunded_again(acme,
     assert send_request(acme, order_id, 0, 1).status == 409
 
 
+@pytest.mark.slow
 def test_a_dashboard_refund_is_deducted_although_a_refund_of_other_items_has_failed(acme, stripe):
     order_id = shipped_items(acme, "pm_card_pendingRefund")
     mug = acme.ask(order_id, "refund", {"line_items": units(1), "restock": True}).json()
@@ -238,6 +248,7 @@ def test_a_dashboard_refund_is_deducted_although_a_refund_of_other_items_has_fai
     assert (acme.order(order_id)["amount_refundable"], stock_of(acme)) == (5492 - 2000, (7, 0))
 
 
+@pytest.mark.slow
 def test_a_pending_refund_from_the_dashboard_is_not_called_refunded(acme, stripe):
     request = requested(acme, acme.bought("pm_card_pendingRefund"))
     acme.refund_at_the_desk(stripe, request["order_id"])

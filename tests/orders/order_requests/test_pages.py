@@ -1,5 +1,6 @@
 """A buyer asks on their page, and a manager decides on the order's page."""
 
+import pytest
 from django.test import Client
 
 from orders.core.buyer_links import buyer_url
@@ -9,6 +10,8 @@ from tests.orders.ui.purchases.test_ship_many import pasted
 from tests.people import filled_in, member_of, staff_of
 from tests.stores import stock_of
 from tests.vat_shop import buy_items
+
+pytestmark = pytest.mark.slow
 
 QUEUE = "/orders/?queue=requests"
 

@@ -3,7 +3,10 @@
 import re
 from inspect import getclosurevars, isfunction, unwrap
 
+import pytest
 from django.urls import URLResolver, get_resolver
+
+pytestmark = pytest.mark.fast
 
 # These redirect money or grant access. Add a case for a new one to `test_sensitive_changes.py`.
 NEEDS_PASSWORD = """

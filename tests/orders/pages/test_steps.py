@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from django.test import Client
 
 from orders.sandbox.client import SandboxControl
@@ -24,6 +25,7 @@ class TestARefund:
         assert "1,200 JPY refunded." in form.send().text
         assert acme.order(order_id)["amount_refunded"] == 1200
 
+    @pytest.mark.fast
     def test_needs_no_reason(self, acme: Shop, stripe: SandboxControl) -> None:
         path = f"/orders/{acme.bought()}/refund"
 

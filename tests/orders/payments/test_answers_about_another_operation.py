@@ -14,6 +14,8 @@ from tests.orders.api.problems import why
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestAnAnswerAboutAnotherOperation:
     """Two answers that were swapped on their way."""

@@ -20,6 +20,8 @@ from orders.search.index_orders import write_terms
 from orders.search.unindexed import ORDERS
 from tests.shop import TEE, new_key
 
+pytestmark = pytest.mark.slow
+
 AWKWARD = [
     *"¨¯´¸˘˜΄‾￣゛'\"\\＇＼:*&|!()<>@ \t\n\r\x01\x7f\x85\xa0\xad\u0301\u0308\u0345\u034f",
     *"\u200b\u200d\u2028\u202e\ufe0f\ufeff\uffff\U0010ffffßİŉﷺ㍿ツ山한😀%{}$aeZ09",

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from audit.models import MutationAttempt
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import take_back
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 
 class TestTakingAnOperationBack:

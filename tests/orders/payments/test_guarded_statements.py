@@ -32,6 +32,8 @@ from tests.patience import eventually
 from tests.stores import add_product, items, open_cart, stock_of
 from tests.threads import Threads, at_once
 
+pytestmark = pytest.mark.slow
+
 WAITS_FOR_US = """
 SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND transactionid = pg_current_xact_id()::xid)
 """
@@ -137,6 +139,7 @@ class TestAccept:
 
         assert (results, charges(acme)) == (["lost"], 1)
 
+    @pytest.mark.fast
     def test_does_not_pay_a_checkout_whose_lost_charge_was_just_found(self, acme, race):
         checkout, now = acme.checkout(), timezone.now()
         orphan = OrphanCharge(
@@ -174,6 +177,7 @@ class TestAccept:
         assert acme.complete(checkout, "buy").json()["code"] == "idempotency_key_reused"
         assert (CheckoutSession.objects.get(id=checkout).status, charges(acme)) == ("open", 1)
 
+    @pytest.mark.fast
     def test_does_not_pay_a_merchant_order_that_was_just_paid(self, acme, race):
         new_checkout = partial(acme.checkout, metadata={"merchant_order_id": "1001"})
         checkout = new_checkout()
@@ -219,6 +223,7 @@ class TestSettle:
 
         assert (results, order["status"], charges(acme)) == (["lost"], "confirmed", 1)
 
+    @pytest.mark.fast
     def test_returns_the_order_that_another_process_settled_first(self, acme, race):
         def settle_first(rows):
             acme.let_time_pass(120)
@@ -231,6 +236,7 @@ class TestSettle:
         assert (results, response.status, response.replayed) == (["lost"], 200, False)
         assert [order["order_id"] for order in acme.orders()] == [response.json()["order_id"]]
 
+    @pytest.mark.fast
     def test_never_ends_a_charge_without_its_order(self, acme, race):
         race(settle, order_id_thief(acme))
 
@@ -282,6 +288,7 @@ class TestCartUnderMandate:
             "won",
         )
 
+    @pytest.mark.fast
     def test_notices_a_suspension(self, acme, race):
         mandate, cart = new_mandate(acme, max_total=9000), open_cart(acme)
         results = race(accept, lambda _: change_mandate(acme, mandate, "suspend"))
@@ -364,6 +371,7 @@ class TestCartUnderMandate:
         assert (results, stock_of(acme, sku)) == (["won"], (7, 0))
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("verb", ["charge", "refund"])
 def test_a_queued_operation_whose_commit_was_not_acknowledged_is_left_to_the_worker(
     acme, stripe, monkeypatch, verb

@@ -17,6 +17,8 @@ from tests.orders.api.merchant_events import events_of
 from tests.shop import new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def use(settings):

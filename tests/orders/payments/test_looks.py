@@ -4,9 +4,13 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+import pytest
+
 from orders.payments import look_up
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 
 class TestAnOperationOfUnknownOutcome:

@@ -11,7 +11,7 @@ from orders.sandbox.client import SandboxControl
 from tests.restores import bought, lose_purchase, lose_refunds, purchase_of
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def status_after_looks(operation_id: str) -> str:

@@ -14,6 +14,8 @@ from tests.patience import PATIENCE
 from tests.processes import web_process
 from tests.shop import BASKET, TEE, Reply, Shop, new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 Ask = Callable[[Shop, str], Reply]
 
 

@@ -6,6 +6,7 @@ from io import StringIO
 from typing import Any
 
 import psycopg
+import pytest
 from django.core.management import call_command
 from django.db import connection
 
@@ -19,8 +20,11 @@ from tests.patience import PATIENCE
 from tests.shop import Reply, new_key, open_shop
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 
 class TestAMerchantThatTakesManyPayments:
+    @pytest.mark.fast
     def test_is_told_of_those_for_one_order_as_of_one_purchase(
         self, stripe: SandboxControl
     ) -> None:
@@ -60,6 +64,7 @@ class TestAMerchantThatTakesManyPayments:
         assert kinds == ["two_payments_for_one_order"]
         assert anomalies(shop) == []
 
+    @pytest.mark.fast
     def test_and_wants_one_from_now_on_is_not_paid_again_for_what_was_paid(
         self, stripe: SandboxControl
     ) -> None:
@@ -74,6 +79,7 @@ class TestAMerchantThatTakesManyPayments:
         [line] = shop.mutations(mutation_type="set_order_payments")
         assert line["handler_response"] == {"before": "many", "after": "one"}
 
+    @pytest.mark.fast
     def test_and_wants_one_from_now_on_is_not_paid_again_for_what_may_have_been_paid(
         self, stripe: SandboxControl
     ) -> None:

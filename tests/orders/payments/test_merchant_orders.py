@@ -14,6 +14,8 @@ from tests.orders.api.problems import problem
 from tests.shop import Reply, Shop, new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 SHOP_ORDER = {"metadata": {"merchant_order_id": "A-2"}}
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver, give_up, strayed
@@ -11,6 +13,8 @@ from tests.orders.payments.outcomes.test_money_in_doubt import held
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
+
+pytestmark = pytest.mark.slow
 
 DECLINED = "pm_card_visa_chargeDeclined"
 

@@ -14,6 +14,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.verbs import PATHS, ready, sent, state
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 MONEY = ("capture", "void", "refund")
 # An order's status and its payment's once the verb is done.
 ENDS = {

@@ -9,6 +9,8 @@ from django.db import connection
 from orders.models import Operation, ProviderCredential
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.usefixtures("alone")
 def test_open_operations_and_credentials_survive_migrating_back_and_forth(acme, stripe):

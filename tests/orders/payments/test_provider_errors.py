@@ -10,6 +10,8 @@ from orders.clock import database_now
 from orders.payments import look_up as reconcile
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 HOUR = 3600
 
 

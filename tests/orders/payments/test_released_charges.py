@@ -10,7 +10,7 @@ from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.people import staff_of
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 class TestAReleasedChargeWhoseRefundFails:

@@ -18,6 +18,8 @@ from orders.sandbox.client import SandboxControl
 from tests.shop import Reply, Shop
 from tests.written import written_by
 
+pytestmark = pytest.mark.slow
+
 FOLDER = Path(__file__).parent / "rows_written"
 LATER = {"Prefer": "respond-async"}
 

@@ -11,6 +11,8 @@ from idempotency.delivery import claim_one, deliver_due
 from idempotency.models import OutboxEvent
 from orders.tasks import reconcile_operations
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(("seconds", "charges"), [(0, 0), (3601, 1)])
 def test_is_sent_by_another_worker_once_it_is_stale(alone, acme, settings, seconds, charges):

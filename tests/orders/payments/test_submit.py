@@ -15,6 +15,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import problem
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestAMerchantsKeyThatWasReplaced:
     def test_is_not_used_for_a_charge_that_began_with_the_former_one(

@@ -14,7 +14,7 @@ from orders.models import Operation
 from orders.subscribers.recovery import sweep_finished
 from tests.shop import new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def waiting(shop):

@@ -21,7 +21,7 @@ from tests.patience import PATIENCE
 from tests.restores import after_restore, close_all
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 LATER = {"Prefer": "respond-async"}
 
@@ -45,6 +45,7 @@ def operation(shop: Shop, accepted: dict[str, Any]) -> dict[str, Any]:
 
 
 class TestWhatWaitedToBeSentBeforeARestore:
+    @pytest.mark.fast
     def test_is_not_sent_since_it_may_have_been_taken_back(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

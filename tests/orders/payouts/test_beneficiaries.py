@@ -16,6 +16,8 @@ from tests.patience import PATIENCE
 from tests.payouts import connect, execute, new_beneficiary, post_beneficiary
 from tests.shop import new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 CREATE = {"method": "POST", "path": "/v1/accounts"}
 STORES = (
     "idempotency_idempotencyrecord",
@@ -150,6 +152,7 @@ class TestNewAccount:
         assert not any(is_stored(link) or link in caplog.text for link in links)
         assert len(acme.mutations(mutation_type="create_onboarding_link")) == 1
 
+    @pytest.mark.fast
     def test_is_replayed_without_a_link_once_it_is_active(self, acme):
         key = new_key()
         connect(acme).finish_onboarding(post_beneficiary(acme, key=key).json()["destination"])
@@ -157,6 +160,7 @@ class TestNewAccount:
 
         assert post_beneficiary(acme, key=key).json()["onboarding_url"] is None
 
+    @pytest.mark.fast
     def test_is_returned_even_if_its_link_fails(self, acme):
         connect(acme).fault("error_before", path="/v1/account_links", times=2)
 
@@ -190,6 +194,7 @@ class TestNewAccount:
         assert post_beneficiary(acme, key=key).json()["id"] == first["beneficiary_id"]
         assert len(connect(acme).accounts()) == 1
 
+    @pytest.mark.fast
     def test_that_is_found_after_it_had_failed_becomes_the_destination(self, acme):
         connect(acme).fault("drop_before", **CREATE)
         first = post_beneficiary(acme).json()
@@ -208,6 +213,7 @@ class TestNewAccount:
 
         assert set(connect(acme).accounts()[0]["capabilities"]) == {"card_payments", "transfers"}
 
+    @pytest.mark.fast
     def test_that_the_platform_may_not_create_is_a_setup_error(self, acme, stripe):
         error = {"type": "invalid_request_error", "message": "Your platform needs approval for it"}
         stripe.fault("error_before", status=400, account=acme.account, method="POST", **error)

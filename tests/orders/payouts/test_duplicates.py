@@ -10,6 +10,8 @@ from tests.orders.payouts.steps import lose_payouts, reconcile
 from tests.payouts import connect
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 ASYNC = {"Prefer": "respond-async"}
 
 
@@ -64,6 +66,7 @@ class TestInvoice:
         assert (twin.pay("inv 1").status, len(batches(shop))) == (202, 2)
 
 
+@pytest.mark.fast
 class TestAfterARestore:
     def test_another_spelling_adopts_the_lost_transfer(self, acme, payee):
         lost = payee.pay("INV-1").json()["reference"]

@@ -15,6 +15,8 @@ from tests.payouts import connect, execute, new_beneficiary, new_payee, post_ben
 from tests.shop import new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 ASYNC = {"Prefer": "respond-async"}
 
 

@@ -19,6 +19,8 @@ from tests.orders.payouts.steps import look_up, reconcile, resolve, run_guardian
 from tests.payouts import connect, new_payee
 from tests.shop import new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 SEND = {"method": "POST", "path": "/v1/payments/payouts"}
 
 
@@ -99,6 +101,7 @@ class TestPayout:
 
         assert (payee.spent_and_held(), payee.pay(key=key).status) == ((0, 0), 402)
 
+    @pytest.mark.fast
     @pytest.mark.parametrize("item", ["REFUNDED", "REVERSED", "RETURNED"])
     def test_that_comes_back_after_it_was_paid_counts_as_a_refund(self, shop, payee, item):
         restoring = payee.under_another_mandate(refunds_restore=True)

@@ -17,7 +17,7 @@ from tests.patience import PATIENCE
 from tests.payouts import connect, post_beneficiary
 from tests.people import member_of
 
-pytestmark = pytest.mark.usefixtures("mails")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("mails")]
 EMAIL = "ada@example.com"
 
 
@@ -110,6 +110,7 @@ def test_emailed_link_survives_a_double_click_but_is_limited(refresh_url, emaile
     assert [target == refresh_url for target in targets] == [False, False, False, True]
 
 
+@pytest.mark.fast
 def test_links_expire_and_a_renewal_extends_nothing(refresh_url, emailed, wait):
     wait(minutes=29)
     assert expire(Client().post(emailed).headers["Location"]) == refresh_url
@@ -120,6 +121,7 @@ def test_links_expire_and_a_renewal_extends_nothing(refresh_url, emailed, wait):
     assert Client().post(refresh_url).status_code == 404
 
 
+@pytest.mark.fast
 def test_completed_account_gets_no_link_even_before_its_event(acme, created, emailed):
     connect(acme).finish_onboarding(created["destination"])
     connect(acme).fault("error_before", method="GET")
@@ -136,6 +138,7 @@ def test_needs_an_email_address_and_leaves_the_merchants_url_alone(acme):
     assert expire(own.json()["onboarding_url"]) == url
 
 
+@pytest.mark.fast
 def test_a_newer_link_revokes_earlier_renewals(acme, created, refresh_url, emailed):
     newer = expire(post_link(acme, created["id"]).json()["onboarding_url"])
 
@@ -157,6 +160,7 @@ def test_activation_ends_renewals_even_if_restricted_later(acme, created, refres
     assert [Client().post(url).status_code for url in (refresh_url, emailed)] == [404, 404]
 
 
+@pytest.mark.fast
 def test_an_active_accounts_link_is_not_renewable(acme, created):
     finish(created["onboarding_url"])
     assert read(acme, created["id"])["status"] == "active"

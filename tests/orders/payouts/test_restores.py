@@ -10,6 +10,8 @@ from tests.orders.payouts.steps import lose_payouts, reconcile
 from tests.payouts import connect
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def key():
@@ -45,6 +47,7 @@ class TestLostTransfer:
         assert payee.pay(amount=2600).json()["code"] == "payout_reference_used"
         assert payee.pay("INV-2").status == 200
 
+    @pytest.mark.fast
     def test_is_not_paid_again_under_its_key_before_anyone_has_noticed(
         self, acme, payee, lost, key
     ):
@@ -55,6 +58,7 @@ class TestLostTransfer:
         assert payee.pay(key=key).json()["reference"] == lost
         assert (payee.statuses(), held(acme), len(connect(acme).transfers())) == (["paid"], [], 1)
 
+    @pytest.mark.fast
     def test_of_another_merchant_on_the_same_account_is_left_alone(self, acme, rival, payee):
         payee.pay()
         rival.charge_through(acme.account)

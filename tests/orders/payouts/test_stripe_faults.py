@@ -9,6 +9,8 @@ from tests.orders.payouts.steps import look_up, reconcile, resolve, run_guardian
 from tests.payouts import connect, new_payee
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 LOST_RESPONSES = ["drop_after", "error_after", "empty"]
 
 

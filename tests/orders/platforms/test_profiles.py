@@ -31,6 +31,8 @@ from orders.prune import prune
 from tests.orders.platforms.commands import audited, run
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 CAPABILITIES = {"dev.ucp.shopping.checkout": [{"version": "2026-08-25"}]}
 
 

@@ -18,6 +18,8 @@ from tests.orders.platforms.commands import audited, run
 from tests.people import member_of
 from tests.shop import open_shop
 
+pytestmark = pytest.mark.slow
+
 PROFILE = "https://platform.example/profile.json"
 
 

@@ -3,6 +3,7 @@
 from datetime import timedelta
 from functools import partial
 
+import pytest
 from cryptography.fernet import Fernet
 from django.test import override_settings
 from django.utils import timezone
@@ -14,6 +15,8 @@ from orders.models.secrets import needs_former_key
 from orders.platforms.signing_keys import current_key, published_jwks
 from tests.orders.platforms.commands import audited, run
 from tests.threads import at_once
+
+pytestmark = pytest.mark.slow
 
 
 def kids(shop, now=None):

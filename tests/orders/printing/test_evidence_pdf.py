@@ -10,7 +10,7 @@ from tests.orders.printing.reading import page_count, pdf_text, text_of
 from tests.people import member_of, staff_of
 from tests.vat_shop import ADDRESS, buy_items, units
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def archive(shop, order_id):

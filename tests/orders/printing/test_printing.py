@@ -12,6 +12,8 @@ from tests.shop import new_key
 from tests.stores import add_download, add_pickup, create_cart, items, open_cart
 from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
+pytestmark = pytest.mark.slow
+
 TRACKING = "https://track.example/RM1"
 
 
@@ -37,6 +39,7 @@ class TestTheBuyer:
         assert "Shipping (Tracked 48) 4.95 USD Total 34.92 USD Includes tax 5.83 USD" in text
         assert "4.12" not in text
 
+    @pytest.mark.fast
     def test_sees_parcels_and_refunds_and_gets_the_receipt(self, order_id):
         path, name = buyer_path(order_id), Order.objects.get(id=order_id).name
 
@@ -61,6 +64,7 @@ class TestTheBuyer:
 
 
 class TestTheReceipt:
+    @pytest.mark.fast
     def test_has_the_seller_the_tax_and_the_refunds(self, acme, rival, order_id):
         Merchant.objects.filter(id=acme.id).update(
             seller_address="Acme <b>Ltd</b>\n1 High Street", tax_number="GB123456789"

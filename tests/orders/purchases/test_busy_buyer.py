@@ -22,6 +22,8 @@ from orders.purchases.purchase_lists import PurchaseFilters
 from orders.ui.purchases import purchase_tabs
 from tests.shop import TEE, Shop
 
+pytestmark = pytest.mark.slow
+
 ORDERS = 120
 BUYER = {"email": "purchasing@example.com", "name": "Purchasing", "phone": "07700 900123"}
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+import pytest
 from django.utils import timezone
 
 from orders.anomalies.anomalies import anomalies
@@ -12,6 +13,8 @@ from orders.purchases.verdicts import buyer_verdict
 from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.orders import order_of
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 BUYER = {"email": "zoe@example.com"}
 

@@ -26,6 +26,8 @@ from tests.orders.ui.purchases.test_purchase_page import answer, headline
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 LAMP = [{"sku": "LAMP", "name": "Lamp", "quantity": 1, "unit_amount": 8300}]
 REFUNDED = "Charged 89.00 USD in error, refunded"
 

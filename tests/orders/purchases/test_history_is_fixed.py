@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.clock import database_now
 from orders.models import Order
 from orders.payments import look_up
@@ -10,6 +12,8 @@ from tests.orders.admin.test_settling_by_hand import FINDING, mute, settle_page
 from tests.orders.purchases.histories import History
 from tests.people import staff_of
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 
 def test_through_an_orders_life(acme: Shop, stripe: SandboxControl) -> None:

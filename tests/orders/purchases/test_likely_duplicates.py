@@ -21,6 +21,8 @@ from tests.orders.ui.purchases.test_purchase_page import answer, headline
 from tests.people import member_of
 from tests.shop import TEE, Shop
 
+pytestmark = pytest.mark.slow
+
 VISA, MASTERCARD = "pm_card_visa", "pm_card_mastercard"
 CAP = {"sku": "CAP", "name": "Cap", "quantity": 1, "unit_amount": 900}
 

@@ -11,6 +11,8 @@ from tests.orders.ui.states import purchase
 from tests.people import member_of
 from tests.shop import Shop
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("reason", "sentence"),

@@ -22,6 +22,8 @@ from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import bought, close_all, lose_purchase
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 def paid_orders(shop: Shop, stripe: SandboxControl) -> dict[str, Sign]:
     """Make an order in each state that money and people lead to, and return them."""

@@ -10,6 +10,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.purchases.orders import order_of
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestWhatHappened:
     def test_is_answered_for_any_id_of_a_purchase(
@@ -59,6 +61,7 @@ class TestWhatHappened:
             assert purchase.checkout.id == basket
             assert len(purchase.others) == (3 if text.lower() == other else 0)
 
+    @pytest.mark.fast
     def test_says_not_to_send_disputed_goods(self, acme: Shop, stripe: SandboxControl) -> None:
         order = order_of(acme.complete(acme.checkout(), new_key()))
         stripe.dispute(order.payment_reference, account=acme.account)

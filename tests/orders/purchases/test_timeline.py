@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
@@ -18,6 +19,8 @@ from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import a_written_event
 from tests.orders.models.rows import a_checkout, an_operation, brought_to
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 
 def order_of(shop: Shop, checkout: str) -> Order:

@@ -18,6 +18,8 @@ from tests.idempotency.rows import let_answers_age
 from tests.orders.purchases.orders import order_of
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 def verdict_of_checkout(checkout_id: str) -> Any:
     """Return the verdict about a checkout."""
@@ -155,6 +157,7 @@ class TestAKey:
         assert "authorisation of 35.00 USD" in verdict.sentence
         assert "was released" in verdict.sentence
 
+    @pytest.mark.fast
     def test_of_a_reserved_payment_that_was_captured_is_said_to_be_charged(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -24,6 +24,8 @@ from tests.people import staff_of
 from tests.restores import lose_purchase
 from tests.shop import Shop, new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 UNKNOWN = "pm_sandbox_drop_before"
 
 

@@ -28,7 +28,7 @@ from tests.shop import Shop, new_key, open_shop
 
 ODD = json.dumps({"object": "list", "data": [{"id": "pi_1"}], "has_more": False})
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 @pytest.fixture(autouse=True)

@@ -14,7 +14,7 @@ from tests.orders.webhooks.test_publish import published
 from tests.restores import after_restore, bought, close_all, lose_purchase
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 class TestAfterARestore:

@@ -23,10 +23,9 @@ from tests.orders.ui.test_exports import lines, taken
 from tests.patience import PATIENCE
 from tests.shop import Shop, open_shop
 
-SOON = timedelta(hours=1)
+pytestmark = pytest.mark.slow
 
-# The worker reads the balances of all merchants, and stops after a while.
-pytestmark = pytest.mark.usefixtures("alone")
+SOON = timedelta(hours=1)
 
 
 def balance_of(stripe: SandboxControl, shop: Shop) -> dict[str, int]:
@@ -116,6 +115,7 @@ class TestMoneyMovements:
 
 
 class TestAReading:
+    @pytest.mark.fast
     def test_that_fails_says_why_and_goes_on_later(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

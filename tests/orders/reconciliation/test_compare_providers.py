@@ -14,7 +14,7 @@ from orders.sandbox.client import SandboxControl
 from orders.tasks import reconcile_providers
 from tests.shop import Shop
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 class TestTheRegularComparison:
@@ -35,6 +35,7 @@ class TestTheRegularComparison:
 
         assert acme.order(order_id)["amount_refunded_externally"] == 1000
 
+    @pytest.mark.fast
     def test_goes_on_once_a_clock_that_was_ahead_is_right_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

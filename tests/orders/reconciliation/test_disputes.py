@@ -9,6 +9,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import lines, money, payment_of
 from tests.shop import Shop
 
+pytestmark = pytest.mark.slow
+
 
 class TestADispute:
     @pytest.mark.parametrize(

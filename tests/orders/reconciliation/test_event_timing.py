@@ -19,7 +19,7 @@ from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import Threads
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def latest(stripe, shop, event_type):

@@ -9,7 +9,7 @@ from tests.orders.api.merchant_events import events_of
 from tests.orders.api.payments import lines, payment_of, stripe_client
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def warnings(shop):

@@ -14,7 +14,7 @@ from orders.handlers.registry import handler_for
 from orders.models import ExternalMovement, Merchant, ProviderEvent
 from tests.shop import open_shop
 
-pytestmark = pytest.mark.usefixtures("alone", "stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
 
 def purchase(handler):

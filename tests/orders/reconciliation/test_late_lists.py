@@ -12,7 +12,8 @@ from orders.reconciliation.compare_day import NotListedYet, compare_day, run_of
 from orders.reconciliation.compare_providers import compare_what_is_due
 from orders.reconciliation.read_balances import read_balance
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
+
 LAG = timedelta(hours=30)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+import pytest
 from django.core.management import call_command
 
 from orders.clock import database_now
@@ -12,6 +13,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.late_money import deliver
 from tests.orders.models.rows import a_provider_event
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 
 def waiting(shop: Shop) -> int:

@@ -13,6 +13,8 @@ from tests.books import at_the_provider
 from tests.orders.api.payments import money, payment_of, stripe_client
 from tests.shop import Reply, Shop, new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 CAPTURED_MORE, DIFFERS, ODD = "captured_more_than_agreed", "provider_differs", "overlapping_refund"
 LONG = "x" * 300
 MILLIONS = 10**30

@@ -10,7 +10,7 @@ from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import after_restore, close_all, lose_purchase
 from tests.shop import new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 @pytest.fixture(params=["nightly", "after restore"])

@@ -18,7 +18,7 @@ from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def reconciled(shop: Shop, date: str = "") -> tuple[str, bool]:
@@ -112,6 +112,7 @@ class TestReconcilingWithTheProvider:
         kinds = [one["kind"] for one in acme.get("{m}/anomalies").json()["data"]]
         assert "charge_without_order" in kinds
 
+    @pytest.mark.fast
     def test_takes_over_what_no_event_told_of(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         payment = acme.order(order_id)["payment"]["reference"]

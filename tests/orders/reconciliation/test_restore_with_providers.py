@@ -19,7 +19,7 @@ from tests.orders.merchants.test_set_provider import run, shop_without_provider
 from tests.restores import after_restore, bought, lose_purchase
 from tests.shop import new_key, open_shop
 
-pytestmark = pytest.mark.usefixtures("alone", "stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone", "stripe")]
 LAG = timedelta(hours=3)
 
 

@@ -32,7 +32,7 @@ from tests.restores import after_restore, close_all
 from tests.shop import open_shop
 from tests.spending_operations import unknown_operation
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def kinds(shop):

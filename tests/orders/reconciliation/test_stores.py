@@ -25,7 +25,7 @@ from orders.tasks import reconcile_stores
 from tests.orders.payments.test_merchant_orders import anomalies
 from tests.restores import close_all
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 NEVER = datetime(2100, 1, 1, tzinfo=UTC)
 

@@ -16,6 +16,8 @@ from orders.reconciliation.possible_verdicts import (
 from orders.reconciliation.resolve_operation import resolve_operation
 from tests.shop import new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 
 def test_a_refund_that_awaits_its_webhook_cannot_be_marked_failed(stripe):
     shop = open_shop("acme", handlers=("adyen",))

@@ -16,6 +16,8 @@ from tests.orders.payments.outcomes.test_absences import NOTHING, lost
 from tests.restores import lose_purchase
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestAnEventAboutAChargeThatTheProviderShowsNoTraceOf:
     @pytest.mark.parametrize("kind", ["payment_intent.succeeded", "charge.succeeded"])

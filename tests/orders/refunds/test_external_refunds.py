@@ -5,11 +5,15 @@ from __future__ import annotations
 import json
 from typing import Any
 
+import pytest
+
 from orders.models import ExternalMovement
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import lines, money, payment_of, stripe_client
 from tests.shop import Reply, Shop, new_key
 from tests.threads import Threads
+
+pytestmark = pytest.mark.slow
 
 
 def make_at_the_desk_instead(
@@ -22,6 +26,7 @@ def make_at_the_desk_instead(
 
 
 class TestARefundAtTheProvidersDesk:
+    @pytest.mark.fast
     def test_counts_against_the_balance(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         stripe.dashboard_refund(payment_of(acme, order_id), 1000, account=acme.account)
@@ -80,6 +85,7 @@ class TestARefundAtTheProvidersDesk:
         assert acme.order(order_id)["amount_refund_pending"] == 3500
         assert money(acme, order_id) == (3500, 3500, 0, 0)
 
+    @pytest.mark.fast
     def test_in_the_place_of_one_of_ours_is_not_followed_by_it(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -11,6 +11,8 @@ from tests.stores import stock_of
 from tests.threads import at_once
 from tests.vat_shop import buy_items, units
 
+pytestmark = pytest.mark.slow
+
 
 def refund(shop, order_id, *quantities, key="", **fields):
     return shop.ask(order_id, "refund", {"line_items": units(*quantities), **fields}, key=key)
@@ -84,6 +86,7 @@ def test_a_restocking_fee_does_not_raise_the_price_of_the_next_unit(acme):
     assert refund(acme, order_id, 2).json()["amount"] == 1998
 
 
+@pytest.mark.fast
 def test_a_pending_refund_holds_its_units_and_restocks_nothing_if_it_fails(acme, stripe):
     order_id = buy_items(acme, "pm_card_pendingRefund")
     pending = refund(acme, order_id, 0, 1, restock=True)

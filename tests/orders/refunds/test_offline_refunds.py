@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.models import OfflineRefund
 from orders.sandbox.client import SandboxControl
 from tests.orders.ui.purchases.test_refunds_owed import assert_owes, fail, refund
@@ -10,6 +12,8 @@ from tests.orders.ui.test_exports import lines
 from tests.orders.ui.test_totals import FIGURE
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 NOTE = "Bank transfer <4711>"
 
@@ -98,6 +102,7 @@ def paid_another_way(shop: Shop, stripe: SandboxControl) -> str:
 
 
 class TestAfterPayingAnotherWay:
+    @pytest.mark.fast
     def test_a_guarded_refund_must_expect_the_payment(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

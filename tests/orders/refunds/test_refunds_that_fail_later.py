@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import lines, money, payment_of
 from tests.shop import Shop
+
+pytestmark = pytest.mark.slow
 
 
 class TestARefundThatFailsLater:

@@ -15,6 +15,8 @@ from tests.orders.api.late_money import deliver
 from tests.orders.api.rest.test_anomalies import listed
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestARefundAtTheDeskInThePlaceOfOurs:
     def test_is_not_followed_by_ours_that_could_not_be_sent_before(

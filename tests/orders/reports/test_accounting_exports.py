@@ -16,6 +16,8 @@ from tests.orders.ui.test_exports import lines, taken
 from tests.people import staff_of
 from tests.shop import open_shop
 
+pytestmark = pytest.mark.slow
+
 ALL_TIME = {"since": "2000-01-01", "until": "2999-01-01"}
 
 

@@ -28,7 +28,7 @@ from tests.orders.webhooks.sending import send_due
 from tests.people import member_of, staff_of
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 ADDRESS = {"line1": "1 Main St", "city": "Springfield", "postal_code": "12345", "country": "US"}
 
 

@@ -27,6 +27,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.models.rows import a_checkout, an_order
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 def exported(shop: Shop, spelling: Spelling = PLAIN) -> list[dict[str, str]]:
     """Return a merchant's orders as a reader of the CSV file sees them."""

@@ -26,7 +26,8 @@ from tests.payouts import new_payee
 from tests.people import member_of, staff_of
 from tests.vat_shop import buy_items, stock_shelves, units
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
+
 ALL_TIME = {"since": "2020-01-01", "until": "2100-01-01"}
 
 
@@ -179,6 +180,7 @@ def test_days_rolled_up_by_an_earlier_release_get_their_tax(merchant, monkeypatc
     assert june_at(merchant)["tax"] == (900, True)
 
 
+@pytest.mark.fast
 def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):
     stock_shelves(acme)
     Product.objects.filter(merchant=acme.id, sku="TEE").update(taxable=False)

@@ -18,7 +18,8 @@ from tests.patience import PATIENCE
 from tests.people import member_of
 from tests.shop import open_shop
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
+
 HANDLERS = ("stripe", "paypal", "adyen", "braintree", "shop_pay")
 LATEST_REPORT = timedelta(days=7)
 # The column of each kind of entry, and the sign that it has there.

@@ -33,6 +33,8 @@ from tests.orders.ui.test_other_providers import without_balance_report
 from tests.patience import PATIENCE
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 JUNE = {"first": date(2025, 6, 1), "last": date(2025, 6, 30)}
 JULY = datetime(2025, 7, 20, tzinfo=UTC)
 

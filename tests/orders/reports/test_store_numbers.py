@@ -18,7 +18,7 @@ from tests.orders.ui import test_exports
 from tests.shop import new_key
 from tests.stores import items, open_cart
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

@@ -6,9 +6,13 @@ from datetime import UTC, date, datetime
 from typing import Any
 from zoneinfo import ZoneInfo
 
+import pytest
+
 from orders.reports.totals import DayTotal, daily_totals, start_of_day
 from tests.orders.models.rows import a_checkout, an_order, brought_to
 from tests.shop import Shop
+
+pytestmark = pytest.mark.slow
 
 COPENHAGEN = ZoneInfo("Europe/Copenhagen")
 

@@ -24,7 +24,7 @@ from tests.shop import Shop, new_key
 PATIENCE = timedelta(minutes=5)
 XENIA = {"name": "Xenia Quist", "email": "xq@example.com"}
 
-pytestmark = pytest.mark.usefixtures("alone", "stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
 
 @pytest.fixture(autouse=True)

@@ -13,6 +13,8 @@ from tests.orders.search.test_search import found
 from tests.people import member_of
 from tests.vat_shop import buy_items, units
 
+pytestmark = pytest.mark.slow
+
 POSTCODES = [
     ("SW1A 1AA", "SW1A1AA", "sw1a-1aa"),
     ("1234 AB", "1234ab", "1234-AB"),
@@ -55,6 +57,7 @@ def test_a_number_finds_the_stores_order_first_and_then_sarvexs(acme, own):
     assert found("9" * 30, acme) == []
 
 
+@pytest.mark.fast
 def test_a_number_opens_its_order(acme):
     order, _ = bought(acme), bought(acme)
 

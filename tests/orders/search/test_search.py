@@ -13,6 +13,8 @@ from orders.search.search import matching, search
 from tests.orders.models.rows import a_provider_event
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 BUYER = {"email": "Zoe.100%_Sure@Example.com", "name": "Zoë van O'Hara"}
 
 

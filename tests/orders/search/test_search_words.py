@@ -12,6 +12,8 @@ from orders.search.similar_names import write_names
 from orders.search_words import is_one_letter_off, names_in, neighbours
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 COMPOSED, DECOMPOSED = (unicodedata.normalize(form, "José") for form in ("NFC", "NFD"))
 
 # Of each row, every name finds a buyer of every other one.

@@ -22,6 +22,8 @@ from tests.restores import lose_purchase
 from tests.shop import new_key
 from tests.stores import add_product
 
+pytestmark = pytest.mark.slow
+
 DECLINED = "pm_card_chargeDeclined"
 
 

@@ -1,5 +1,6 @@
 """Searching for mandates, cards, beneficiaries, payouts and approvals."""
 
+import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
@@ -14,6 +15,8 @@ from tests.mandates import change_mandate, new_mandate, post_mandate, purchase
 from tests.payouts import new_payee
 from tests.people import member_of, staff_of
 from tests.shop import new_key, open_shop
+
+pytestmark = pytest.mark.slow
 
 
 def found(shop, text):

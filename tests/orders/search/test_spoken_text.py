@@ -16,6 +16,8 @@ from orders.search_words import vector
 from tests.orders.search.test_search import found
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 def finds_phone(typed: str, stored: str) -> bool:
     terms = vector(merchant="m", texts=[], ids=[stored], marks=[])

@@ -22,6 +22,8 @@ from orders.stores import connect
 from tests.http_store import running_store
 from tests.stores import stop_calling
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def store(tmp_path):

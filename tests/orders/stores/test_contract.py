@@ -16,6 +16,8 @@ from orders.stores.records import OrderSnapshot, Refund, StoredStatus
 from orders.stores.registry import connector_class
 from tests.http_store import running_store
 
+pytestmark = pytest.mark.slow
+
 DAY = timedelta(days=1)
 ADDRESS = {
     "name": "Ada Lovelace",
@@ -231,6 +233,7 @@ class TestOrder:
         assert (stored.order_id, stored.status, stored.is_paid) == ("ord_1", "open", False)
         assert connector.read_order("ord_1", stored.id) == stored
 
+    @pytest.mark.fast
     def test_is_paid_once_with_the_charged_total(self, connector, staff, order, paid):
         assert connector.record_payment(order, paid) == paid
         assert (paid.status, paid.is_paid, paid.currency, paid.total) == ("open", True, "usd", 6526)
@@ -296,6 +299,7 @@ class TestOrder:
         assert {(copy.id, copy.status) for copy in second.orders} == {(paid.id, "shipped")}
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("after", [False, True])
 class TestLostResponse:
     """The write is not repeated, and a look shows whether it happened."""

@@ -17,7 +17,7 @@ from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, net_tax
 from tests.shop import new_key
 from tests.stores import items, open_cart, stop_calling
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 MOVED = {"line1": "9 Elm St", "city": "Portland", "state": "OR", "postal_code": "97201"}
 MOVED |= {"country": "US"}

@@ -10,6 +10,8 @@ from orders.stores.connect import set_store
 from tests.http_store import http_store  # noqa: F401
 from tests.protocols.mcp import Mcp
 
+pytestmark = pytest.mark.slow
+
 TEE = {"category": "Clothing > Tops", "brand": "Northwind", "group": "TEE"}
 HOODIE = {"category": "Clothing > Tops", "description": "Brushed fleece.", "group": "HOOD"}
 PRODUCTS = {

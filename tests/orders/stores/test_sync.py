@@ -21,7 +21,7 @@ from tests.shop import new_key, open_shop
 from tests.stores import items, open_cart, stop_calling
 from tests.threads import Threads
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 WRITES = {
     "create": {"route": "orders", "method": "POST"},

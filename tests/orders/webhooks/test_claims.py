@@ -25,7 +25,7 @@ from tests.orders.webhooks.receivers import receiver
 from tests.orders.webhooks.sending import let_time_pass, send_due
 from tests.orders.webhooks.test_send import only_delivery, tell
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 @pytest.fixture(autouse=True)

@@ -14,6 +14,8 @@ from sarvex.dev.servers import CHECKOUT
 from tests.orders.webhooks.test_send import tell
 from tests.shop import Shop
 
+pytestmark = pytest.mark.slow
+
 GUIDE = (CHECKOUT / "docs" / "webhooks.md").read_text("utf-8")
 PYTHON = re.compile(r"^```python\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 

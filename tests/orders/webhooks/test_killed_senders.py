@@ -11,6 +11,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from idempotency.models import OutboxEvent
 from orders.models import MerchantEvent, WebhookDelivery, WebhookEndpoint
 from orders.webhooks.publish import FOR_MERCHANTS
@@ -21,6 +23,8 @@ from tests.orders.webhooks.shop_process import FAILS, HANGS, TAKES, ShopProcess
 from tests.patience import PATIENCE
 from tests.shop import Shop, new_key, open_shop
 from tests.threads import Threads
+
+pytestmark = pytest.mark.slow
 
 ROUNDS = proof.times(quick=1, full=20)
 BEHAVIOURS = (TAKES, FAILS, TAKES, HANGS)

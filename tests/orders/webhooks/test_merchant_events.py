@@ -12,7 +12,7 @@ from tests.orders.api.verbs import ready, state
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import lose_refunds
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 ASYNC = {"Prefer": "respond-async"}
 

@@ -40,7 +40,8 @@ from tests.protocols.ucp import Ucp, profile
 from tests.stores import add_product
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
+
 SECRET = "a secret that both sides know"
 
 

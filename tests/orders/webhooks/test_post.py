@@ -18,6 +18,8 @@ from orders.webhooks.post import post
 from orders.webhooks.retry_after import retry_after
 from tests.orders.webhooks.receivers import certificate_for, receiver
 
+pytestmark = pytest.mark.slow
+
 SHORT = 0.4  # seconds
 
 

@@ -11,7 +11,7 @@ from orders.models import MerchantEvent, WebhookAttempt, WebhookDelivery
 from orders.webhooks.prune import prune_events
 from tests.orders.models.webhooks import a_delivery, a_merchant_event, an_attempt
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 class TestPruning:

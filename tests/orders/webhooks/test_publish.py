@@ -24,6 +24,8 @@ from tests.patience import PATIENCE
 from tests.shop import Shop
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 PAIRS, SEQUENCERS, ROUNDS = 3, 4, 15
 
 

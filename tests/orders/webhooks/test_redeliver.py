@@ -14,6 +14,8 @@ from tests.idempotency.rows import a_written_event
 from tests.orders.models.webhooks import a_delivery
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 def told(*words: str) -> str:
     """Run the command, and return all that it says."""

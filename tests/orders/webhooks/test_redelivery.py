@@ -20,7 +20,7 @@ from tests.orders.webhooks.test_send import tell
 from tests.shop import Shop
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def tell_events(shop: Shop, count: int) -> None:

@@ -36,7 +36,7 @@ from tests.orders.webhooks.test_publish import about_an_order
 from tests.patience import PATIENCE
 from tests.shop import Shop
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def tell(merchant: Merchant, count: int = 1) -> None:
@@ -51,6 +51,7 @@ def only_delivery(endpoint: WebhookEndpoint) -> WebhookDelivery:
 
 
 class TestAnEndpoint:
+    @pytest.mark.fast
     def test_gets_every_event_as_it_is_stored_and_signed(self, acme: Shop) -> None:
         merchant = Merchant.objects.get(id=acme.id)
         with receiver() as shop:

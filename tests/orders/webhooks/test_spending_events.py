@@ -15,6 +15,8 @@ from tests.orders.webhooks.sending import send_due
 from tests.payouts import connect, new_payee, post_beneficiary
 from tests.people import member_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def server(alone, settings):

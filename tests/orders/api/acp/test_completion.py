@@ -15,6 +15,8 @@ from tests.protocols.acp import Acp
 from tests.shop import open_shop
 from tests.stores import add_product
 
+pytestmark = pytest.mark.slow
+
 DECLINED = ["ready_for_payment", ("payment_declined", "$.payment_data")]
 
 
@@ -22,6 +24,7 @@ def assert_replay(retry, first):
     assert (retry.status, retry.content, retry.replayed) == (first.status, first.content, True)
 
 
+@pytest.mark.fast
 class TestReplay:
     def test_has_the_same_bytes_whatever_has_happened_since(self, acp, acme):
         created = acp.create(key="k")
@@ -69,6 +72,7 @@ class TestCompletion:
         assert state(acp.complete(session_id, "spt_missing")) == DECLINED
         assert state(acp.complete(session_id)) == ["completed"]
 
+    @pytest.mark.fast
     def test_charges_a_new_price_only_under_a_new_key(self, acp, acme):
         session_id = acp.open()
         Product.objects.filter(merchant=acme.id).update(unit_amount=2000)
@@ -81,6 +85,7 @@ class TestCompletion:
         assert charges(acme) == 0
         assert acme.order(acp.complete(session_id).json()["order"]["id"])["amount_total"] == 4000
 
+    @pytest.mark.fast
     def test_with_an_unknown_outcome_is_in_flight_until_a_retry_finds_it(self, acp, acme, stripe):
         session_id = acp.open()
         stripe.fault("drop_after", account=acme.account, path="/v1/payment_intents")

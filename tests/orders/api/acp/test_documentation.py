@@ -5,9 +5,13 @@ import os
 import re
 import subprocess
 
+import pytest
+
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.api.acp.shops import charges
 from tests.stores import add_product
+
+pytestmark = pytest.mark.system
 
 
 def test_the_example_buys_once(web, acme, stripe):

@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from django.db import OperationalError
 
 from idempotency.models import IdempotencyRecord
@@ -9,6 +10,8 @@ from orders.api.protocols import caches
 from orders.models import CheckoutSession, Operation, Platform
 from tests.orders.api.acp.shops import error, state
 from tests.protocols.acp import ADDRESS, Acp, complete_body, create_body
+
+pytestmark = pytest.mark.slow
 
 CARD_NUMBER = "4242424242424242"
 
@@ -77,6 +80,7 @@ class TestKey:
 
 
 class TestBadRequest:
+    @pytest.mark.fast
     def test_to_create_names_its_field(self, acp, acme):
         address = "$.fulfillment_details.address"
         for fields, code, path in (

@@ -2,6 +2,7 @@
 
 from datetime import UTC, datetime, timedelta
 
+import pytest
 import time_machine
 from django.utils import timezone
 
@@ -10,6 +11,8 @@ from orders.stores.connect import set_store
 from tests.orders.api.acp.shops import add_code, add_shipping, charges, error, state, totals
 from tests.protocols.acp import ADDRESS, Acp
 from tests.stores import add_product, change_cart, open_cart, stop_calling
+
+pytestmark = pytest.mark.slow
 
 NO_ADDRESS = "missing", "$.fulfillment_details.address"
 
@@ -92,6 +95,7 @@ class TestSession:
         unknown = acp.create(line_items=[*items, {"id": "NONE"}])
         assert error(unknown) == (400, "invalid", "$.line_items[151].id")
 
+    @pytest.mark.fast
     def test_has_one_option_where_the_store_has_no_shipping(self, acp):
         session_id = acp.open()
         address = ADDRESS | {"country": "SG", "state": "", "postal_code": "238801"}
@@ -153,6 +157,7 @@ class TestSession:
         )
         assert error(acp.create()) == (400, "invalid", "$.currency")
 
+    @pytest.mark.fast
     def test_shows_a_change_made_through_the_native_api(self, acp, acme):
         session_id = acp.open(fulfillment_details={"address": ADDRESS})
 
@@ -161,6 +166,7 @@ class TestSession:
 
         assert session["fulfillment_details"]["address"]["line_one"] == "1 High St"
 
+    @pytest.mark.fast
     def test_at_the_merchants_own_prices(self, acp, acme):
         session_id = acme.checkout(discount_amount=100)
 

@@ -22,6 +22,8 @@ from tests.protocols.acp import Acp
 from tests.restores import lose_checkout, lose_purchase
 from tests.stores import add_product
 
+pytestmark = pytest.mark.slow
+
 CHALLENGED = "pm_card_threeDSecure2Required"
 CONFIRMING = "<h1>Payment being confirmed</h1>"
 
@@ -144,6 +146,7 @@ class TestPage:
         assert (response.status_code, "may have gone through" in response.text) == (503, True)
 
 
+@pytest.mark.fast
 def test_no_state_of_an_order_speaks_to_the_merchant():
     for sign in ORDER_SIGNS:
         facts = replace(PAID, signs=frozenset({sign, Sign.SHIPPED}), unknown_verb="refund")

@@ -22,6 +22,8 @@ from tests.shop import new_key, open_shop
 from tests.stores import add_product, change_cart, items, open_cart
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 
 def stocked(shop):
     add_product(shop, stock=None)
@@ -166,6 +168,7 @@ class TestTheTotalThatWasShown:
         assert "has changed" in tab.go(tab.pay(tab.card())["url"])
         assert charges(shop) == []
 
+    @pytest.mark.fast
     def test_a_new_store_price_is_shown_first(self, shop, cart):
         tab, old_tab = Tab(shop, cart), Tab(shop, cart)
         Product.objects.filter(merchant_id=shop.id).update(unit_amount=2000)
@@ -177,6 +180,7 @@ class TestTheTotalThatWasShown:
         assert charges(shop) == [4000]
 
 
+@pytest.mark.fast
 class TestOneCharge:
     def test_a_double_click_and_a_second_tab(self, shop, cart):
         tab, other = Tab(shop, cart), Tab(shop, cart)

@@ -14,6 +14,8 @@ from tests.buyer import ADDRESS, EMAIL
 from tests.protocols.models import Model, StrictModel, code_of
 from tests.stores import items
 
+pytestmark = pytest.mark.slow
+
 GIVE_LINK = "ive the buyer `buyer_url`"
 
 

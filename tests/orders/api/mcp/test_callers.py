@@ -11,6 +11,8 @@ from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests
 from tests.stores import add_product
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def mail_server(monkeypatch):

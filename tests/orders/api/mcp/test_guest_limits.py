@@ -16,6 +16,8 @@ from tests.protocols.mcp import Mcp
 from tests.shop import new_key
 from tests.stores import add_product, items, stop_calling
 
+pytestmark = pytest.mark.slow
+
 CART = {"line_items": items(MUG=1), "shipping_address": ADDRESS}
 
 

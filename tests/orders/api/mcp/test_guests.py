@@ -14,6 +14,8 @@ from tests.orders.platforms.commands import run
 from tests.protocols.guests import Chat, open_to_guests, tab_of
 from tests.stores import add_product, items, open_cart, stock_of
 
+pytestmark = pytest.mark.slow
+
 CARD = {"handler": "stripe", "token": "pm_card_visa"}
 CART = {"line_items": items(MUG=2), "shipping_address": ADDRESS}
 
@@ -41,6 +43,7 @@ def plain(handle):
 
 
 class TestAGuest:
+    @pytest.mark.fast
     def test_buys_through_the_link_and_reads_the_order(self, acme, guest, stripe):
         assert "sign_in" in guest.instructions()
         [product] = guest.call("find_products")["data"]
@@ -114,6 +117,7 @@ class TestAGuest:
 
 
 class TestSigningIn:
+    @pytest.mark.fast
     def test_is_requested_in_the_form_that_each_client_acts_on(self, acme, guest):
         chatgpt = Chat(acme, headers={"User-Agent": "openai-mcp/1.0.0"})
         saved = {"checkout_id": guest.create(), "payment": SAVED}

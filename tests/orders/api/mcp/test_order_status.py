@@ -7,6 +7,8 @@ from django.test import Client
 
 from tests.protocols.mcp import Mcp
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     ("capture", "action", "state", "request_status"),

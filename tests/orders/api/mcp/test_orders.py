@@ -11,6 +11,8 @@ from tests.mandates import new_mandate
 from tests.protocols.models import Model, code_of
 from tests.stores import add_product, items
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def model(acme):
@@ -45,6 +47,7 @@ def test_lists_its_own_orders_newest_first_with_their_true_status(model, rival):
         assert stranger.call("list_orders")["data"] == []
 
 
+@pytest.mark.fast
 def test_an_empty_list_does_not_hide_a_payment_with_an_unknown_outcome(model, stripe):
     checkout, account = model.create(), model.shop.account
     stripe.fault("drop_after", account=account, method="POST")

@@ -1,8 +1,12 @@
 """A model asks to cancel or return an order, and reads the decision."""
 
+import pytest
+
 from tests.order_requests import decide, shipped_items
 from tests.protocols.models import Model, StrictModel, code_of
 from tests.vat_shop import buy_items, units
+
+pytestmark = pytest.mark.slow
 
 
 def test_a_return_is_requested_once_and_its_refund_is_reported(acme):

@@ -7,6 +7,8 @@ from tests.protocols.models import BlankModel, Model, StrictModel
 from tests.protocols.ucp import stock_shop
 from tests.stores import add_product, items
 
+pytestmark = pytest.mark.slow
+
 ADDRESS = {
     "line1": "12 Mill Lane",
     "city": "Portland",

@@ -24,6 +24,8 @@ from tests.shop import new_key
 from tests.stores import add_product, change_cart, items
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 DECLINED = "pm_card_chargeDeclined"
 
 
@@ -65,6 +67,7 @@ class TestSchemas:
 
 
 class TestPurchase:
+    @pytest.mark.fast
     def test_works_with_one_key_for_every_tool(self, model, charges):
         key = "buy a mug"
         assert [row["sku"] for row in model.call("find_products", q="mug")["data"]] == ["MUG"]
@@ -148,6 +151,7 @@ class TestPurchase:
         assert model.call("update_checkout", checkout_id=checkout)["amount_total"] == 4000
         assert model.complete(checkout, new_key())["order"]["amount_total"] == 4000
 
+    @pytest.mark.fast
     def test_finds_and_obeys_its_mandate(self, model, charges):
         ApiKey.objects.filter(merchant_id=model.shop.id, role="agent").update(requires_mandate=True)
         checkout = model.create()
@@ -187,6 +191,7 @@ class TestRetries:
         assert ({result["status"] for result in results}, charges()) == ({"completed"}, 1)
         assert len({result["order_id"] for result in results}) == 1
 
+    @pytest.mark.fast
     def test_get_the_order_after_an_unknown_outcome(self, model, stripe, charges):
         checkout, account = model.create(), model.shop.account
         stripe.fault("drop_after", account=account, method="POST")
@@ -280,6 +285,7 @@ class TestAccess:
         manual = model.call("create_checkout", line_items=items(MUG=1), capture="manual")
         assert code_of(manual) == "forbidden"
 
+    @pytest.mark.fast
     def test_bad_arguments_begin_nothing(self, model, charges):
         checkout, payment = {"checkout_id": model.create()}, {"handler": "stripe", "token": "t"}
         cases = [

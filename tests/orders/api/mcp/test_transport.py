@@ -16,6 +16,8 @@ from tests.protocols.mcp import (
 )
 from tests.stores import add_product
 
+pytestmark = pytest.mark.slow
+
 CALL, HEADERS = tool_request("find_products", {})
 
 

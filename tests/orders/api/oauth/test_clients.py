@@ -22,6 +22,8 @@ from tests.orders.api.oauth.flows import (
     register,
 )
 
+pytestmark = pytest.mark.slow
+
 SERVER = "/.well-known/oauth-authorization-server"
 RESOURCE = "/.well-known/oauth-protected-resource"
 PING = {"jsonrpc": "2.0", "id": 1, "method": "ping"}

@@ -5,6 +5,7 @@ import re
 from functools import partial
 from urllib.parse import urljoin
 
+import pytest
 import requests
 from django.test import Client
 
@@ -15,7 +16,10 @@ from tests.patience import PATIENCE
 from tests.sign_in import BuyerBrowser, mailed_codes
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
 
+
+@pytest.mark.fast
 def test_chatgpt_connects_at_a_merchants_host_behind_a_tls_proxy(acme, website, settings, caplog):
     issuer, host = "https://pay.shops.example", own_host(acme)
     settings.SARVEX_URL, settings.SARVEX_INSECURE_HTTP = issuer, False

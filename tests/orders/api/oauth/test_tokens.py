@@ -29,6 +29,8 @@ from tests.restores import after_restore, close_all
 from tests.shop import new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 INVALID_GRANT = 400, "invalid_grant"
 
 
@@ -149,6 +151,7 @@ class TestAccessToken:
 
 
 class TestRefresh:
+    @pytest.mark.fast
     def test_keeps_the_agent_so_that_a_retry_replays(self, flow, stripe):
         tokens, key = flow.connect(), new_key()
         checkout_id = flow.mcp(tokens).create()

@@ -14,6 +14,8 @@ from tests.protocols.ucp import Ucp
 from tests.shop import BASKET, new_key, open_shop
 from tests.stores import add_product
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(params=["rest", "mcp", "ucp", "acp"])
 def agent(request, acme):

@@ -3,8 +3,12 @@
 import time
 from functools import partial
 
+import pytest
+
 from orders.api.protocols.caches import ExpiringCache
 from tests.threads import at_once
+
+pytestmark = pytest.mark.slow
 
 
 def test_requests_that_find_an_expired_value_share_the_new_one():

@@ -18,6 +18,8 @@ from tests.protocols.ucp import Ucp, stock_shop
 from tests.shop import new_key
 from tests.stores import change_cart, items
 
+pytestmark = pytest.mark.slow
+
 DECLINED_CARD = "pm_card_chargeDeclined"
 
 
@@ -69,6 +71,7 @@ class TestAPriceThatTheAgentHasNotSeen:
 
         assert (codes(acp.complete(session_id)), amounts(shop)) == (["price_change"], [])
 
+    @pytest.mark.fast
     def test_is_not_charged_by_a_request_that_was_already_running(self, shop, monkeypatch):
         acp = Acp(shop)
         session_id = acp.open()
@@ -129,6 +132,7 @@ def test_an_expired_ucp_key_does_not_lend_its_token_to_another_checkout(shop):
     assert (codes(response), amounts(shop)) == (["payment_failed"], [3000])
 
 
+@pytest.mark.fast
 def test_a_late_payment_on_a_cancelled_checkout_is_shown_in_every_protocol(shop):
     acp = Acp(shop)
     session_id = acp.open()

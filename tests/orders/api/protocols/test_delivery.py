@@ -11,6 +11,8 @@ from tests.protocols.acp import Acp
 from tests.protocols.ucp import ADDRESS, Ucp, cart, stock_shop
 from tests.stores import add_download, add_pickup, items, open_cart
 
+pytestmark = pytest.mark.slow
+
 METHOD = "$.fulfillment.methods[0]"
 DETAILS = "$.fulfillment_details.address"
 

@@ -2,12 +2,16 @@
 
 import json
 
+import pytest
+
 from orders.api.acp import orders as acp
 from orders.api.ucp import orders as ucp
 from orders.core.buyer_links import read_link
 from orders.models import Order
 from tests.protocols.order_states import order_states, parcel_states
 from tests.protocols.ucp import ADDRESS, Ucp, cart, stock_shop
+
+pytestmark = pytest.mark.slow
 
 PARTIAL, OUTSIDE = ("price_adjustment", "completed", 500), ("refund", "completed", 200)
 # ACP's status, the lines' status, ACP's refunded total, and the adjustments.
@@ -59,6 +63,7 @@ def test_both_protocols_show_each_state_and_nothing_private(acme, stripe):
     assert shipments == [shipments[0] | {"carrier": "UPS", "tracking_number": "1Z9"}] * 5
 
 
+@pytest.mark.fast
 def test_an_order_repeats_its_checkouts_lines_and_totals(acme):
     options, platform = stock_shop(acme), Ucp.of(acme)
     checkout_id = platform.open(cart(MUG=1))

@@ -13,6 +13,8 @@ from tests.protocols.buyers import BUYERS, DECLINED, PAID, PENDING
 from tests.shop import new_key
 from tests.stores import add_product
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(params=BUYERS)
 def buyer(request, acme):

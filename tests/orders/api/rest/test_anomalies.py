@@ -16,6 +16,8 @@ from tests.orders.api.problems import problem
 from tests.orders.models.rows import a_checkout, an_operation, an_order, brought_to
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 BUYER = {"email": "Zoe@example.com", "name": "Zoë"}
 

@@ -14,6 +14,8 @@ from tests.shop import new_key
 from tests.stores import add_product, create_cart, items, open_cart
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 M = "merchants/<merchant:merchant_id>"
 # Collection → a body that creates an entry, and one that changes it.
 BODIES = {
@@ -163,6 +165,7 @@ class TestListProducts:
 
         assert stock_by_sku(acme) == {"CAP": None, "HAT": 0, "MUG": 8}
 
+    @pytest.mark.fast
     def test_filters_and_pages(self, acme):
         for sku in ("A/1 x", "MUG"):
             add_product(acme, sku)
@@ -173,6 +176,7 @@ class TestListProducts:
         assert list(stock_by_sku(acme, f"?sku={quote('A/1 x')}")) == ["A/1 x"]
         assert acme.get("{m}/products?cursor=x").status == 400
 
+    @pytest.mark.fast
     def test_asks_a_remote_store_outside_a_transaction(self, acme, http_store, monkeypatch):  # noqa: F811
         store, find, in_transaction = http_store.connect(acme), HttpStore.find_products, []
         checkout = open_cart(acme, items(POSTER=2))

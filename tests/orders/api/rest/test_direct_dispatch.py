@@ -17,6 +17,8 @@ from orders.merchants.merchants import revoke_api_key
 from tests.shop import new_key
 from tests.signing import Signer, row_of
 
+pytestmark = pytest.mark.slow
+
 PAYMENT = {"payment": {"handler": "stripe", "token": "pm_card_visa"}}
 TRACE = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 LOGGED = ("key", "route", "subject", "actor", "traceparent", "fingerprint", "outcome")

@@ -12,6 +12,8 @@ from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import lose_purchase, purchase_of
 from tests.shop import new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 DECLINED = "pm_card_chargeDeclined"
 
 

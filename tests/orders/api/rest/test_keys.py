@@ -8,6 +8,8 @@ from orders.sandbox.client import SandboxControl
 from tests.orders.api.problems import PAY, begins_nothing, complete_raw, create, problem
 from tests.shop import BASKET, Shop, new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 INVALID = {
     "empty": "",
     "a space": " ",

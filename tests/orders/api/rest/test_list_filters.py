@@ -12,6 +12,8 @@ from tests.orders.api.many_rows import A_MOMENT, write_lines, write_operations, 
 from tests.orders.api.problems import problem
 from tests.shop import Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestAFilter:
     def test_finds_an_order_by_anything_that_is_known_of_it(

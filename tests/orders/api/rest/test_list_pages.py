@@ -15,6 +15,8 @@ from tests.orders.api.many_rows import A_MOMENT, write_lines, write_operations, 
 from tests.orders.api.problems import problem
 from tests.shop import Shop, open_shop
 
+pytestmark = pytest.mark.slow
+
 
 def pages(shop: Shop, path: str, limit: int) -> Iterator[list[dict[str, object]]]:
     """Yield every page of a list."""
@@ -86,6 +88,7 @@ class TestPaging:
         assert [len(page) for page in pages(acme, "{m}/orders", 10)] == [10, 10]
         assert open_shop("empty").get("{m}/orders").json() == {"data": [], "next_cursor": None}
 
+    @pytest.mark.fast
     def test_keeps_its_filters_from_page_to_page(self, acme: Shop) -> None:
         write_orders(acme, 5)
         late = write_orders(acme, 5, at=A_MOMENT + timedelta(days=1))
@@ -158,6 +161,7 @@ FORGED = [
 
 
 class TestACursor:
+    @pytest.mark.fast
     def test_that_this_list_never_gave_out_is_refused(self, quiet: Shop) -> None:
         for cursor in FORGED:
             response = quiet.get(f"{{m}}/orders?cursor={cursor}")

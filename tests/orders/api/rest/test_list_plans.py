@@ -11,6 +11,8 @@ from django.test.utils import CaptureQueriesContext
 from tests.orders.api.many_rows import write_lines, write_operations, write_orders
 from tests.shop import Shop, open_shop
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def crowded(alone: None) -> Shop:

@@ -6,6 +6,7 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
+import pytest
 from django.utils import timezone
 
 from idempotency.models import IdempotencyRecord
@@ -14,6 +15,8 @@ from orders.webhooks.issued_secrets import response_to_store, with_secret
 from tests.described import document
 from tests.orders.models.webhooks import an_endpoint
 from tests.threads import at_once
+
+pytestmark = pytest.mark.slow
 
 URL = {"url": "https://shop.invalid/"}
 

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 from datetime import timedelta
 
+import pytest
+
 from orders.models import ExternalMovement, Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
 from tests.shop import Shop
+
+pytestmark = pytest.mark.slow
 
 
 def charge_of(shop: Shop) -> Operation:

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop, new_key
+
+pytestmark = pytest.mark.slow
 
 
 class TestAPurchase:
@@ -20,6 +24,7 @@ class TestAPurchase:
         assert by_order["status_detail"] == "to_ship"
         assert by_order["status_message"] == "Paid: 35.00 USD."
 
+    @pytest.mark.fast
     def test_that_was_refused_says_why(self, acme: Shop) -> None:
         checkout = acme.checkout()
         acme.complete(checkout, new_key(), "pm_card_chargeDeclinedInsufficientFunds")

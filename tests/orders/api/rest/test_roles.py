@@ -23,6 +23,8 @@ from tests.orders.api.rest.test_catalogue import CATALOGUE_ROUTES
 from tests.orders.api.rest.test_spending_roles import SPENDING_ROUTES
 from tests.shop import BASKET, Reply, Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 AGENT, MERCHANT, OPERATOR = "agent", "merchant", "operator"
 EVERYBODY = {AGENT, MERCHANT, OPERATOR}
 

@@ -2,11 +2,15 @@
 
 import re
 
+import pytest
+
 from orders.api.urls import urlpatterns
 from tests.cards import issuing_of, new_card
 from tests.confirmations import new_intent
 from tests.payouts import connect, new_payee
 from tests.shop import new_key
+
+pytestmark = pytest.mark.slow
 
 M = "merchants/<merchant:merchant_id>"
 MANDATE, CARD = f"{M}/mandates/<mandate:mandate_id>", f"{M}/cards/<card:card_id>"

@@ -20,7 +20,7 @@ from tests.orders.webhooks.sending import send_due
 from tests.payouts import new_payee
 from tests.shop import Reply, Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def ask(shop: Shop, path: str, body: Any = None, *, method: str = "POST") -> Reply:
@@ -105,6 +105,7 @@ class TestAnEndpoint:
         assert delivery["status"] == "delivered"
         problem(ask(acme, f"{path}/test"), "not_found")
 
+    @pytest.mark.fast
     def test_that_was_gone_gets_what_it_missed_when_it_is_enabled(self, acme: Shop) -> None:
         with receiver(status=410) as shop:
             endpoint = created(acme, url=shop.url)
@@ -122,6 +123,7 @@ class TestAnEndpoint:
 
 
 class TestADelivery:
+    @pytest.mark.fast
     def test_tells_what_was_answered_and_can_be_sent_again(self, acme: Shop) -> None:
         with receiver(status=422, body=b"unknown order") as shop:
             endpoint = created(acme, url=shop.url, events=["sync.order.created"])

@@ -16,6 +16,8 @@ from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, profile, stock_shop
 from tests.signing import Signer, p256
 from tests.stores import open_cart
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def shop(acme, settings):
@@ -80,6 +82,7 @@ def test_no_profile_is_fetched_before_authentication(shop):
     assert not PlatformProfile.objects.filter(merchant=shop.id).exists()
 
 
+@pytest.mark.fast
 def test_a_registered_platform_can_sign_instead(shop):
     signer = Signer(key=p256())
     unsigned = Ucp.of(shop, profile(keys=[signer.jwk])).register("gemini", "signature")
@@ -99,6 +102,7 @@ def test_a_registered_platform_can_sign_instead(shop):
     assert Ucp.of(shop).order(order_id).json()["ucp"]["status"] == "error"
 
 
+@pytest.mark.fast
 def test_an_open_platform_needs_no_credentials_until_it_is_disabled(shop):
     platform = Ucp.of(shop).register("open", "none")
     assert platform.create().status == 201
@@ -111,6 +115,7 @@ def test_an_open_platform_needs_no_credentials_until_it_is_disabled(shop):
     assert outcome(platform.create()) == (403, "forbidden")
 
 
+@pytest.mark.fast
 def test_revoking_a_key_keeps_an_open_platforms_requirements(shop):
     platform = Ucp.of(shop).register("open", "none")
     Signer().register(shop.another_key("agent", "open"))
@@ -147,6 +152,7 @@ def test_a_key_holder_can_sign_before_its_public_key_is_registered(shop):
     assert outcome(forged.create()) == (401, "signature_invalid")
 
 
+@pytest.mark.fast
 def test_another_agent_does_not_see_the_unselected_destinations(shop):
     owner = Ucp.of(shop)
     body = cart(address=ADDRESS | {"id": "home"})

@@ -13,6 +13,8 @@ from tests.protocols.ucp import ADDRESS, Ucp, cart, payment, stock_shop
 from tests.shop import open_shop
 from tests.stores import open_cart
 
+pytestmark = pytest.mark.slow
+
 METHOD = "$.fulfillment.methods[0]"
 
 
@@ -34,6 +36,7 @@ def charges(shop):
     return shop.provider().summary().charges
 
 
+@pytest.mark.fast
 def test_a_purchase_with_google_pay(acme, stripe):
     options, ucp = stock_shop(acme), Ucp.of(acme)
     buyer = {"first_name": "Mary Ann", "last_name": "Evans", "email": "mary@example.com"}
@@ -74,6 +77,7 @@ def test_a_purchase_with_google_pay(acme, stripe):
     assert charges(acme) == 1
 
 
+@pytest.mark.fast
 def test_google_pay_through_adyen(stripe):
     shop = open_shop("acme", handlers=("adyen",))
     stock_shop(shop, ships=False)
@@ -103,6 +107,7 @@ def test_only_a_single_code_is_allocated_to_lines(ucp):
     assert totals(two) == {"subtotal": 3000, "discount": -800, "total": 2200}
 
 
+@pytest.mark.fast
 def test_a_partial_address_gets_options_but_cannot_be_paid_for(acme):
     stock_shop(acme)
     ucp = Ucp.of(acme)
@@ -130,6 +135,7 @@ def test_countries(sent, code):
     assert addresses.native_address({"address_country": sent}).get("country") == code
 
 
+@pytest.mark.fast
 def test_keys_are_per_operation_and_compare_bytes(ucp):
     raw = json.dumps(cart()).encode()
     first, again = ucp.create(raw, key="k"), ucp.create(raw, key="k")
@@ -149,6 +155,7 @@ def test_keys_are_per_operation_and_compare_bytes(ucp):
     assert ucp.cancel(ucp.open(), key="k").status == 409
 
 
+@pytest.mark.fast
 def test_a_decline_is_final_for_its_key_only(ucp):
     checkout_id = ucp.open()
     declined = ucp.complete(checkout_id, "pm_card_chargeDeclined", key="k")
@@ -177,6 +184,7 @@ def test_an_unknown_outcome_is_in_progress_and_nothing_changes_it(ucp):
     assert Operation.objects.filter(merchant=ucp.shop.id).count() == 1
 
 
+@pytest.mark.fast
 def test_a_payment_that_awaits_the_buyer_is_an_escalation(ucp):
     checkout_id = ucp.open()
     document = ucp.complete(checkout_id, "pm_card_authenticationRequired").json()

@@ -5,9 +5,13 @@ import os
 import re
 import subprocess
 
+import pytest
+
 from sarvex.dev.servers import CHECKOUT
 from tests.processes import web_process
 from tests.protocols.ucp import stock_shop
+
+pytestmark = pytest.mark.system
 
 
 def test_the_example_buys_once(acme, stripe, database, tmp_path):

@@ -11,6 +11,8 @@ from tests.orders.api.ucp.test_tools import UcpTools
 from tests.people import member_of
 from tests.protocols.ucp import Ucp, cart, profile, set_network_id, stock_shop, stripe_payment
 
+pytestmark = pytest.mark.slow
+
 NAME = "com.stripe.payments"
 
 

@@ -13,6 +13,8 @@ from tests.protocols.mcp import Mcp, official_client, result_of
 from tests.protocols.ucp import Ucp, cart, payment, profile, stock_shop
 from tests.signing import Signer, p256
 
+pytestmark = pytest.mark.slow
+
 
 @dataclass
 class UcpTools:
@@ -69,6 +71,7 @@ def test_the_official_client_buys(acme, web, mode, version):
     assert native["amount_captured"] == 4500
 
 
+@pytest.mark.fast
 def test_a_retry_is_compared_by_its_arguments(tools):
     body = cart(codes=["FIVE"])
 

@@ -11,6 +11,8 @@ from tests.orders.api.members import NO_AMOUNT, with_member
 from tests.orders.api.problems import PAY, begins_nothing, create, problem
 from tests.shop import BASKET, Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 AMOUNTS = ["shipping_amount", "tax_amount", "discount_amount"]
 
 

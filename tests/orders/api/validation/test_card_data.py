@@ -5,6 +5,8 @@ import pytest
 from orders.api.validation.card_data import has_card_data
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize(
     "token",

@@ -11,6 +11,8 @@ from tests.orders.api.members import NO_AMOUNT, with_member
 from tests.orders.api.problems import PAY, begins_nothing, complete_raw, create, problem
 from tests.shop import BASKET, TEE, Shop, new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestAnUnknownMember:
     @pytest.mark.parametrize(

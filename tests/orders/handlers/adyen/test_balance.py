@@ -15,6 +15,8 @@ from orders.handlers.history import EventHistory
 from tests.orders.handlers.adyen.support import lose_webhooks
 from tests.provider_books import DAY, books, read, rows, sell, stored
 
+pytestmark = pytest.mark.slow
+
 REPORT = """\
 Merchant Account,Psp Reference,Merchant Reference,Creation Date,TimeZone,Type,\
 Modification Reference,Gross Currency,Gross Debit (GC),Gross Credit (GC),Net Currency,\
@@ -116,6 +118,7 @@ def test_asks_for_the_report_and_then_for_earlier_batches(stripe, shop, adyen):
     assert rows(shop, kind="charge").count() == 1
 
 
+@pytest.mark.fast
 def test_needs_no_batch_from_before_the_first_payment(stripe, shop, adyen):
     adyen.configure(settlement_report=False)
     adyen.act("pay_out")
@@ -156,6 +159,7 @@ def test_a_refused_download_names_the_key(shop, adyen):
     assert reading.read_until == reading.begins_at
 
 
+@pytest.mark.fast
 def test_reads_each_type_of_row_and_keeps_its_reference_in_any_order():
     header, *lines = REPORT.splitlines(keepends=True)
     entries = parse(REPORT).entries
@@ -172,6 +176,7 @@ def test_reads_each_type_of_row_and_keeps_its_reference_in_any_order():
     assert set(parse("".join([header, *reversed(lines)])).entries) == set(entries)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("text", "message"),
     [

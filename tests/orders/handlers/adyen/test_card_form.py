@@ -11,6 +11,8 @@ from orders.handlers.adyen.tokens import TEST_CARD
 from orders.handlers.payment_forms import FormUnavailable, OrderDetails, TokenRejected, Visit
 from tests.orders.handlers.adyen.support import change_credentials, handler_of
 
+pytestmark = pytest.mark.slow
+
 VISIT = Visit(
     id="1" * 32,
     opened_at=timezone.now(),
@@ -27,6 +29,7 @@ def form_of(shop):
     return handler_of(shop).payment_form(shop.provider().act("public_keys"))
 
 
+@pytest.mark.fast
 def test_the_fields_have_the_accounts_brands_and_name_only_the_simulator(shop):
     fields = form_of(shop).fields(VISIT)
 

@@ -26,6 +26,8 @@ from tests.orders.handlers.adyen.support import (
 )
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 def sent_charges(shop):
     return [json.loads(request["body"]) for request in shop.provider().requests(kind="charge")]
@@ -188,6 +190,7 @@ def test_another_requests_stored_response_is_not_a_success(shop):
 
 
 class TestUnknownCharge:
+    @pytest.mark.fast
     def test_a_slow_webhook_makes_the_order_without_a_cancellation(self, shop):
         unknown_charge(shop, capture="manual")
         assert look_up(shop, after=5 * 60).status == "indeterminate"
@@ -243,6 +246,7 @@ class TestUnknownCharge:
         assert len({request["idempotency_key"] for request in cancels(shop)}) == 1
         assert last_operation(shop).status == "failed"
 
+    @pytest.mark.fast
     def test_a_cancellation_that_finds_nothing_leaves_the_charge_to_staff(self, shop):
         unknown_charge(shop, "drop_before")
         look_up(shop, after=PAST_THE_WEBHOOK_DELAY)

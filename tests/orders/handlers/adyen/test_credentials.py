@@ -9,6 +9,8 @@ from orders.handlers.adyen.account import SCHEMA
 from orders.handlers.base import CredentialsRefused
 from tests.orders.handlers.adyen.support import change_credentials, handler_of
 
+pytestmark = pytest.mark.slow
+
 VALID = {"environment": "test", "merchant_account": "Acme", "api_key": "k", "hmac_key": "A" * 64}
 
 

@@ -13,6 +13,8 @@ from orders.payments.sync.provider_changes import read_and_sync
 from tests.orders.handlers.adyen.support import payment_of, post, signed_item, webhook
 from tests.orders.handlers.adyen.test_payment_state import SALE, event, state
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def send(shop):

@@ -38,7 +38,7 @@ from tests.restores import lose_purchase
 from tests.shop import new_key
 from tests.threads import Threads, at_once
 
-pytestmark = pytest.mark.usefixtures("alone")  # a key rotation affects every merchant
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 EXPIRY = 30 * 60 + 1
 
 
@@ -105,6 +105,7 @@ class TestChallenge:
 
         assert (response.status, response.json()["code"]) == (402, "payment_requires_action")
 
+    @pytest.mark.fast
     def test_the_page_can_ask_for_one_but_an_earlier_releases_request_is_unchanged(self, shop):
         released = ChargeRequest(
             handler_key="released",
@@ -186,6 +187,7 @@ class TestReturn:
         assert hand_off.retry().json()["waiting_for"] == "provider"
         assert last_operation(shop).reference == (body["pspReference"] if is_named else "")
 
+    @pytest.mark.fast
     def test_another_amount_makes_no_order(self, shop, hand_off):
         shop.provider().fault("wrong_amount", path=DETAILS)
         visit(hand_off.answer())

@@ -16,6 +16,8 @@ from tests.orders.handlers.adyen.support import (
     webhook,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def bought(shop, **checkout):
     order = shop.buy(**checkout)

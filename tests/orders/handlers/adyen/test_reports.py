@@ -30,6 +30,8 @@ from tests.orders.handlers.adyen.support import (
 )
 from tests.shop import open_shop
 
+pytestmark = pytest.mark.slow
+
 AMSTERDAM, DAY, HOUR = ZoneInfo("Europe/Amsterdam"), timedelta(days=1), timedelta(hours=1)
 REPORT = (
     "Merchant Account,Psp Reference,Merchant Reference,Booking Date,TimeZone,Record Type,"
@@ -92,6 +94,7 @@ class TestFile:
             ("REFUND", "JDD6LKT8MBLZNN84", 1000, datetime(2026, 10, 25, 1, 30, tzinfo=UTC)),
         ]
 
+    @pytest.mark.fast
     def test_a_chargeback_can_have_only_a_settlement_amount(self):
         text = (
             f"{REPORT.splitlines()[0]},Main Currency,Main Amount\n"
@@ -115,6 +118,7 @@ class TestFile:
     def test_an_amount_excludes_fees(self, record_type, cells, amounts):
         assert [amount for _, _, amount, _ in parse(with_fees(record_type, cells))] == amounts
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(
         "cells", ["USD,11.00,EUR,,8.00,,,", "EUR,2.00,EUR,,8.00,,,", "EUR,10.00,EUR,,7.995,,,"]
     )
@@ -125,6 +129,7 @@ class TestFile:
             parse(text)
         assert parse(text, has_webhook=lambda *change: change == webhook) == []
 
+    @pytest.mark.fast
     def test_a_bom_line_endings_and_extra_columns_change_nothing(self):
         text = "".join(f"{line},Extra\r\n" for line in REPORT.splitlines())
 
@@ -234,6 +239,7 @@ class TestCoverage:
         with pytest.raises(ProviderUnreadable, match="only cover"):
             list(handler.payments_made(now - HOUR, now))
 
+    @pytest.mark.fast
     @pytest.mark.parametrize("had_payments", [True, False])
     def test_a_day_without_a_report_is_empty_only_without_payment_events(self, shop, had_payments):
         then = timezone.now() - 2 * DAY

@@ -12,6 +12,8 @@ from tests.orders.handlers.adyen.support import handler_of
 from tests.orders.handlers.paypal.calls import charge_request
 from tests.shop import BASKET, new_key
 
+pytestmark = pytest.mark.slow
+
 STORED = "/v72/storedPaymentMethods"
 
 
@@ -66,6 +68,7 @@ def test_a_token_cannot_charge_a_saved_card(shop, consent):
     assert len(sent(shop)) == 1
 
 
+@pytest.mark.fast
 def test_finds_only_the_card_that_this_authorisation_saved(shop):
     handler = handler_of(shop)
     customer = handler.vault().create_customer("cns_1")

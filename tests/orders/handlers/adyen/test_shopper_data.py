@@ -5,10 +5,14 @@ from __future__ import annotations
 import json
 from datetime import timedelta
 
+import pytest
+
 from orders.handlers.base import ChargeRequest, Result
 from orders.handlers.payment_forms import Browser, OrderDetails
 from tests.orders.handlers.adyen.support import handler_of
 from tests.shop import new_key
+
+pytestmark = pytest.mark.slow
 
 BUYER = {"email": "ada@example.com", "name": "Ada King Lovelace", "phone": "+1 (503) 555-0100"}
 ADDRESS = {"line1": "12 Mill Lane", "city": "Portland", "postal_code": "97204-1234"}

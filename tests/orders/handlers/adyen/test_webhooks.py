@@ -5,8 +5,12 @@ from __future__ import annotations
 import json
 from base64 import b64encode
 
+import pytest
+
 from orders.models import ProviderEvent
 from tests.orders.handlers.adyen.support import change_credentials, post, signed_item, webhook
+
+pytestmark = pytest.mark.slow
 
 
 def stored(shop):

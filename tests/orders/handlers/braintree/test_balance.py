@@ -12,6 +12,8 @@ from orders.handlers.braintree.fee_report import own_origin
 from tests.orders.handlers.braintree.steps import reconfigure
 from tests.provider_books import DAY, books, read, rows, sell, stored
 
+pytestmark = pytest.mark.slow
+
 DAYS = 6  # long enough ago for the fee report
 
 
@@ -107,6 +109,7 @@ def test_reads_without_fees_only_if_the_merchant_says_so(shop, braintree, disbur
     }
 
 
+@pytest.mark.fast
 def test_does_not_follow_a_link_out_of_braintree(stripe, shop, braintree, disbursed):
     braintree.configure(fee_report_origin=stripe.api_base("adyen"))
 

@@ -17,6 +17,8 @@ from tests.orders.handlers.braintree.steps import (
 from tests.restores import lose_purchase
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestCharge:
     @pytest.mark.parametrize(

@@ -10,6 +10,8 @@ from orders.handlers.base import CredentialsRefused, KeyCheck
 from orders.handlers.braintree.credentials import SCHEMA, merchant_accounts
 from tests.orders.handlers.braintree.steps import handler_of, reconfigure
 
+pytestmark = pytest.mark.slow
+
 VALID = {
     "environment": "production",
     "merchant_id": "m1",

@@ -15,6 +15,8 @@ from orders.sandbox.provider_client import SignedEvent
 from tests.orders.handlers.braintree.steps import amounts_of, payment_of
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
     from braintree import BraintreeGateway, Configuration, Environment, WebhookNotification
     from braintree.util.crypto import Crypto
@@ -40,6 +42,7 @@ def signed(payload, signature=None):
 
 
 class TestSdkSamples:
+    @pytest.mark.fast
     def test_every_kind_is_read_without_card_or_buyer_data(self):
         events = [read_event(sample(kind), KEYS) for kind in KINDS]
 
@@ -50,6 +53,7 @@ class TestSdkSamples:
         assert with_payment == dict.fromkeys(disputes + settlements, "abc123")
         assert not any(text in repr(events) for text in ("1234560000001234", "Schulman", "@"))
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(
         ("kind", "result"),
         [

@@ -12,6 +12,8 @@ import pytest
 from orders.handlers.payment_forms import FormUnavailable, OrderDetails, TokenRejected, Visit
 from tests.orders.handlers.braintree.steps import handler_of
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def form(shop):

@@ -17,6 +17,8 @@ from tests.orders.handlers.braintree.steps import (
     payment_of,
 )
 
+pytestmark = pytest.mark.slow
+
 MENDED = [("order_differed", True)]
 
 
@@ -66,6 +68,7 @@ def test_finds_a_dispute_and_its_end(shop, braintree, days_later):
     assert shop.order(order)["amount_disputed"] == 0
 
 
+@pytest.mark.fast
 def test_flags_a_declined_settlement(shop, braintree, days_later):
     order, period = shop.buy(), days_later()
     braintree.act("decline_settlement", payment=payment_of(shop, order))
@@ -74,6 +77,7 @@ def test_flags_a_declined_settlement(shop, braintree, days_later):
     assert Order.objects.get(id=order).provider_differs.startswith("capture failed")
 
 
+@pytest.mark.fast
 def test_finds_a_refund_that_failed_later(shop, braintree, days_later):
     order = shop.buy()
     braintree.settle()

@@ -16,6 +16,8 @@ from tests.orders.handlers.braintree.steps import (
 from tests.restores import lose_refunds
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 class TestBeforeSettlement:
     def test_a_full_refund_is_a_void_that_reconciles_as_a_refund(self, shop, braintree):

@@ -16,6 +16,8 @@ from tests.orders.handlers.braintree.steps import (
 from tests.restores import lose_purchase
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 ORDER = OrderDetails(reference="1001")
 BROWSER = Browser(origin="https://pay.example", risk={"threeDSecure": False})
 

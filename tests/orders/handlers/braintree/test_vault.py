@@ -20,6 +20,8 @@ from tests.orders.handlers.braintree.steps import (
 from tests.restores import after_restore, close_all, lose_purchase
 from tests.shop import new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 ORDER = OrderDetails(reference="1001", buyer={"email": "ada@example.com"})
 
 
@@ -105,6 +107,7 @@ def test_the_legacy_id_of_the_merchants_own_card_is_left_to_braintree(shop, brai
     assert shop.complete(shop.checkout(), new_key(), legacy_id(without_consent.token)).status == 200
 
 
+@pytest.mark.fast
 def test_is_not_charged_while_the_search_fails(shop, braintree):
     method = save(shop)
     braintree.fault("error_before", kind="read", status=500)

@@ -14,6 +14,8 @@ from tests.orders.ui.test_exports import lines, taken
 from tests.payouts import new_payee
 from tests.provider_books import DAY, books, read, rows, sell, stored
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def yesterday(stripe):
@@ -43,6 +45,7 @@ def test_equals_paypals_books_however_often_it_is_read(
     assert rows(shop, kind="payout", category=PAYOUT_REVERSAL).get().gross > 0
 
 
+@pytest.mark.fast
 def test_a_payout_to_a_supplier_is_no_bank_payout(stripe, shop, paypal, yesterday):
     payouts_of(shop).send_payout(payout_request(shop, amount=1000))
     paypal.settle()
@@ -71,6 +74,7 @@ def test_a_suppliers_row_names_its_payee_and_invoice(stripe, shop, paypal, yeste
     } == {("Supplier payout", "Northwind Printing", invoice) for invoice in ("INV-7", "INV-8")}
 
 
+@pytest.mark.fast
 def test_leaves_out_another_merchants_sale(stripe, shop, paypal, yesterday):
     metadata = {"sarvex_operation": "op_1", "sarvex_merchant": "rival"}
     sale = handler_of(shop).charge(charge_request(shop.token(), metadata=metadata))

@@ -24,6 +24,8 @@ from tests.restores import lose_purchase
 from tests.shop import new_key, open_shop
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 
 def pay(shop, token, **changes):
     return shop.complete(shop.checkout(**changes), new_key(), token)
@@ -130,6 +132,7 @@ class TestOrderCheck:
         assert response.status == 200
         assert [payment.status for payment in paypal.payments()] == [status]
 
+    @pytest.mark.fast
     def test_names_the_intent_if_paypal_refuses_to_change_it(self, shop, paypal):
         paypal.configure(intent_changes=False)
 
@@ -199,6 +202,7 @@ class TestAnotherAppsOrder:
 
         assert problem(pay(shop, shop.token())) == (400, "payment_method_unusable")
 
+    @pytest.mark.fast
     def test_means_changed_credentials_if_an_earlier_attempt_could_read_it(self, shop, token):
         handler, request = handler_of(shop), charge_request(token, prepared=token)
 

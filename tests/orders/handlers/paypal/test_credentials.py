@@ -10,6 +10,8 @@ from orders.handlers.paypal import custom_ids
 from orders.merchants.credentials import save_credentials
 from tests.orders.handlers.paypal.calls import charge_request, handler_of
 
+pytestmark = pytest.mark.slow
+
 
 def save(shop, **changes):
     values = {**shop.provider().credentials(), **changes}

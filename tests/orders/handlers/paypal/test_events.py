@@ -15,6 +15,8 @@ from orders.models import ProviderEvent
 from tests.orders.handlers.paypal.calls import handler_of, reference_of
 from tests.shop import open_shop
 
+pytestmark = pytest.mark.slow
+
 CERTIFICATE = "/v1/notifications/certs/CERT-360caa42-fca2a594-1d93a270"
 
 
@@ -178,6 +180,7 @@ class TestChangeAtPayPal:
         assert (order["amount_disputed"], order["amount_refunded"]) == (disputed, 0)
         assert "capture_failed" not in order
 
+    @pytest.mark.fast
     def test_a_dispute_stops_shipping_before_it_is_listed(self, shop, paypal, order_id, payment):
         paypal.configure(dispute_list_delay=600)
         paypal.dispute(payment)
@@ -187,6 +190,7 @@ class TestChangeAtPayPal:
         assert shop.order(order_id)["amount_disputed"] == 3500
         assert shop.ask(order_id, "ship").status == 409
 
+    @pytest.mark.fast
     def test_a_refund_counts_before_the_order_lists_it(self, shop, paypal, order_id, payment):
         stale = json.dumps(handler_of(shop).client.call("orders.get_order", id=payment).body)
         paypal.refund_outside(payment, 500)

@@ -10,6 +10,8 @@ from tests.buyer import Tab
 from tests.orders.handlers.paypal.calls import ADDRESS, handler_of, order_at, start, visit
 from tests.shop import new_key, open_shop
 
+pytestmark = pytest.mark.slow
+
 
 def press(redirect, **button):
     response = requests.post(redirect.url, button, allow_redirects=False, timeout=10)

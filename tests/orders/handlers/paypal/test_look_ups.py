@@ -15,6 +15,8 @@ from tests.orders.handlers.paypal.calls import charge_request, handler_of, look_
 from tests.shop import open_shop
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def handler(shop):
@@ -165,6 +167,7 @@ class TestAbsence:
 
 
 class TestCaptureOfAnAuthorisation:
+    @pytest.mark.fast
     def test_waits_while_pending_and_then_fails(self, paypal, handler, paid):
         request = modification(paid(capture=False))
         paypal.configure(capture_status="PENDING")

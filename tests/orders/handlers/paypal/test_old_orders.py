@@ -14,6 +14,8 @@ from tests.orders.handlers.paypal.calls import handler_of, reference_of
 from tests.orders.handlers.paypal.test_reconciliation import reconcile
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 def purge(shop, order_id):
     payment = reference_of(shop, order_id)

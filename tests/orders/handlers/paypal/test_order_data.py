@@ -9,6 +9,8 @@ from orders.handlers.paypal import order_data
 from tests.orders.handlers.paypal.calls import ADDRESS, BUYER, UNIT, approved_order, order_at
 from tests.shop import TEE, new_key
 
+pytestmark = pytest.mark.slow
+
 
 def usd(value):
     return {"currency_code": "USD", "value": value}

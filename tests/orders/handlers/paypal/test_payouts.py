@@ -24,6 +24,8 @@ from tests.orders.handlers.paypal.payout_calls import (
     payouts_of,
 )
 
+pytestmark = pytest.mark.slow
+
 SUCCEEDED, DECLINED = Result.SUCCEEDED, Result.DECLINED
 NOT_SENT, UNKNOWN = Result.NOT_SENT, Result.UNKNOWN
 DAY = 86_400

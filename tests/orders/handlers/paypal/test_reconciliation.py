@@ -16,6 +16,8 @@ from tests.orders.handlers.paypal.calls import charge_request, handler_of, refer
 from tests.restores import lose_purchase
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 
 
@@ -92,6 +94,7 @@ def test_an_incomplete_list_is_an_error(shop, paypal, fault):
         listed(shop, since=5 * HOUR)
 
 
+@pytest.mark.fast
 def test_a_payment_that_paypal_hides_is_reported_and_blocks_nothing(stripe, shop, paypal):
     shop.buy()
     shop.buy()

@@ -25,6 +25,8 @@ from tests.orders.handlers.paypal.test_form import press
 from tests.restores import lose_purchase
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def assistant(shop, settings):
@@ -122,6 +124,7 @@ class TestCharging:
         assert [error["code"] for error in errors] == ["payment_declined"] * 2
         assert all("no longer available" in error["message"] for error in errors)
 
+    @pytest.mark.fast
     def test_a_retry_pays_without_a_rejected_address(self, shop):
         request = charge_request(
             saved_wallet(shop).token,

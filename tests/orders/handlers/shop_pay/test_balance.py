@@ -12,6 +12,8 @@ from orders.models import BalanceReading, BalanceTransaction, Merchant
 from orders.reconciliation.read_balances import read_balance
 from tests.orders.handlers.shop_pay.shops import handler_of, set_credentials
 
+pytestmark = pytest.mark.slow
+
 FIELDS = ("kind", "currency", "gross", "fee", "payment")
 
 

@@ -26,6 +26,8 @@ from tests.orders.handlers.shop_pay.shops import (
 )
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 
 def charge_request(token, operation="op_first", **metadata):
     return ChargeRequest(
@@ -118,6 +120,7 @@ class TestAToken:
 
         assert codes == ["payment_method_unknown", *["payment_method_unusable"] * 2]
 
+    @pytest.mark.fast
     def test_pays_one_checkout_however_it_is_written(self, shop):
         token = shop.token()
         assert pay(shop, token).status == 200
@@ -181,6 +184,7 @@ class TestAPendingReceipt:
         assert (pending["waiting_for"], paid["status"]) == (waiting_for, "succeeded")
         assert pending["reference"] == paid["reference"] == shop.provider().payments()[0].reference
 
+    @pytest.mark.fast
     def test_is_declined_if_its_orders_transaction_fails(self, shop):
         assert pay(shop, shop.token("pending_transaction")).status == 202
         shop.provider().configure(transaction_status="FAILURE")
@@ -226,6 +230,7 @@ class TestALostResponse:
         assert look_up_newest(shop)["status"] == "indeterminate"
         assert shop.provider().summary().charges == 1
 
+    @pytest.mark.fast
     def test_is_not_paid_by_the_session_that_the_agent_named(self, shop):
         other = shop.token()
         shop.provider().fault("drop_before", kind="charge")
@@ -266,6 +271,7 @@ class TestAUsedKey:
         assert (found.result, found) == (Result.SUCCEEDED, first)
         assert shop.provider().summary().charges == 1
 
+    @pytest.mark.fast
     def test_holds_the_checkout(self, shop):
         checkout = shop.checkout()
         shop.provider().fault("in_use", kind="charge")
@@ -275,6 +281,7 @@ class TestAUsedKey:
         assert look_up_newest(shop)["status"] == "indeterminate"
         assert shop.complete(checkout, new_key(), shop.token()).status == 409
 
+    @pytest.mark.fast
     def test_of_an_operation_lost_in_a_restore_recovers_its_payment(self, shop):
         checkout, key, token = shop.checkout(), new_key(), shop.token()
         digits = request_digits(merchant=shop.id, key=key, generation=0)

@@ -10,6 +10,8 @@ from orders.handlers.shop_pay.credentials import SCHEMA
 from orders.sandbox.state import derived_secret
 from tests.orders.handlers.shop_pay.shops import handler_of, pay, set_credentials
 
+pytestmark = pytest.mark.slow
+
 VALID = {
     "shop_domain": "acme.myshopify.com",
     "storefront_token": "a",

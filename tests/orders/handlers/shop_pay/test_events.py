@@ -17,6 +17,8 @@ from orders.reconciliation.reconcile_provider import reconcile_provider
 from orders.sandbox.provider_client import SignedEvent
 from tests.orders.handlers.shop_pay.shops import authorize, handler_of, pay, set_credentials
 
+pytestmark = pytest.mark.slow
+
 HOUR = timedelta(hours=1)
 
 

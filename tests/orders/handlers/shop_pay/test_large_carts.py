@@ -6,6 +6,8 @@ from tests.orders.handlers.shop_pay.shops import edited, pay, sent, with_request
 from tests.protocols.entry_points import ENTRY_POINTS
 from tests.shop import new_key
 
+pytestmark = pytest.mark.slow
+
 PRICE = {"amount": 0.14, "currencyCode": "USD"}
 LINE = {
     "label": "Stoneware mug, 350 ml, glazed by hand (forest green)",

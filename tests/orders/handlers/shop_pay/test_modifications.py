@@ -6,6 +6,8 @@ import pytest
 
 from tests.orders.handlers.shop_pay.shops import authorize, look_up_newest, sent
 
+pytestmark = pytest.mark.slow
+
 
 class TestACaptureOrVoid:
     def test_releases_the_rest_after_a_partial_capture(self, shop):

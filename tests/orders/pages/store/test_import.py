@@ -36,6 +36,7 @@ def products(shop):
     return Product.objects.filter(merchant_id=shop.id).order_by("sku")
 
 
+@pytest.mark.fast
 def test_previews_a_file_and_imports_it_once(acme, manager):
     add_product(acme, "MUG", stock=10)
     add_product(acme, "TEE", stock=1)

@@ -21,6 +21,8 @@ from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 NOTHING = json.dumps({"object": "list", "data": [], "has_more": False})
 CUT = json.dumps({"object": "list", "data": [], "has_more": True})
 

@@ -17,6 +17,8 @@ from orders.payments import submit
 from tests.shop import new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 CARD = "pm_card_threeDSecure2Required"
 RETURN_URL = "http://127.0.0.1:1/done?cart=7"
 PAYMENT = {"handler": "stripe", "token": CARD, "return_url": RETURN_URL}
@@ -95,6 +97,7 @@ class TestWaitingForTheBuyer:
 
         assert [complete().json()["waiting_for"] for _ in range(2)] == [None, "buyer"]
 
+    @pytest.mark.fast
     def test_can_be_started_by_a_worker(self, acme):
         prefer = {"Prefer": "respond-async"}
         accepted = acme.complete(acme.checkout(), new_key(), payment=PAYMENT, headers=prefer)
@@ -156,6 +159,7 @@ class TestPaying:
 
 
 class TestEnding:
+    @pytest.mark.fast
     def test_expiry_cancels_the_payment_and_reopens_the_checkout(self, acme, stripe, hand_off):
         acme.let_time_pass(EXPIRY)
 
@@ -203,18 +207,21 @@ class TestLink:
 
         assert hand_off.retry().json()["waiting_for"] == "buyer"
 
+    @pytest.mark.fast
     def test_offers_no_challenge_after_expiry(self, acme, hand_off):
         acme.let_time_pass(EXPIRY)
 
         assert Client().get(hand_off.link).url == RETURN_URL
         assert acme.operations()[0]["status"] == "failed"
 
+    @pytest.mark.fast
     def test_needs_its_whole_secret(self, hand_off):
         for link in (hand_off.link[:-1], hand_off.link.partition("_secret_")[0]):
             response = Client().get(link)
             assert (response.status_code, b"not valid" in response.content) == (404, True)
         assert hand_off.link[-32:] not in mask(hand_off.link)
 
+    @pytest.mark.fast
     def test_says_when_the_provider_is_unreachable(self, acme, stripe, hand_off):
         stripe.fault("error_before", account=acme.account, times=None)
 

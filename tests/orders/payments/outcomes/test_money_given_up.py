@@ -24,12 +24,15 @@ from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 REFUND = {"amount": 2000, "expected_amount_refunded": 0}
 
 
 class TestMoneyThatWasGivenUp:
     """Of a charge, and of a refund."""
 
+    @pytest.mark.fast
     def test_holds_its_checkout_against_other_keys(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -45,6 +48,7 @@ class TestMoneyThatWasGivenUp:
         assert other.json()["operation"]["id"] == acme.operations(idempotency_key=key)[0]["id"]
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.fast
     def test_is_taken_up_by_its_own_key_however_late(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -24,6 +24,8 @@ from tests.patience import PATIENCE
 from tests.shop import Reply, Shop, new_key
 from tests.threads import Threads
 
+pytestmark = pytest.mark.slow
+
 
 def held(
     pool: Threads, shop: Shop, stripe: SandboxControl, key: str, when: str

@@ -20,6 +20,8 @@ from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import why
 from tests.orders.handlers.test_released_handlers import prepare
 
+pytestmark = pytest.mark.slow
+
 HOUR, DAY = 3600, 86_400
 
 
@@ -103,6 +105,7 @@ def test_a_charge_is_found_although_the_database_clock_was_fast(lose, acme, stri
     assert len(stripe.requests(account=acme.account, method="POST")) == 1
 
 
+@pytest.mark.fast
 def test_a_server_error_is_held_for_the_key_window(lose, wait):
     send, _ = lose(fault="error_before")
     send()
@@ -141,6 +144,7 @@ def test_the_wider_search_is_open_ended_only_after_a_server_error(lose, fault):
     assert span.end == (None if fault == "error_before" else latest)
 
 
+@pytest.mark.fast
 def test_a_half_created_payment_is_declined_in_the_end(lose, acme, stripe, wait):
     send, operation = lose()
     make_intent(stripe, acme, operation.id, confirm=False)
@@ -168,6 +172,7 @@ def test_a_charge_is_left_for_staff_after_a_key_change(lose, acme, wait):
     assert "needs staff" in migrate_line(operation)
 
 
+@pytest.mark.fast
 def test_a_key_change_long_before_the_charge_does_not_matter(lose, acme):
     Merchant.objects.filter(id=acme.id).update(created_at=timezone.now() - timedelta(days=30))
     store_key(acme, acme.account, seconds_from_now=-10 * DAY)

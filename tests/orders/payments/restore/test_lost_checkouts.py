@@ -14,7 +14,7 @@ from tests.people import staff_of
 from tests.restores import after_restore, bought, close_all, lose_checkout, lose_purchase
 from tests.shop import Shop, new_key, open_shop
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 NOBODYS = f"cs_{'0' * 32}"
 

@@ -20,7 +20,7 @@ from tests.protocols.ucp import Ucp
 from tests.restores import bought, lose_purchase, lose_refunds
 from tests.shop import Shop, new_key, open_shop
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def lost(shop: Shop, key: str | None, **changes: Any) -> tuple[str, str, str]:

@@ -20,7 +20,7 @@ from tests.people import staff_of
 from tests.restores import bought, lose_purchase, purchase_of
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 def take_key(stripe: SandboxControl, shop: Shop, key: str) -> None:
@@ -41,6 +41,7 @@ def reads_of(stripe: SandboxControl, shop: Shop) -> int:
 
 
 class TestALostPurchase:
+    @pytest.mark.fast
     def test_gets_its_order_back_when_it_is_asked_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -15,7 +15,7 @@ from tests.people import staff_of
 from tests.restores import bought, lose_purchase, lose_refunds
 from tests.shop import Shop, new_key
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 class TestALostRefundOfAllThatWasLeft:
@@ -91,6 +91,7 @@ class TestALostRefundThatIsTakenUp:
 
 
 class TestALostRefund:
+    @pytest.mark.fast
     def test_is_not_sent_twice_when_it_is_asked_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -16,7 +16,7 @@ from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import bought, lose_purchase, purchase_of
 from tests.shop import Shop, new_key, open_shop
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 DECLINED = "pm_card_visa_chargeDeclined"
 

@@ -67,6 +67,7 @@ def test_get_the_first_response_without_a_query_or_connection(acme, stripe, foll
     assert queries == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", ["buy", None])
 def test_leave_room_for_the_merchants_other_purchases(stripe, followers, key):
     acme = open_shop("keyless", idempotency="optional")
@@ -118,6 +119,7 @@ def test_share_a_202_while_the_database_is_down(acme, stripe, followers, monkeyp
     assert (duplicate.result().status, duplicate.result().content) == (202, first.result().content)
 
 
+@pytest.mark.slow
 def test_leave_room_for_other_purchases_before_the_original_has_begun(followers):
     claim = Claim(
         merchant="acme", key="k", actor="a", fingerprint="f", route="", subject="", request_id=""

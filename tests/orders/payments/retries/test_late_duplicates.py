@@ -6,6 +6,7 @@ from datetime import timedelta
 from functools import partial
 from hashlib import sha256
 
+import pytest
 from django.conf import settings
 from django.core.management import call_command
 
@@ -14,6 +15,8 @@ from orders.sandbox.client import SandboxControl
 from tests.idempotency.rows import let_answers_age
 from tests.shop import BASKET, Reply, Shop, new_key
 from tests.threads import at_once
+
+pytestmark = pytest.mark.slow
 
 
 def let_the_window_pass(shop: Shop) -> None:

@@ -12,6 +12,8 @@ from tests.idempotency.rows import let_answers_age
 from tests.shop import Shop, new_key, open_shop
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 DECLINED = "pm_card_chargeDeclined"
 
 
@@ -63,6 +65,7 @@ class TestCompletingWithoutAKey:
         assert second.json()["order_id"] != first["order_id"]
         assert retried.content == second.content
 
+    @pytest.mark.fast
     def test_after_the_merchants_void_the_same_request_is_a_retry(
         self, easy: Shop, stripe: SandboxControl
     ) -> None:
@@ -113,6 +116,7 @@ class TestCompletingWithoutAKey:
         assert known.status == 200
         assert stripe.summary(easy.account).charges == 1
 
+    @pytest.mark.fast
     def test_that_was_not_sent_before_waits_for_the_try_that_is_under_way(
         self, easy: Shop, stripe: SandboxControl
     ) -> None:
@@ -140,6 +144,7 @@ class TestCompletingWithoutAKey:
         assert other_card.json()["order_id"] == retried.json()["order_id"]
         assert stripe.summary(easy.account).charges == 1
 
+    @pytest.mark.fast
     def test_by_two_agents_tells_neither_of_the_other(
         self, easy: Shop, stripe: SandboxControl
     ) -> None:

@@ -11,6 +11,8 @@ from orders.stores.catalogue.entries import delete_entry, update_entry
 from orders.stores.catalogue.storefront import search_products
 from tests.orders.models.catalogue import VALID
 
+pytestmark = pytest.mark.slow
+
 BY = {"actor": "merchant:ann", "now": timezone.now()}
 TEE = VALID[Product]
 

@@ -22,6 +22,8 @@ from tests.shop import new_key
 from tests.stores import create_cart, items, open_cart
 from tests.threads import Threads, at_once
 
+pytestmark = pytest.mark.slow
+
 BY = {"actor": "merchant:ann", "now": timezone.now()}
 FILE = "sku,name,price,stock\nTEE,Tee,15.00,10\nMUG,Mug,9.50,\nCAP,Cap,5,2\n"
 STORED = [("CAP", "Cap", 500, 2), ("MUG", "Mug", 950, None), ("TEE", "Tee", 1500, 10)]
@@ -50,6 +52,7 @@ def saved(merchant, text):
     return save_import(report, merchant=merchant, file_name="products.csv", **BY)
 
 
+@pytest.mark.fast
 def test_an_agent_buys_from_an_export_on_the_shops_terms(run, acme, add):
     add(ShippingOption, name="Post", amount=500)
     add(TaxRate, country="DE", percentage="10")
@@ -74,6 +77,7 @@ def test_an_agent_buys_from_an_export_on_the_shops_terms(run, acme, add):
 
 
 class TestCommand:
+    @pytest.mark.fast
     def test_creates_searchable_products_and_shows_progress(self, run, merchant, acme):
         output = run(FILE)
 
@@ -104,6 +108,7 @@ class TestCommand:
         assert "keep their stock because the cell is empty: 1." in output
         assert "Ignored columns: C (colour)." in output
 
+    @pytest.mark.fast
     def test_keeps_changed_products_searchable(self, run, merchant):
         run(FILE)
 
@@ -154,6 +159,7 @@ class TestCommand:
         with pytest.raises(CommandError, match="--shop-url"):
             run(export, "--shop-url", "https://maps.test/?page=2")
 
+    @pytest.mark.fast
     def test_skips_invalid_rows_on_request_and_never_picks_a_price(self, run, merchant):
         rows = "TEE,Tee,12.00,10\nCAP,Cap,5,2\nHAT,Hat,,1\nBAG,Bag,x,1\nBAG,Bag,3,1\n"
 
@@ -165,6 +171,7 @@ class TestCommand:
         }
         assert output.endswith("Imported: 2 new, 0 changed, 0 unchanged. Rows skipped: 6.\n")
 
+    @pytest.mark.fast
     def test_fails_if_every_row_would_be_skipped(self, run):
         with pytest.raises(CommandError, match="nothing was imported"):
             run("sku,name,price\nHAT,Hat,x\n", "--skip-invalid")
@@ -227,6 +234,7 @@ class TestApply:
         assert apply_import(upload, **BY).finished_at
         assert stored(merchant) == [("B", "Old", 100, None)]
 
+    @pytest.mark.fast
     def test_skips_a_product_that_was_deleted_after_the_preview(self, run, merchant):
         run(FILE)
         upload = saved(merchant, "sku,price\nTEE,16\n")

@@ -167,6 +167,7 @@ TOO_LARGE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", TOO_LARGE)
 def test_refuses_48_mb_of(form):
     piece, error = TOO_LARGE[form]

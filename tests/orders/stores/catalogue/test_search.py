@@ -13,6 +13,8 @@ from orders.models import Product
 from orders.models.catalogue import product_words
 from orders.stores.catalogue.storefront import Catalogue, search_products
 
+pytestmark = pytest.mark.slow
+
 NAMES = {
     "Müller's Café-Crème": ["muller", "MUELLER", "muel", "müllers", "cafecreme", "crème"],
     "Kuehn Größe ØL": ["kühn", "kuhn", "grosse", "GRÖSSE", "ol", "oel"],

@@ -11,6 +11,8 @@ from orders.stores.catalogue import search
 from orders.stores.catalogue.storefront import Catalogue
 from orders.stores.quotes import Cart, CartItem
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def catalogue(merchant, add, rival):

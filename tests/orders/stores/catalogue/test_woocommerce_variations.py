@@ -16,6 +16,8 @@ from tests.orders.stores.catalogue.test_shop_exports import (
     woocommerce,
 )
 
+pytestmark = pytest.mark.slow
+
 PARENT = APRON | {"name1": "Colour", "value1": "Red, Blue", "name2": "Size", "value2": "S, M, L"}
 RED = SMALL | {"sku": "RED", "name": "Apron - Red", "count": "", "name1": "Colour"}
 RED |= {"value1": "Red", "name2": "Size", "value2": ""}
@@ -27,6 +29,7 @@ def sized(size, **cells):
     return RED | {"sku": size, "value2": size} | cells
 
 
+@pytest.mark.fast
 def test_replaces_the_product_whose_orders_named_no_size(acme):
     merchant = Merchant.objects.get(id=acme.id)
 
@@ -46,6 +49,7 @@ def test_replaces_the_product_whose_orders_named_no_size(acme):
     assert run(PARENT, RED, RED_M) == expanded | {"RED": False, "RED:m": False, "RED-M": True}
 
 
+@pytest.mark.fast
 def test_names_the_value_of_an_any_option():
     products, notes = woocommerce(ANY, RED, PARENT)
 
@@ -102,6 +106,7 @@ def test_refuses_a_small_file_that_expands_too_far(values, rows):
         woocommerce(PARENT | {"value1": listed, "value2": listed}, *rows)
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize("cells", [{"price": "soon"}, {"count": "some"}, {"sku": "1.23E+12"}])
 def test_reports_an_error_once_for_its_row(cells):
     content = export(WOOCOMMERCE, [PARENT, RED | cells]).encode()

@@ -20,6 +20,8 @@ from tests.people import member_of
 from tests.shop import new_key
 from tests.stores import open_cart, stop_calling
 
+pytestmark = pytest.mark.slow
+
 G = "{http://base.google.com/ns/1.0}"
 LINKS = {name: f"https://acme.example/{name}" for name in ("terms", "privacy", "returns")}
 PAGE = "/orders/store/feed"
@@ -83,6 +85,7 @@ def download(manager, **options):
     return gzip.decompress(response.getvalue()).decode()
 
 
+@pytest.mark.fast
 def test_an_openai_row(acme):
     add(acme, **VARIANT)
     add_policies(acme)
@@ -119,6 +122,7 @@ def test_an_openai_row(acme):
     }
 
 
+@pytest.mark.fast
 def test_a_google_row(acme):
     add(acme, **VARIANT)
     add_policies(acme)

@@ -19,6 +19,8 @@ from orders.stores.records import Refund
 from tests.orders.stores.http.samples import DAY, a_cart, a_snapshot
 from tests.patience import PATIENCE
 
+pytestmark = pytest.mark.slow
+
 ORDER = a_snapshot()
 REFUND = Refund(reference="op_1", amount=500, reason="Too small")
 ERROR = {"error": {"code": "closed", "message": "We are\nclosed."}}

@@ -6,12 +6,16 @@ import json
 import re
 from dataclasses import replace
 
+import pytest
+
 from orders.core.refund_parts import RefundPart
 from orders.stores.http.example_store import ACTIONS
 from orders.stores.quotes import CartItem
 from orders.stores.records import AddressCorrection, Refund, ShippingUpdate
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.stores.http.samples import ADDRESS, DAY, a_cart, a_snapshot
+
+pytestmark = pytest.mark.slow
 
 PAGE = (CHECKOUT / "docs" / "stores" / "http.md").read_text("utf-8")
 EXCHANGE = re.compile(r"```json\n([^`]*)```\n```json\n([^`]*)```")

@@ -6,6 +6,8 @@ from orders.errors import Invalid
 from orders.stores.http import connector, product_search
 from tests.orders.stores.woocommerce.test_products import skus
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.mark.parametrize("limit", [1, 3, 20])
 def test_finds_each_match_once_in_a_large_store(http_store, monkeypatch, limit):

@@ -5,6 +5,8 @@ import pytest
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from tests.orders.stores.woocommerce.samples import ADDRESS, cart
 
+pytestmark = pytest.mark.slow
+
 BERLIN = {"line1": "Weg 1", "city": "Berlin", "postal_code": "10115", "country": "DE"}
 US_ONLY = {"allowed_countries": "specific", "specific_allowed_countries": ["US"]}
 NOT_GERMANY = {"allowed_countries": "all_except", "all_except_countries": ["DE"]}

@@ -13,6 +13,8 @@ from tests.orders.stores.woocommerce.samples import HOUR, cart, connect, merchan
 from tests.orders.webhooks.receivers import certificate_for
 from tests.threads import at_once
 
+pytestmark = pytest.mark.slow
+
 NOTICE = b"<br />\n<b>Warning</b>:  Undefined array key [0] in <b>/var/www/a.php</b><br />\n"
 
 

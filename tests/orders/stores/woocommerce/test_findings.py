@@ -17,7 +17,7 @@ from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
 from tests.shop import new_key
 from tests.stores import open_cart, stop_calling
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 class WithoutNotes:

@@ -12,6 +12,8 @@ from tests.protocols.acp import Acp
 from tests.shop import new_key
 from tests.stores import create_cart, items, stop_calling
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def connected(acme, woo, store):

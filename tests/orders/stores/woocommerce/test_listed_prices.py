@@ -1,7 +1,11 @@
 """A quote keeps the store's listed prices and its tax by rate."""
 
+import pytest
+
 from tests.orders.core.test_price_rows import checkout_of, table
 from tests.orders.stores.woocommerce.samples import quoted_order
+
+pytestmark = pytest.mark.slow
 
 
 def test_prices_with_tax_at_two_rates(woo, store):

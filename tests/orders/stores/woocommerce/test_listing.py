@@ -8,6 +8,8 @@ from orders.stores.base import StoreUnavailable
 from orders.stores.woocommerce import listing
 from tests.orders.stores.woocommerce.samples import HOUR
 
+pytestmark = pytest.mark.slow
+
 MINUTE = timedelta(minutes=1)
 
 

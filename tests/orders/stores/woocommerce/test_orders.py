@@ -16,6 +16,8 @@ from tests.orders.stores.woocommerce.samples import (
     write_paid,
 )
 
+pytestmark = pytest.mark.slow
+
 UNKNOWN_ITEMS = (
     {"sku": "GONE", "quantity": 1, "unit_amount": 700},
     {"name": "Gift wrap", "quantity": 3, "unit_amount": 100},

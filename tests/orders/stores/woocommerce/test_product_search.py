@@ -7,6 +7,8 @@ from orders.stores.woocommerce import product_search
 from tests.orders.stores.woocommerce.samples import cart
 from tests.orders.stores.woocommerce.test_products import skus
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def large(woo, store, monkeypatch):

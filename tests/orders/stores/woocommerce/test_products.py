@@ -10,6 +10,8 @@ from orders.stores.quotes import ListedProduct
 from orders.stores.woocommerce import product_list
 from tests.orders.stores.woocommerce.samples import cart
 
+pytestmark = pytest.mark.slow
+
 ODD_SKUS = ["A B", "A+B", "A,B", "A", "50%", "X[1]", "Ünï/çø~'é\"", "a&b=c#d?", "0", "茶"]
 
 
@@ -135,6 +137,7 @@ class TestListing:
 
         assert skus(store)[4:] == ["TEE-ANY:s", "TEE-ANY:m", "TEE-ANY:l"]
 
+    @pytest.mark.fast
     def test_searches_names_and_exact_skus(self, woo, store):
         add_shirt(woo)
 

@@ -16,8 +16,6 @@ from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER
 from tests.shop import new_key
 from tests.stores import create_cart, items
 
-pytestmark = pytest.mark.usefixtures("alone")
-
 
 @pytest.fixture(autouse=True)
 def connected(alone, acme, woo):
@@ -54,6 +52,7 @@ def sync(order_id):
     pytest.fail(rows.get().detail)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", [None, "drop_after", "drop_before"])
 def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
     order_id = buy(acme)
@@ -90,6 +89,7 @@ def test_a_buyer_adds_the_address_and_pays_on_the_page(acme, woo):
     assert order["billing"]["email"] == buyer.EMAIL
 
 
+@pytest.mark.slow
 def test_a_void_cancels_the_pending_order(acme, woo):
     order_id = buy(acme, role="merchant", capture="manual")
     sync(order_id)

@@ -6,6 +6,8 @@ from orders.stores.base import StoreUnavailable
 from orders.stores.quotes import AppliedDiscount, ShippingRate
 from tests.orders.stores.woocommerce.samples import ADDRESS, BUYER, cart, quoted_order, write_paid
 
+pytestmark = pytest.mark.slow
+
 
 def codes(quote):
     return [(message.type, message.code) for message in quote.messages]

@@ -18,6 +18,8 @@ from tests.orders.stores.woocommerce.samples import (
     write_paid,
 )
 
+pytestmark = pytest.mark.slow
+
 LINES = ("line_items", "shipping_lines", "fee_lines")
 
 

@@ -17,6 +17,8 @@ from tests.orders.stores.woocommerce.samples import (
     write_paid,
 )
 
+pytestmark = pytest.mark.slow
+
 
 def fees(record):
     return [(fee["name"], fee["total"]) for fee in record["fee_lines"]]

@@ -16,7 +16,7 @@ from tests.buyer_accounts import a_buyer, sign_in
 from tests.orders.mails.test_budget_notices import manually_captured_cart
 from tests.sign_in import BuyerBrowser
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 
 def account_of(assistant):

@@ -20,7 +20,7 @@ from tests.orders.mails.servers import text_of
 from tests.sign_in import BuyerBrowser, mailed_codes
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("alone")
+pytestmark = pytest.mark.slow
 
 WRONG = "0000 0000"
 NEW = "new@example.com"
@@ -82,6 +82,7 @@ class TestSigningIn:
 
         assert 'value="ada@gmail"' in ada.response.text
 
+    @pytest.mark.fast
     def test_continues_only_to_own_paths(self, acme):
         a_buyer(acme)
         ada = BuyerBrowser(acme)
@@ -134,6 +135,7 @@ class TestACode:
         assert list(map(is_signed_in, tabs)) == [True, True, True, False, False]
         assert Buyer.objects.filter(merchant=acme.id).count() == 1
 
+    @pytest.mark.fast
     def test_expires_and_is_pruned(self, acme):
         ada = request_from(acme, "192.0.2.1")
         let_pass(acme, minutes=11)
@@ -158,6 +160,7 @@ class TestACode:
 
         assert not Buyer.objects.filter(merchant__in=[acme.id, rival.id]).exists()
 
+    @pytest.mark.fast
     def test_is_sent_once_for_a_double_click_and_survives_a_later_one(self, acme):
         ada = request_from(acme, "192.0.2.1")
         ada.request_code()
