@@ -43,13 +43,11 @@ class TestTheTrail:
 
 
 class TestPurchases:
-    @pytest.mark.parametrize("day", ["0001-01-01", "0001-01-02", "9999-12-31"])
-    @pytest.mark.parametrize("name", ["since", "until"])
-    def test_of_a_day_that_no_calendar_goes_beyond_are_refused_in_words(
-        self, finance: Person, name: str, day: str
-    ) -> None:
-        page = finance.see(f"/admin/purchases/?{name}={day}")
-        assert "This date is out of range." in page
+    def test_of_a_day_that_no_calendar_goes_beyond_are_refused_in_words(self, finance):
+        for day in ["0001-01-01", "0001-01-02", "9999-12-31"]:
+            for name in ["since", "until"]:
+                page = finance.see(f"/admin/purchases/?{name}={day}")
+                assert "This date is out of range." in page
 
 
 class TestKeys:
@@ -65,6 +63,6 @@ class TestKeys:
         assert not set(pages[0]) & set(pages[1])
         assert parse_qs(query.replace("&amp;", "&"))["after"] == [pages[0][-1]]
 
-    @pytest.mark.parametrize("place", ["x", "~", "1e3", "2026-05-05", "%00"])
-    def test_have_no_page_that_a_stranger_made_up(self, finance: Person, place: str) -> None:
-        finance.see(f"{KEYS}?after={place}", status=404)
+    def test_have_no_page_that_a_stranger_made_up(self, finance):
+        for place in ["x", "~", "1e3", "2026-05-05", "%00"]:
+            finance.see(f"{KEYS}?after={place}", status=404)

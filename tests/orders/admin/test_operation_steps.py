@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
 from audit.models import MutationAttempt
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import REFUNDS, order_of
@@ -65,18 +63,14 @@ class TestAnOperation:
         )
         assert "dashboard" not in str(acme.operations())
 
-    @pytest.mark.parametrize(
-        "missing", [{"reason": ""}, {"verdict": ""}, {"verdict": "perhaps"}], ids=str
-    )
-    def test_is_not_settled_without_a_verdict_and_its_evidence(
-        self, acme: Shop, stripe: SandboxControl, finance: Person, missing: dict[str, str]
-    ) -> None:
+    def test_is_not_settled_without_a_verdict_and_its_evidence(self, acme, stripe, finance):
         operation = self.lost(acme, stripe)
         path = f"/admin/orders/operation/{operation['id']}/settle/"
-        said = {"verdict": "failed", "reference": "", "reason": "seen", **missing}
+        for missing in [{"reason": ""}, {"verdict": ""}, {"verdict": "perhaps"}]:
+            said = {"verdict": "failed", "reference": "", "reason": "seen", **missing}
 
-        assert finance.send(path, finance.form(path, **said)).status_code == 422
-        assert acme.operations()[0]["status"] == "indeterminate"
+            assert finance.send(path, finance.form(path, **said)).status_code == 422
+            assert acme.operations()[0]["status"] == "indeterminate"
 
     def test_that_is_accepted_is_taken_back(self, acme: Shop, support: Person) -> None:
         order_id = order_of(acme)

@@ -69,15 +69,13 @@ class TestEveryOtherVerb:
         assert sent.status_code == 409
         assert stripe.summary(acme.account).canceled == 0
 
-    @pytest.mark.parametrize("verb", ["refund", "ship"])
-    @pytest.mark.parametrize("method", ["get", "head", "options"])
-    def test_changes_nothing_by_looking(
-        self, acme: Shop, stripe: SandboxControl, finance: Person, verb: str, method: str
-    ) -> None:
+    def test_changes_nothing_by_looking(self, acme, stripe, finance):
         order_id = order_of(acme)
         before = (acme.orders(), acme.mutations(), acme.operations())
 
-        getattr(finance.client, method)(page(order_id, verb))
+        for verb in ["refund", "ship"]:
+            for method in ["get", "head", "options"]:
+                getattr(finance.client, method)(page(order_id, verb))
 
         assert (acme.orders(), acme.mutations(), acme.operations()) == before
         assert stripe.summary(acme.account).refunds == 0
@@ -92,14 +90,14 @@ class TestEveryOtherVerb:
         assert response.status_code == 403
         assert acme.orders()[0]["status"] == "confirmed"
 
-    @pytest.mark.parametrize("intent", ["", "0" * 31, "G" * 32, "0" * 33, "../" * 11])
-    def test_needs_an_intent_of_ours(self, acme: Shop, finance: Person, intent: str) -> None:
+    def test_needs_an_intent_of_ours(self, acme, finance):
         order_id = order_of(acme)
 
-        response = finance.send(page(order_id, "ship"), {"intent": intent})
+        for intent in ["", "0" * 31, "G" * 32, "0" * 33, "../" * 11]:
+            response = finance.send(page(order_id, "ship"), {"intent": intent})
 
-        assert response.status_code == 422
-        assert acme.orders()[0]["status"] == "confirmed"
+            assert response.status_code == 422
+            assert acme.orders()[0]["status"] == "confirmed"
 
 
 class TestADisputedOrder:

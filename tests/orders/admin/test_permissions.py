@@ -168,16 +168,16 @@ class TestAGroup:
 
         assert steps - {name for _, name, _ in SPENDING} == set(DEEDS)
 
-    @pytest.mark.parametrize("group", GROUPS)
-    def test_sees_everything(self, rows: dict[str, str], group: str) -> None:
-        person = staff_of(group)
-        for name, _ in views():
-            if name.endswith("_changelist"):
-                app, model = name.removesuffix("_changelist").split("_")
-                person.see(f"/admin/{app}/{model}/")
-        for kind, path in rows.items():
-            if kind and kind not in DEEDS:
-                person.see(path)
+    def test_sees_everything(self, rows):
+        for group in GROUPS:
+            person = staff_of(group)
+            for name, _ in views():
+                if name.endswith("_changelist"):
+                    app, model = name.removesuffix("_changelist").split("_")
+                    person.see(f"/admin/{app}/{model}/")
+            for kind, path in rows.items():
+                if kind and kind not in DEEDS:
+                    person.see(path)
 
     @pytest.mark.parametrize("group", GROUPS)
     def test_takes_lists_away_if_it_may(self, acme: Shop, group: str) -> None:

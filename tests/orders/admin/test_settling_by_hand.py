@@ -188,26 +188,25 @@ class TestAVerdict:
         assert (early.status_code, other.json()["code"]) == (409, "checkout_in_progress")
         assert "was marked as failed" in late
 
-    @pytest.mark.parametrize(
-        ("reference", "said"),
-        [("", "Give the provider"), ("pi_1", "begins with re_"), ("1", "begins with re_")],
-    )
-    def test_needs_the_providers_id_and_keeps_what_was_written(
-        self, acme: Shop, stripe: SandboxControl, finance: Person, reference: str, said: str
-    ) -> None:
+    def test_needs_the_providers_id_and_keeps_what_was_written(self, acme, stripe, finance):
         order_id, operation = lost(acme, stripe, "refund")
         mute(acme, stripe)
         path = settle_page(operation)
-        form = finance.form(path, verdict="succeeded", reference=reference, reason=FINDING)
+        for reference, said in [
+            ("", "Give the provider"),
+            ("pi_1", "begins with re_"),
+            ("1", "begins with re_"),
+        ]:
+            form = finance.form(path, verdict="succeeded", reference=reference, reason=FINDING)
 
-        response = finance.send(path, form)
+            response = finance.send(path, form)
 
-        page = response.text
-        assert response.status_code == 422
-        assert said in page
-        assert FINDING in page
-        assert form["intent"] in page
-        assert acme.operations(order_id=order_id)[0]["status"] == "indeterminate"
+            page = response.text
+            assert response.status_code == 422
+            assert said in page
+            assert FINDING in page
+            assert form["intent"] in page
+            assert acme.operations(order_id=order_id)[0]["status"] == "indeterminate"
 
     def test_does_not_take_another_operations_id(
         self, acme: Shop, stripe: SandboxControl, finance: Person

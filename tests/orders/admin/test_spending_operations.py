@@ -11,6 +11,7 @@ from orders.purchases.request_status import what_happened
 from tests.cards import new_card
 from tests.mandates import change_mandate
 from tests.payouts import connect, new_payee
+from tests.people import filled_in
 from tests.shop import open_shop
 from tests.spending_operations import TYPES, mute, unknown_operation
 from tests.staff_actions import mark_failed
@@ -65,7 +66,8 @@ class TestAnUnknownOperation:
         form = finance.see(page(operation, "settle"))
 
         reference = references.get(kind, "") if verdict == "succeeded" else ""
-        finance.do(page(operation, "settle"), verdict=verdict, reference=reference, reason="Seen")
+        typed = {"verdict": verdict, "reference": reference, "reason": "Seen"}
+        finance.send(page(operation, "settle"), filled_in(form) | typed)
 
         assert status(operation) == verdict
         assert "the order and its amounts" not in form

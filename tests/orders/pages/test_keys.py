@@ -7,7 +7,6 @@ import secrets
 from dataclasses import replace
 from datetime import timedelta
 
-import pytest
 import time_machine
 from django.test import Client
 from django.utils import timezone
@@ -62,15 +61,15 @@ class TestANewKey:
         }
         assert len(keys) == 3
 
-    @pytest.mark.parametrize(
-        "changes",
-        [{"name": "anna@pages"}, {"name": "x" * 101}, {"role": "owner"}, {"intent": "guessable"}],
-    )
-    def test_is_not_made_of_odd_words(
-        self, acme: Shop, manager: Client, changes: dict[str, str]
-    ) -> None:
-        assert manager.post("/orders/keys/new", form(**changes)).status_code == 400
-        assert ApiKey.objects.filter(merchant_id=acme.id).count() == 3
+    def test_is_not_made_of_odd_words(self, acme, manager):
+        for changes in [
+            {"name": "anna@pages"},
+            {"name": "x" * 101},
+            {"role": "owner"},
+            {"intent": "guessable"},
+        ]:
+            assert manager.post("/orders/keys/new", form(**changes)).status_code == 400
+            assert ApiKey.objects.filter(merchant_id=acme.id).count() == 3
 
 
 class TestRevoking:

@@ -14,12 +14,13 @@ from django.test.utils import CaptureQueriesContext
 from django.utils import timezone
 
 from orders.models import Merchant
-from orders.ui.purchases.purchase_list import AT_ONCE
+from orders.ui.purchases import purchase_list
 from orders.ui.times import Clock
 from tests.orders.models.rows import a_checkout, an_order
 from tests.people import member_of
 from tests.shop import Shop, open_shop
 
+PAGE_SIZE = 5
 LISTED = re.compile(r'href="/orders/([0-9a-f]{24})"')
 OLDER = re.compile(r'rel="next" href="\?([^"]+)"')
 NEWER = re.compile(r'rel="prev" href="\?([^"]+)"')
@@ -46,11 +47,15 @@ def address(found: re.Match[str] | None) -> str:
 
 
 class TestPages:
+    @pytest.fixture(autouse=True)
+    def small_pages(self, monkeypatch):
+        monkeypatch.setattr(purchase_list, "AT_ONCE", PAGE_SIZE)
+
     def test_show_every_order_once_there_and_back_while_new_ones_arrive(
         self, acme: Shop, viewer: Client
     ) -> None:
         at = timezone.now()
-        made = {sell(acme, created_at=at) for _ in range(2 * AT_ONCE + 20)}
+        made = {sell(acme, created_at=at) for _ in range(2 * PAGE_SIZE + 2)}
         seen, query, pages = [], "", []
         while True:
             ids, page = listed(viewer, query)
@@ -69,7 +74,7 @@ class TestPages:
         assert not set(ids) & made
 
     def test_keep_their_filters(self, acme: Shop, viewer: Client) -> None:
-        for _ in range(AT_ONCE + 1):
+        for _ in range(PAGE_SIZE + 1):
             sell(acme, status="created")
         sell(acme)
         _, page = listed(viewer, "status=created&q=")
@@ -87,7 +92,7 @@ class TestPages:
             with CaptureQueriesContext(connection) as captured:
                 listed(viewer)
             numbers.append(len(captured))
-            for _ in range(AT_ONCE):
+            for _ in range(PAGE_SIZE):
                 sell(acme)
         assert numbers[0] == numbers[1] < 50
 
@@ -162,9 +167,9 @@ class TestFilters:
         assert listed(viewer, "least=50&most=50.00")[0] == [exact]
         assert set(listed(viewer, "most=50")[0]) == {small, exact}
 
-    @pytest.mark.parametrize(
-        "query",
-        [
+    def test_that_cannot_be_meant_show_no_list(self, acme, viewer):
+        sell(acme)
+        for query in [
             "least=1,505.5.5",
             "least=-1",
             "most=1e3",
@@ -173,16 +178,11 @@ class TestFilters:
             "status=lost",
             "q=" + "x" * 501,
             "q=a%00b",
-        ],
-    )
-    def test_that_cannot_be_meant_show_no_list(
-        self, acme: Shop, viewer: Client, query: str
-    ) -> None:
-        sell(acme)
-        ids, page = listed(viewer, query)
-        assert ids == []
-        assert "A filter is not valid" in page
-        assert viewer.post(f"/orders/export?{query}").status_code == 400
+        ]:
+            ids, page = listed(viewer, query)
+            assert ids == []
+            assert "A filter is not valid" in page
+            assert viewer.post(f"/orders/export?{query}").status_code == 400
 
     @pytest.mark.parametrize("name", ["items", "keys", "values", "get", "0"])
     def test_shows_metadata_whatever_its_members_are_called(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
@@ -13,9 +12,9 @@ from tests.people import member_of, staff_of
 SHOWN = ("orders_order", "orders_operation", "orders_checkoutsession", "orders_webhookendpoint")
 
 
-@pytest.mark.parametrize(
-    "path",
-    [
+def test_a_page_reads_everything_in_one_repeatable_read_transaction(acme):
+    order_id, staff, manager = acme.bought(), staff_of("finance"), member_of(acme, "manager")
+    for path in [
         "/orders/",
         "/orders/{order}",
         "/orders/{order}/customer",
@@ -24,19 +23,17 @@ SHOWN = ("orders_order", "orders_operation", "orders_checkoutsession", "orders_w
         "/admin/",
         "/admin/orders/operation/",
         "/admin/purchases/{order}/",
-    ],
-)
-def test_a_page_reads_everything_in_one_repeatable_read_transaction(acme, path):
-    person = staff_of("finance") if path.startswith("/admin/") else member_of(acme, "manager")
-    client, url = person.client, path.format(order=acme.bought())
+    ]:
+        person = staff if path.startswith("/admin/") else manager
+        client, url = person.client, path.format(order=order_id)
 
-    with CaptureQueriesContext(connection) as captured:
-        assert client.get(url).status_code == 200
+        with CaptureQueriesContext(connection) as captured:
+            assert client.get(url).status_code == 200
 
-    queries = [query["sql"] for query in captured]
-    [begin] = [place for place, sql in enumerate(queries) if "REPEATABLE READ" in sql]
-    outside = queries[:begin] + queries[queries.index("COMMIT", begin) :]
-    assert [sql for sql in outside if any(table in sql for table in SHOWN)] == []
+        queries = [query["sql"] for query in captured]
+        [begin] = [place for place, sql in enumerate(queries) if "REPEATABLE READ" in sql]
+        outside = queries[:begin] + queries[queries.index("COMMIT", begin) :]
+        assert [sql for sql in outside if any(table in sql for table in SHOWN)] == [], path
 
 
 def test_planner_settings_end_with_their_block():

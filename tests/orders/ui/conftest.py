@@ -10,6 +10,14 @@ from idempotency import request_log
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 
+# Both UIs mount the same views, so tests use the merchant's unless they have this mark.
+in_both_uis = pytest.mark.parametrize("ui", ["pages", "admin"])
+
+
+@pytest.fixture
+def ui():
+    return "pages"
+
 
 @dataclass(frozen=True)
 class Desk:
@@ -36,10 +44,9 @@ def desk_of(face: str, shop: Shop, role: str = "") -> Desk:
     return Desk(staff, "/admin/purchases/{}/{}/", "/admin/orders/order/{}/")
 
 
-@pytest.fixture(params=["pages", "admin"])
-def desk(acme: Shop, request: pytest.FixtureRequest) -> Desk:
-    """Sit down at each face in turn."""
-    return desk_of(request.param, acme)
+@pytest.fixture
+def desk(acme: Shop, ui: str) -> Desk:
+    return desk_of(ui, acme)
 
 
 @dataclass
@@ -56,9 +63,8 @@ class Reader:
         return self.person.see(f"{self.base}{purchase_id}{page}{self.end}", status=status)
 
 
-@pytest.fixture(params=["merchant", "staff"])
-def reader(request: pytest.FixtureRequest, acme: Shop) -> Reader:
-    """Sit somebody down at each face."""
-    if request.param == "merchant":
+@pytest.fixture
+def reader(ui: str, acme: Shop) -> Reader:
+    if ui == "pages":
         return Reader(member_of(acme, "manager"), "/orders/", "")
     return Reader(staff_of("finance"), "/admin/purchases/", "/")

@@ -71,13 +71,11 @@ class TestAFile:
             ("refund", "-5,00", order_id),
         ]
 
-    @pytest.mark.parametrize("file", ["operations", "audit-log"])
-    def test_of_everything_else_has_its_rows(
-        self, acme: Shop, stripe: SandboxControl, face: str, file: str
-    ) -> None:
+    def test_of_everything_else_has_its_rows(self, acme, stripe, face):
         order_id = acme.bought()
 
-        assert order_id in {row["order_id"] for row in lines(taken(face, acme, file=file))}
+        for file in ["operations", "audit-log"]:
+            assert order_id in {row["order_id"] for row in lines(taken(face, acme, file=file))}
 
     def test_stands_in_the_audit_log(self, acme: Shop, stripe: SandboxControl, face: str) -> None:
         taken(face, acme, file="money-movements")
@@ -107,22 +105,17 @@ class TestAFile:
             "2026-06-02T01:30:00+02:00",
         ]
 
-    @pytest.mark.parametrize(
-        ("days", "words"),
-        [
+    def test_of_impossible_days_is_refused_in_words(self, acme, face):
+        for days, words in [
             ({"since": "2026-06-02", "until": "2026-06-01"}, "before the start date"),
             ({"since": "2026-06-02"}, "Enter both dates."),
             ({"until": "2026-06-02"}, "Enter both dates."),
             ({"since": "0001-01-01", "until": "9999-12-31"}, "2999"),
-        ],
-    )
-    def test_of_impossible_days_is_refused_in_words(
-        self, acme: Shop, face: str, days: dict[str, str], words: str
-    ) -> None:
-        response: Any = taken(face, acme, **days)
+        ]:
+            response: Any = taken(face, acme, **days)
 
-        assert response.status_code == 400
-        assert words in response.content.decode()
+            assert response.status_code == 400
+            assert words in response.content.decode()
 
 
 class TestStaff:

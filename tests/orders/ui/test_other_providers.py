@@ -159,7 +159,8 @@ def test_after_restore_waits_for_the_lists_and_finds_a_lost_charge(shop, stripe)
     assert retry.json()["code"] == "checkout_in_progress"
 
 
-def test_a_removed_provider_raises_no_alert(shop):
+def test_a_removed_provider_raises_no_alert():
+    shop = open_shop("acme", handlers=("paypal",))
     behind = timezone.now() - timedelta(days=3)
     ProviderComparison.objects.create(
         merchant_id=shop.id, handler=shop.handler, compared_until=behind, due_at=behind

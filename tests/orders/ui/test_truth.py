@@ -16,6 +16,7 @@ from orders.ui.purchases.search_page import AT_ONCE
 from tests.orders.admin.conftest import limit
 from tests.orders.admin.test_settling_by_hand import FINDING, lost, settle_page
 from tests.orders.api.payments import payment_of
+from tests.orders.ui.conftest import in_both_uis
 from tests.orders.ui.purchases.test_purchase_list import names
 from tests.orders.ui.purchases.test_purchase_page import headline
 from tests.orders.ui.test_exports import lines, taken
@@ -47,15 +48,15 @@ class Side:
         return self.see(**self.merchant, **query)
 
 
-@pytest.fixture(params=["merchant", "staff"])
-def side(request: pytest.FixtureRequest, acme: Shop) -> Side:
-    """Sit somebody down at each face."""
-    if request.param == "merchant":
+@pytest.fixture
+def side(ui: str, acme: Shop) -> Side:
+    if ui == "pages":
         return Side(member_of(acme, "manager"), "/orders/", "", {}, "viewer")
     support = staff_of("support")
     return Side(support, "/admin/purchases/", "/", {"merchant": acme.id}, "finance")
 
 
+@in_both_uis
 def test_a_purchase_that_may_be_paid_is_found_by_whatever_names_it(
     acme: Shop, stripe: SandboxControl, side: Side
 ) -> None:
@@ -99,6 +100,7 @@ def test_a_search_by_amount_is_complete_or_says_that_it_is_not(acme: Shop, side:
         assert f"Showing {AT_ONCE} of {AT_ONCE + 1} purchases." in page, text
 
 
+@in_both_uis
 def test_money_of_which_the_provider_has_another_amount_is_told_with_that_amount(
     acme: Shop, stripe: SandboxControl, side: Side
 ) -> None:

@@ -1,11 +1,13 @@
 """Refunding items and cancelling an order on its page."""
 
 from orders.models import RefundRequest
+from tests.orders.ui.conftest import in_both_uis
 from tests.people import member_of, staff_of
 from tests.stores import add_download, stock_of
 from tests.vat_shop import buy_items
 
 
+@in_both_uis
 def test_shows_the_amount_first_and_refunds_once(acme, desk):
     order_id = buy_items(acme)
     chosen = {"unshipped_0": "3", "shipping": "4.95", "restock": "on", "reason": "Broken"}

@@ -10,7 +10,7 @@ from idempotency.models import IdempotencyRecord
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
 from tests.orders.reconciliation.test_lagging_reads import lagging
-from tests.orders.ui.conftest import Desk, desk_of
+from tests.orders.ui.conftest import Desk, desk_of, in_both_uis
 from tests.shop import Shop, open_shop
 from tests.threads import at_once
 
@@ -46,6 +46,7 @@ class TestARefund:
         assert "<dt>Refunded</dt><dd>1.00 USD</dd>" in page.text
         assert stripe.summary(acme.account).refunds == 1
 
+    @in_both_uis
     def test_under_somebody_elses_intent_is_refused(
         self, acme: Shop, stripe: SandboxControl, desk: Desk
     ) -> None:
@@ -135,6 +136,7 @@ class TestARefund:
         assert "The payment provider declined it:" in page
         assert acme.order(order_id)["amount_refund_pending"] == 0
 
+    @in_both_uis
     def test_names_who_asked_and_why(self, acme: Shop, stripe: SandboxControl, desk: Desk) -> None:
         order_id = acme.bought()
         form = desk.person.opens(desk.path(order_id, "refund"), reason="Sleeve torn")

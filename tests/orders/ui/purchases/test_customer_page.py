@@ -5,13 +5,14 @@ from __future__ import annotations
 import re
 
 from orders.sandbox.client import SandboxControl
-from tests.orders.ui.conftest import Reader
+from tests.orders.ui.conftest import Reader, in_both_uis
 from tests.shop import Shop, new_key
 
 BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
 
 
 class TestACustomer:
+    @in_both_uis
     def test_has_all_purchases_refusals_and_refunds_on_one_page(
         self, acme: Shop, rival: Shop, reader: Reader
     ) -> None:

@@ -13,6 +13,7 @@ from tests.budgets import Assistant, stocked
 from tests.buyer import ADDRESS, EMAIL
 from tests.orders.mails.conftest import mails  # noqa: F401
 from tests.orders.mails.test_notices import with_address
+from tests.orders.ui.conftest import in_both_uis
 from tests.people import PASSWORD_FIELD, member_of, staff_of
 
 BUYER = {"email": EMAIL}
@@ -27,6 +28,7 @@ def buyer_of(order_id):
 
 
 @pytest.mark.usefixtures("mails")
+@in_both_uis
 def test_previews_then_erases_once_with_the_password(acme, desk):
     with_address(member_of(acme, "manager"))
     consent = Assistant.of(stocked(acme)).grant()

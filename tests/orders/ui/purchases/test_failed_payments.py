@@ -1,6 +1,7 @@
 """Pages give the real cause of a failed payment, and keep confidential ones from the buyer."""
 
 from orders.purchases.request_status import what_happened
+from tests.orders.ui.conftest import in_both_uis
 from tests.orders.ui.purchases.test_purchase_page import headline
 from tests.orders.ui.states import (
     concern_titles,
@@ -10,6 +11,7 @@ from tests.orders.ui.states import (
 from tests.shop import new_key
 
 
+@in_both_uis
 def test_an_account_that_cannot_charge_is_reported_until_a_retry_succeeds(acme, stripe, reader):
     checkout, key = acme.checkout(), new_key()
     stripe.configure_account(acme.account, charges_enabled=False)
@@ -47,6 +49,7 @@ def test_a_used_payment_method_is_no_decline(acme, stripe, reader):
     assert "refused" not in (page + reader.see(checkout, "/customer")).lower()
 
 
+@in_both_uis
 def test_a_confidential_decline_code_is_for_merchants_and_staff_only(acme, reader):
     checkout, key = acme.checkout(), new_key()
     acme.complete(checkout, key, "pm_card_chargeDeclinedStolenCard")

@@ -33,14 +33,14 @@ class TestAPartialCapture:
         [day] = daily_totals(acme.id, days=1, time_zone="UTC", now=timezone.now())
         assert (day.captured, day.reserved, day.refunded) == (2000, 0, 0)
 
-    @pytest.mark.parametrize("amount", ["", "0", "35.01", "1.0001"])
-    def test_rejects_an_invalid_amount(self, acme, amount):
+    def test_rejects_an_invalid_amount(self, acme):
         order_id = acme.bought(capture="manual")
 
-        form = member_of(acme, "manager").opens(f"/orders/{order_id}/capture", amount=amount)
+        for amount in ["", "0", "35.01", "1.0001"]:
+            form = member_of(acme, "manager").opens(f"/orders/{order_id}/capture", amount=amount)
 
-        assert form.send().status_code == 422
-        assert acme.order(order_id)["amount_captured"] == 0
+            assert form.send().status_code == 422
+            assert acme.order(order_id)["amount_captured"] == 0
 
 
 def test_the_rest_of_a_partly_lost_dispute_is_refunded(acme, stripe, desk):

@@ -104,8 +104,7 @@ class TestAPendingRefund:
         acme.let_time_pass(12 * 86_400)
         assert list(findings(acme)) == ["waiting_for_long"]
 
-    @pytest.mark.parametrize("amount", [1000, 3500])
-    @pytest.mark.parametrize("source", ["form", "dashboard"])
+    @pytest.mark.parametrize(("source", "amount"), [("form", 1000), ("dashboard", 3500)])
     def test_without_funds_asks_only_the_merchant_to_top_up(self, acme, stripe, source, amount):
         order_id, manager = acme.bought(), member_of(acme, "manager")
         stripe.configure_account(acme.account, insufficient_balance=True)

@@ -51,14 +51,22 @@ def manager(acme: Shop) -> Person:
 
 
 class TestAWorkQueue:
-    def test_has_the_purchases_in_its_states_and_their_number(
+    def test_and_the_state_filter_list_the_purchases_in_their_states(
         self, acme: Shop, rival: Shop, stripe: SandboxControl, manager: Person
     ) -> None:
         purchases = {**paid_orders(acme, stripe), **checkouts_without_orders(acme, stripe)}
         rival.bought()
         support = staff_of("support")
+        baskets = {Sign.CANCELED, Sign.EXPIRED, Sign.UNPAID}
 
-        counts = dict(TAB.findall(manager.see("/orders/")))
+        everything = manager.see("/orders/")
+
+        tried = {each for each, sign in purchases.items() if sign not in baskets}
+        assert set(names(everything)) == ends(tried)
+        for sign in set(Sign) - {*baskets, *MOVED_STATES}:
+            expected = {each for each, state in purchases.items() if state == sign}
+            assert set(names(manager.see(f"/orders/?state={sign}"))) == ends(expected), sign
+        counts = dict(TAB.findall(everything))
         for queue in QUEUES:
             if not queue.signs:
                 continue
@@ -113,21 +121,6 @@ class TestAWorkQueue:
 
 
 class TestTheList:
-    def test_has_refused_and_unknown_purchases_but_no_baskets(
-        self, acme: Shop, stripe: SandboxControl, manager: Person
-    ) -> None:
-        orders = paid_orders(acme, stripe)
-        checkouts = checkouts_without_orders(acme, stripe)
-        baskets = {Sign.CANCELED, Sign.EXPIRED, Sign.UNPAID}
-        tried = {each for each, sign in checkouts.items() if sign not in baskets}
-
-        assert set(names(manager.see("/orders/"))) == ends(tried | orders.keys())
-        for sign in Sign:
-            if sign not in {*baskets, *MOVED_STATES}:
-                expected = {each for each, one in {**orders, **checkouts}.items() if one == sign}
-                page = manager.see(f"/orders/?state={sign}")
-                assert set(names(page)) == ends(expected), sign
-
     @pytest.mark.parametrize("is_refused_first", [False, True])
     def test_has_a_charge_that_only_the_provider_knows(
         self, acme: Shop, stripe: SandboxControl, manager: Person, is_refused_first: bool

@@ -8,7 +8,7 @@ import pytest
 
 from orders.models import Operation
 from orders.sandbox.client import SandboxControl
-from tests.orders.ui.conftest import Reader
+from tests.orders.ui.conftest import Reader, in_both_uis
 from tests.people import member_of
 from tests.restores import after_restore, bought, close_all, lose_checkout, lose_purchase
 from tests.shop import Shop, new_key
@@ -34,6 +34,7 @@ def answer(page: str) -> tuple[str, str, str]:
 
 
 class TestAPurchase:
+    @in_both_uis
     def test_is_called_by_the_merchants_number_and_its_buyer(
         self, acme: Shop, reader: Reader
     ) -> None:
@@ -59,6 +60,7 @@ class TestAPurchase:
         assert f"<p>T{sentence[1:]}</p>" in page
         assert answer(page)[:2] == ("good", "No. No money was taken.")
 
+    @in_both_uis
     def test_is_found_by_the_order_that_never_came_to_be(self, acme: Shop, reader: Reader) -> None:
         """The audit log names it, and links to it."""
         key = new_key()
@@ -68,6 +70,7 @@ class TestAPurchase:
         assert headline(reader.see(line["order_id"]))[0].startswith("Declined: the card")
         reader.see("0" * 24, status=404)
 
+    @in_both_uis
     def test_of_unknown_outcome_may_have_been_paid(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
@@ -142,6 +145,7 @@ class TestAPurchase:
         assert answer(page)[0] == "good"
         assert answer(page)[1].endswith("35.00 USD of it was withdrawn in a dispute.")
 
+    @in_both_uis
     def test_whose_records_were_lost_is_charged_and_not_ordered(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
@@ -175,6 +179,7 @@ class TestAPurchase:
 
 
 class TestTheHistory:
+    @in_both_uis
     def test_is_told_newest_first_and_to_people(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
@@ -197,6 +202,7 @@ class TestTheHistory:
 
 
 class TestWhetherTheCustomerWasChargedTwice:
+    @in_both_uis
     def test_is_answered_with_the_purchase_that_looks_the_same(
         self, acme: Shop, reader: Reader
     ) -> None:
@@ -211,6 +217,7 @@ class TestWhetherTheCustomerWasChargedTwice:
         assert "same items and price" in page
         assert "all-clear" not in page
 
+    @in_both_uis
     def test_is_answered_with_yes_where_the_provider_has_two_payments(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
