@@ -77,6 +77,7 @@ def addresses(sold: dict[str, Bought], shop_id: str) -> dict[str, str]:
     }
 
 
+@pytest.mark.timeout(300)
 class TestEveryPageOfTheOffice:
     """What axe and the ruler say."""
 

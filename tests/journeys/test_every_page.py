@@ -52,6 +52,7 @@ def seen(visit: Visit, size: ViewportSize) -> tuple[Visitor, Stop]:
     return someone, stop
 
 
+@pytest.mark.timeout(300)
 class TestEveryPage:
     """What axe and the ruler say."""
 
