@@ -14,7 +14,7 @@ UCP_VERSION = "2026-08-25"
 
 
 class AgentScenario(Scenario):
-    """Its mandate of 300.00 has spent 145.00 on four carts and a payout. A card holds 12.00."""
+    """Its mandate of 300.00 has spent 145.00 on four carts and two payouts. A card holds 12.00."""
 
     def run(self):
         self._spending()
@@ -41,10 +41,19 @@ class AgentScenario(Scenario):
                 status=200 if name == "payout" else None,  # only 0.3.0 pays the duplicate
                 headers=self.headers(name, "agent"),
             )
+        if self.exchanges["duplicate-payout"].response.status != 200:
+            self._pay_second_invoice()
         cardholder = self.issuing.create_cardholder()
         self.card = self._create("cards", mandate=self.mandate, cardholder=cardholder)
         self.authorization = self.pay_by_card(1200)
         assert self.authorization["approved"]
+
+    def _pay_second_invoice(self):
+        """Spend as much as 0.3.0 did on the duplicate."""
+        body = {"beneficiary": self.beneficiary, "amount": 1250, "reference": "INV-9"}
+        path, headers = self.exchanges["payout"].path, self.headers("second-payout", "agent")
+        self.post("second-payout", path, body, status=200, headers=headers)
+        del self.exchanges["second-payout"]  # 0.3.0 has no response to compare it with
 
     def _create(self, collection, **body):
         return self.post(collection, f"{self.base}/{collection}", body, status=201)

@@ -2,9 +2,11 @@
 
 import ast
 import inspect
+import re
 from importlib import import_module
 
 PACKAGES = ("audit", "idempotency", "orders", "sarvex")
+INTERFACE_PAGES = ("python.md", "writing-a-handler.md")
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 
 
@@ -21,6 +23,25 @@ def breaks(tree):
             yield name
         else:
             yield from _breaks(ast.parse(path.read_bytes()).body, module, f"{name}:")
+
+
+def documented(tree, names):
+    """Return the `module` and `module:name` entries that a release's docs make public.
+
+    A name is public if the docs have both it and its module, or if it is one of the handler types.
+    A public class includes its members.
+    """
+    pages = "".join((tree / "docs" / page).read_text("utf-8") for page in INTERFACE_PAGES)
+    words = set(re.findall(r"\w+", pages))
+    base = (tree / "orders/handlers/base.py").read_text("utf-8")
+    handler_types = {"orders.handlers.base", *re.findall(r"from (orders\.handlers\S+)", base)}
+
+    def is_public(entry):
+        module, _, name = entry.partition(":")
+        is_listed = module in pages and (not name or name.split(".")[0] in words)
+        return is_listed or module in handler_types
+
+    return set(filter(is_public, names))
 
 
 def _breaks(body, owner, prefix):

@@ -11,6 +11,7 @@ from django.conf import settings
 
 from tests.people import filled_in
 from tests.upgrades.agent_scenario import AgentScenario
+from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.scenario import PASSWORD, Scenario
 from tests.upgrades.stored_data import alter_first_audit_entry, new_database
 
@@ -35,6 +36,8 @@ class Recording:
             self.scenario = kind(sarvex, stripe)
             self.webhook_secret = self._create_webhook_endpoint()
             self.scenario.run()
+            if release.has_buyer_features:
+                self.buyer_scenario = BuyerScenario(sarvex, stripe).run()
             self._create_users(sarvex)
             self.forms = self._open_forms(sarvex)
             if release.stored_format == 1:

@@ -22,6 +22,11 @@ class Release:
         """Whether it has mandates, stores, agent protocols and providers other than Stripe."""
         return self.stored_format >= 3
 
+    @property
+    def has_buyer_features(self) -> bool:
+        """Whether it has OAuth, budgets, parcels and refunds by item."""
+        return self.stored_format >= 4
+
     def extract(self, folder: Path) -> Path:
         """Write the release's tree from this clone's history into `folder`, and return it."""
         archive = subprocess.run(
@@ -43,6 +48,7 @@ RELEASES = (
     Release("0.1.0", "2a2f3ab", stored_format=1),
     Release("0.2.0", "71603a1", stored_format=2),
     Release("0.3.0", "490129ab", stored_format=3),
+    Release("0.4.0", "1bece316", stored_format=4),
 )
 
 

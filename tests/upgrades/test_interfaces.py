@@ -13,6 +13,8 @@ from tests.upgrades.recording import STAFF, user_for
 from tests.upgrades.releases import ROOT
 from tests.upgrades.scenario import Scenario
 
+pytestmark = pytest.mark.timeout(600)
+
 
 @pytest.fixture(scope="session")
 def interface(current_version):
@@ -60,8 +62,8 @@ def response_changes(before, after):
         old, new = before.exchanges[name].response, exchange.response
         if name.endswith("bodiless") and old.status == 400:
             continue
-        if name == "duplicate-payout":
-            assert (old.status, new.json()["code"]) == (200, "payout_reference_used")
+        if name == "duplicate-payout" and old.status == 200:
+            assert new.json()["code"] == "payout_reference_used"
             continue
         if old.status != new.status:
             yield f"{name}: {old.status} became {new.status}"

@@ -2,7 +2,8 @@
 
 from pathlib import Path
 
-from tests.upgrades.python_names import breaks
+from tests.upgrades.python_names import breaks, documented
+from tests.upgrades.releases import ROOT
 
 
 def known_breaks(release):
@@ -13,4 +14,20 @@ def known_breaks(release):
 
 
 def test_python_names_still_resolve(release, release_tree):
-    assert set(breaks(release_tree)) == set(known_breaks(release)), "see orders/aliases.py"
+    broken = set(breaks(release_tree))
+    if release.stored_format > 3:  # names added after 0.3.0 are internal unless documented
+        broken = documented(release_tree, broken)
+
+    assert broken == set(known_breaks(release)), "see orders/aliases.py"
+
+
+def test_only_documented_names_of_later_releases_are_public():
+    public = {
+        "orders.handlers.base:Handler.vault",
+        "orders.handlers.issuing:AdjustableLimits.set_limits",
+        "orders.stores.base:OrderNotes",
+        "orders.stores.records",
+    }
+    internal = {"orders.buyers.budgets", "orders.stores.base:Unlisted", "sarvex.dev.run:main"}
+
+    assert documented(ROOT, public | internal) == public

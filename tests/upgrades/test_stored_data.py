@@ -23,6 +23,8 @@ from tests.upgrades.stored_data import (
     read_tables,
 )
 
+pytestmark = pytest.mark.timeout(600)
+
 
 def test_every_row_keeps_every_value(old, migrated):
     assert lost_values(old.database, migrated) == set()

@@ -8,10 +8,12 @@ from django.db import connection
 
 from orders.models import Operation, ProviderCredential
 from tests.shop import new_key
+from tests.upgrades.quick_migrations import quick_migrations
 
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.timeout(300)
 @pytest.mark.usefixtures("alone")
 def test_open_operations_and_credentials_survive_migrating_back_and_forth(acme, stripe):
     order_id = acme.bought("pm_card_pendingRefund")
@@ -21,8 +23,9 @@ def test_open_operations_and_credentials_survive_migrating_back_and_forth(acme, 
     order = acme.order(order_id)
     sealed = ProviderCredential.objects.get(merchant=acme.id).sealed
 
-    call_command("migrate", "orders", "0077", verbosity=0)
-    call_command("migrate", verbosity=0)
+    with quick_migrations():
+        call_command("migrate", "orders", "0077", verbosity=0)
+        call_command("migrate", verbosity=0)
     connection.close()
 
     operations = Operation.objects.filter(id__in=ids).order_by("id")

@@ -1,0 +1,63 @@
+"""A release's connected assistants, budgets, parcels and refunds by item stay usable."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.upgrades.buyer_scenario import Browser, buyer_accounts
+from tests.upgrades.releases import only_releases
+
+pytestmark = [only_releases(lambda release: release.has_buyer_features), pytest.mark.timeout(600)]
+
+
+@pytest.fixture
+def scenario(old, today):
+    with buyer_accounts(today):
+        yield old.buyer_scenario.continued_on(today)
+
+
+def test_the_assistant_refreshes_its_token_and_replays_its_purchase(scenario):
+    sent, old_tokens = scenario.money_requests(), scenario.tokens
+    orders = scenario.call_tool("list_orders")["data"]
+
+    scenario.request_tokens("refresh_token", refresh_token=old_tokens["refresh_token"])
+
+    assert {order["order_id"] for order in orders} == set(scenario.orders.values())
+    assert scenario.tokens["access_token"] != old_tokens["access_token"]
+    assert scenario.pay_from_budget("budget")["order_id"] == scenario.orders["budget"]
+    assert scenario.money_requests() == sent
+
+
+def test_the_budget_pays_only_for_what_is_left(scenario, stripe):
+    charges = stripe.summary(scenario.account).charges
+    scenario.open_cart("over", 5)
+    scenario.open_cart("within", 4)
+
+    assert scenario.pay_from_budget("over")["error"]["code"] == "mandate_limit_exceeded"
+    assert scenario.pay_from_budget("within")["status"] == "completed"
+
+    assert [budget["left"] for budget in scenario.call_tool("get_mandate")["data"]] == [1000]
+    assert stripe.summary(scenario.account).charges == charges + 1
+
+
+def test_the_buyer_is_still_signed_in_and_sees_the_budget(scenario, today):
+    page = Browser(today, scenario.cookies).go(f"/account/{scenario.merchant}")
+
+    assert "Helper" in page
+    assert "100.00" in page
+
+
+def test_only_the_remaining_items_are_shipped_and_refunded(scenario, today):
+    scenario.assert_replays(today)
+
+    order = scenario.ship("PARCEL-3")
+    scenario.refund("too-many", 5, status=409)
+    refund = scenario.refund("rest", 4)
+
+    assert order["status"] == "shipped"
+    assert [
+        (parcel["tracking_number"], parcel["line_items"][0]["quantity"])
+        for parcel in order["shipments"]
+    ] == [("PARCEL-1", 1), ("PARCEL-2", 1), ("PARCEL-3", 2)]
+    assert (refund["amount"], refund["order"]["amount_refunded"]) == (6000, 7500)
+    assert scenario.get(today, "products/MUG")["stock"] == 98
