@@ -27,7 +27,7 @@ FERNET_HINT = "Generate a key with `openssl rand -base64 32 | tr '+/' '-_'`."
 MAX_NAMED_SECRETS = 10
 
 
-@register
+@register("settings")
 def dotted_paths_can_be_imported(
     app_configs: Sequence[AppConfig] | None, **_: Any
 ) -> list[CheckMessage]:
@@ -44,7 +44,7 @@ def dotted_paths_can_be_imported(
     return errors
 
 
-@register
+@register("settings")
 def encryption_keys_are_keys(
     app_configs: Sequence[AppConfig] | None, **_: Any
 ) -> list[CheckMessage]:
@@ -53,7 +53,7 @@ def encryption_keys_are_keys(
     return [Error(problem, hint=hint, id="sarvex.E002") for problem in health.malformed_keys()]
 
 
-@register
+@register("settings")
 def providers_are_reached_by_http(
     app_configs: Sequence[AppConfig] | None, **_: Any
 ) -> list[CheckMessage]:

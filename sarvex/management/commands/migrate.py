@@ -8,6 +8,7 @@ from datetime import timedelta
 from typing import Any
 
 from django.conf import settings
+from django.core.checks import Tags
 from django.core.management.base import CommandError, CommandParser
 from django.core.management.commands import migrate
 from django.db import OperationalError, connections
@@ -46,6 +47,9 @@ class Command(migrate.Command):
 
     A migration is taken again as a whole, or with `atomic = False` from the statement that failed.
     """
+
+    # The checks of URLs and templates import every view, which takes as long as the baselines.
+    requires_system_checks = (Tags.database, Tags.models, Tags.security, "settings")
 
     def __init__(self, *args: Any, grants: bool = True, **options: Any) -> None:
         """A restore turns `grants` off, to keep the services out until it has paused payments."""
