@@ -67,10 +67,7 @@ class BuyerScenario(Scenario):
 
     def run(self):
         self.mcp_path = f"{self.base}/mcp"
-        key = self.account.replace("sk_", "pk_", 1)
-        self.sarvex.command(
-            "set_agent_settings", self.merchant, f"--payment=stripe.publishable_key={key}"
-        )
+        self.add_publishable_key()
         product = {"sku": "MUG", "name": "Blue mug", "unit_amount": 1500, "stock": 100}
         self.post("product", f"{self.base}/products", product, status=201)
         browser = Browser(self.sarvex)
@@ -118,6 +115,9 @@ class BuyerScenario(Scenario):
         config = json.loads(re.search(r'id="config"[^>]*>(.*?)</script>', page)[1])
         paid = browser.pay(enter_card(self.stripe.base_url, config, "succeed"), budget="100.00")
         assert not paid["error"], paid
+        [payment] = self.stripe.provider("stripe", self.account).payments()
+        self.stripe.authenticate(payment.reference)  # saving a card requires 3-D Secure
+        browser.go(f"{paid['url']}/return")
         [order] = self.get(self.sarvex, "orders")["data"]
         self.orders["parcels"] = order["order_id"]
 

@@ -45,15 +45,30 @@ def current_version(stripe_url, tmp_path_factory):
 
 
 @pytest.fixture(scope="session")
-def data_of(cleanup, installation_of, current_version, stripe_url):
+def interface(current_version):
+    return current_version.call("describe")
+
+
+@pytest.fixture(scope="session")
+def data_of(cleanup, installation_of, current_version, interface, stripe_url):
+    @cache
+    def empty_database(release):
+        """Each release continues from the previous one, so that no migration runs twice."""
+        position = RELEASES.index(release)
+        previous = empty_database(RELEASES[position - 1]) if position else "template1"
+        database = cleanup.enter_context(new_database(copy_of=previous))
+        installation_of(release).migrate(database)
+        return database
+
     @cache
     def record_and_migrate(release):
         recording = Recording(
             installation_of(release),
-            cleanup.enter_context(new_database()),
+            cleanup.enter_context(new_database(copy_of=empty_database(release))),
             release=release,
             stripe=SandboxControl(stripe_url),
             receiver=cleanup.enter_context(receiver()),
+            covered_routes=() if release == RELEASES[-1] else interface["routes"],
         )
         database = cleanup.enter_context(new_database(copy_of=recording.database))
         # The longest upgrade runs exactly as in production.

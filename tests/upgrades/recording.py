@@ -24,11 +24,13 @@ def user_for(path):
 
 
 class Recording:
-    """Fills `database` through the release `sarvex`. Tests work on copies of it."""
+    """Fills `database` through the release `sarvex`. Tests work on copies of it.
 
-    def __init__(self, sarvex, database, *, release, stripe, receiver):
+    A later release's recording covers the POSTs to the pages among `covered_routes`.
+    """
+
+    def __init__(self, sarvex, database, *, release, stripe, receiver, covered_routes):
         self.database, self.receiver = database, receiver
-        sarvex.migrate(database)
         with sarvex.using(database):
             self.interface = sarvex.call("describe")
             self.openapi = sarvex.request("GET", "/openapi.json").json()
@@ -52,16 +54,15 @@ class Recording:
         self.month = f"{datetime.now(UTC):%Y-%m}"
         with new_database(copy_of=database) as copy, sarvex.using(copy):
             self.exports = self.export(sarvex)
-            methods = ("GET", "POST", "DELETE")
-            self.responses = self.visit(
-                sarvex,
-                [
-                    (method, path)
-                    for method in methods
-                    for _, path in self.paths
-                    if not (method == "DELETE" and user_for(path))
-                ],
-            )
+            self.responses = self.visit(sarvex, [("GET", path) for _, path in self.paths])
+            self.responses |= self.visit(sarvex, self._writes(covered_routes))
+
+    def _writes(self, covered_routes):
+        for route, path in self.paths:
+            is_page = user_for(path) and self.responses["GET", path].status == 200
+            if not (is_page and route in covered_routes):
+                yield "POST", path
+        yield from (("DELETE", path) for _, path in self.paths if not user_for(path))
 
     def _create_webhook_endpoint(self):
         if "webhooks" not in self.openapi:
@@ -116,6 +117,9 @@ class Recording:
         """Return the responses that are CSV files, by (method, path, chosen file)."""
         files = {}
         for method, path, file in requests or self._export_requests(sarvex):
+            unfiltered = path.partition("?")[0] + "?"
+            if not file and path != unfiltered and (method, unfiltered, "") not in files:
+                continue  # a filter does not turn a page into a file
             form = {"file": file, "period": self.month, "numbers": "point"} if file else None
             response = sarvex.request(method, path, user=user_for(path), form=form)
             if response.headers["Content-Type"].startswith("text/csv"):

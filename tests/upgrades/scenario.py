@@ -58,6 +58,12 @@ class Scenario:
             setattr(scenario, name, dict(getattr(self, name)))
         return scenario
 
+    def add_publishable_key(self):
+        key = self.account.replace("sk_", "pk_", 1)
+        self.sarvex.command(
+            "set_agent_settings", self.merchant, f"--payment=stripe.publishable_key={key}"
+        )
+
     def headers(self, key="", role="merchant"):
         idempotency = {"Idempotency-Key": key} if key else {}
         return {"Authorization": f"Bearer {self.keys[role]}", **idempotency}

@@ -16,20 +16,20 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 APPS = ("audit", "idempotency", "orders")
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="session")
 def grant():
     with documented_roles() as roles:
         yield f"--grant-to={roles.app}"
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="session")
 def baseline(current_version, grant):
     with new_database() as database:
         assert current_version.migrate(database, grant, quick=False).count("_squashed_") == 3
         yield database
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture(scope="session")
 def stepwise(current_version, grant):
     """Continue a release's interrupted first run, which rules out the baselines."""
     with new_database() as database:

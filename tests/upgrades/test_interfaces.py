@@ -7,18 +7,20 @@ import io
 
 import pytest
 
+from tests.upgrades.buyer_scenario import BuyerScenario
 from tests.upgrades.differences import changed_fields, openapi_breaks
 from tests.upgrades.installation import Installation
 from tests.upgrades.recording import STAFF, user_for
-from tests.upgrades.releases import ROOT
+from tests.upgrades.releases import ROOT, only_releases
 from tests.upgrades.scenario import Scenario
 
 pytestmark = pytest.mark.timeout(600)
 
 
 @pytest.fixture(scope="session")
-def interface(current_version):
-    return current_version.call("describe")
+def repeated():
+    """Today's run of each kind of scenario. Releases share it, since it has its own merchant."""
+    return {}
 
 
 @pytest.mark.parametrize(
@@ -72,14 +74,23 @@ def response_changes(before, after):
         yield from changed_fields(old.json(), new.json(), same_data=False, path=name)
 
 
-def test_the_same_requests_get_compatible_responses(old, today, stripe):
-    changes = list(response_changes(old.scenario, type(old.scenario)(today, stripe).run()))
+def test_the_same_requests_get_compatible_responses(old, today, stripe, repeated):
+    kind = type(old.scenario)
+    if kind not in repeated:
+        repeated[kind] = kind(today, stripe).run()
+
+    changes = list(response_changes(old.scenario, repeated[kind]))
 
     assert not changes, "\n".join(changes)
 
 
+@only_releases(lambda release: release.has_buyer_features)
+def test_the_same_parcels_and_item_refunds_get_compatible_responses(old, today, stripe):
+    assert list(response_changes(old.buyer_scenario, BuyerScenario(today, stripe).run())) == []
+
+
 def test_the_releases_stripe_handler_works_as_a_third_party_handler(
-    old, release_tree, upgraded, stripe, stripe_url, tmp_path
+    release, old, release_tree, upgraded, stripe, stripe_url, tmp_path
 ):
     package = tmp_path / "released_stripe"
     package.mkdir()
@@ -93,7 +104,10 @@ def test_the_releases_stripe_handler_works_as_a_third_party_handler(
     sarvex = Installation(ROOT, home=tmp_path, stripe_url=stripe_url, settings="own_settings")
 
     with sarvex, sarvex.using(upgraded):
-        scenario = Scenario(sarvex, stripe).run()
+        scenario = Scenario(sarvex, stripe)
+        if release.has_buyer_features:  # declines link to the buyer's page if it can take payments
+            scenario.add_publishable_key()
+        scenario.run()
         sent = scenario.money_requests()
         looked_up = scenario.exchanges["response-lost"].retry(sarvex)
         synced = scenario.get(sarvex, f"orders/{scenario.orders['refunded-at-stripe']}")

@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+import pytest
+
 from tests.upgrades.python_names import breaks, documented
 from tests.upgrades.releases import ROOT
 
@@ -13,6 +15,7 @@ def known_breaks(release):
         yield from [f"{module}:{name}" for name in names] or [module]
 
 
+@pytest.mark.timeout(600)
 def test_python_names_still_resolve(release, release_tree):
     broken = set(breaks(release_tree))
     if release.stored_format > 3:  # names added after 0.3.0 are internal unless documented
