@@ -22,7 +22,7 @@ class Executor(MigrationExecutor):
         """
         loader = self.loader
         if any(name and (app, name) not in loader.graph for app, name in targets):
-            loader.replace_migrations = False
+            loader.replace_migrations = False  # type: ignore[attr-defined]
             loader.build_graph()
             for key, baseline in loader.replacements.items():
                 loader.graph.remove_replacement_node(key, baseline.replaces)
