@@ -42,10 +42,9 @@ def reader(request: pytest.FixtureRequest, acme: Shop, visit: Visit) -> Visitor:
     return someone
 
 
-def only_for(*roles: str, alike: str = "") -> pytest.MarkDecorator:
-    """Run a journey as these roles, and in a full proof also as those that see the same pages."""
-    others = [pytest.param(role, marks=pytest.mark.full_proof) for role in alike.split()]
-    return pytest.mark.parametrize("reader", [*roles, *others], indirect=True)
+def only_for(*roles: str) -> pytest.MarkDecorator:
+    """Run a journey as these roles."""
+    return pytest.mark.parametrize("reader", roles, indirect=True)
 
 
 @pytest.fixture
@@ -71,7 +70,7 @@ class TestWhatCustomersAsk:
         reader.see("35.00 USD was charged once")
         took("Was I charged twice?", reader)
 
-    @only_for("manager", "support", alike="viewer finance auditor")
+    @only_for("manager", "support", "viewer", "finance", "auditor")
     def test_where_is_my_money(self, acme: Shop, reader: Visitor, number: str) -> None:
         order_id = acme.bought("pm_card_pendingRefund", metadata={"merchant_order_id": number})
         assert acme.ask(order_id, "refund").status == 202
@@ -81,7 +80,7 @@ class TestWhatCustomersAsk:
         reader.see("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
         took("Where is my money?", reader)
 
-    @only_for("viewer", "finance", alike="manager support auditor")
+    @only_for("viewer", "finance", "manager", "support", "auditor")
     def test_why_was_my_card_refused(self, acme: Shop, reader: Visitor, number: str) -> None:
         acme.bought()
         checkout = acme.checkout(metadata={"merchant_order_id": number}, buyer=JOHN)
@@ -93,7 +92,7 @@ class TestWhatCustomersAsk:
         reader.see("Declined: the card has insufficient funds. No money was taken.")
         took("Why was my card refused?", reader)
 
-    @only_for("manager", "support", alike="finance")
+    @only_for("manager", "support", "finance")
     def test_i_got_no_confirmation(self, acme: Shop, reader: Visitor, number: str) -> None:
         order = buy(acme, buyer=JOHN, metadata={"merchant_order_id": number})
 
@@ -165,7 +164,7 @@ class TestADaysWork:
         assert acme.order(order.id)["amount_refunded"] == 3500
         took("Ask for approval, and approve", support, finance)
 
-    @only_for("manager", "support", alike="finance")
+    @only_for("manager", "support", "finance")
     def test_ship_twenty(self, acme: Shop, reader: Visitor, number: str) -> None:
         orders = [buy(acme, metadata={"merchant_order_id": f"{number}-{n}"}) for n in range(20)]
         lines = "\n".join(f"{number}-{n}\tTRACK-{n}\tDHL" for n in range(20))
@@ -181,7 +180,7 @@ class TestADaysWork:
         assert {acme.order(order.id)["status"] for order in orders} == {"shipped"}
         took("Ship twenty orders", reader)
 
-    @only_for("viewer", "auditor", alike="manager finance")
+    @only_for("viewer", "auditor", "manager", "finance")
     def test_export_a_month(self, acme: Shop, reader: Visitor) -> None:
         buy(acme)
 
