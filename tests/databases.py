@@ -25,6 +25,7 @@ TEMPLATE = "sarvex_template"
 # What decides which tables there are: our migrations, and the packages that bring their own.
 MIGRATED_BY = (
     "*/migrations/*.py",
+    "*/migrations/_baseline/*.*",
     "requirements/base.txt",
     "sarvex/settings.py",
     "sarvex/config/database.py",
