@@ -6,7 +6,8 @@ from functools import partial
 
 import pytest
 
-from orders.models import RefundRequest
+from orders.models import Order, RefundRequest
+from orders.refunds.refund_by_person import left_within_limit
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import asked_by, limit, order_of, page
 from tests.orders.api.late_money import give_up
@@ -72,6 +73,7 @@ class TestARefundWithinTheLimit:
         assert stripe.summary(acme.account).amount_refunded == 600
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
+    @pytest.mark.fast
     def test_that_was_made_after_all_is_taken_up_whatever_was_sent_since(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:
@@ -86,6 +88,7 @@ class TestARefundWithinTheLimit:
             staff_of("support").do(page(order_id, "refund"), amount="5.00", reason="Late")
             stripe.open_gate("late")
             sent.result(PATIENCE)
+        assert left_within_limit(Order.objects.get(id=order_id)) == 0
 
         support.send(page(order_id, "refund"), form)
 

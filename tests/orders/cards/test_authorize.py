@@ -117,6 +117,19 @@ class TestAuthorize:
         assert card.spent_and_held == (0, 1400)
         assert reasons(card) == [None, None, "mandate_limit_exceeded"]
 
+    @pytest.mark.fast
+    def test_counts_a_partial_capture_towards_an_increment(self, acme):
+        card = new_card(acme, max_per_purchase=1500)
+        authorization = card.pay(1000)
+        card.issuing.capture(authorization, 600, close=False)
+        acme.deliver_events()
+        card.remove_backstop()
+
+        card.issuing.increment(authorization, 501)
+
+        assert not card.decide(authorization)
+        assert (card.spent_and_held, reasons(card)[-1]) == ((600, 400), "mandate_limit_exceeded")
+
     @pytest.mark.parametrize(("currency", "left"), [("jpy", "1 JPY"), ("kwd", "0.001 KWD")])
     def test_counts_in_the_currencys_minor_unit(self, acme, currency, left):
         card = new_card(acme, currency=currency, max_per_day=1000).remove_backstop()

@@ -347,6 +347,17 @@ class TestRefund:
 
         assert (synced(card), reconcile(card), synced(card)) == ((spent, 0), [], (spent, 0))
 
+    @pytest.mark.fast
+    def test_adds_to_an_earlier_refund_of_the_purchase(self, acme):
+        card = new_card(acme, refunds_restore=True)
+        card.issuing.capture(card.pay(1000))
+        capture = capture_of(card)
+
+        card.issuing.refund(capture, 300)
+        card.issuing.refund(capture, 200)
+
+        assert synced(card) == (500, 0)
+
     def test_counts_if_its_event_overtakes_the_captures(self, acme):
         card = new_card(acme, refunds_restore=True)
         card.issuing.capture(card.pay(1000))

@@ -128,6 +128,7 @@ class TestChangedTotal:
         agent.read(checkout_id)
         assert (agent.complete(checkout_id).code, charges(acme)) == ("paid", [])
 
+    @pytest.mark.fast
     def test_includes_other_items_at_the_same_price_except_in_rest(self, acme, agent):
         add_product(acme, "CAP")
         checkout_id = agent.open()

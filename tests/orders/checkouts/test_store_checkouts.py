@@ -379,6 +379,7 @@ class TestStock:
 
         assert acme.complete(open_cart(acme, items(MUG=10)), new_key()).status == 200
 
+    @pytest.mark.fast
     def test_is_released_by_a_decline(self, acme):
         assert acme.complete(open_cart(acme), new_key(), DECLINED).status == 402
         assert stock_of(acme) == (10, 0)

@@ -80,6 +80,7 @@ class TestShip:
         assert (nothing.status, nothing.json()["code"]) == (409, "invalid_transition")
         assert "Nothing is left to ship" in nothing.json()["detail"]
 
+    @pytest.mark.fast
     def test_ships_units_in_a_pending_refund_only_despite_it(self, acme):
         order_id = buy_items(acme, "pm_card_pendingRefund")
         acme.ask(order_id, "refund", {"line_items": units(1)})

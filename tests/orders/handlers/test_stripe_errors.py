@@ -71,6 +71,7 @@ class TestRejection:
 
 
 class TestServerError:
+    @pytest.mark.fast
     @pytest.mark.parametrize("kind", KINDS)
     @pytest.mark.parametrize("status", [500, 503])
     def test_may_complete_late_also_when_replayed(self, till, stripe, kind, status):

@@ -57,6 +57,7 @@ def test_only_valid_limits_of_a_current_mandate_change(acme, rival):
     assert error_of(set_limits(acme, mandate, max_total=2)) == (409, "invalid_transition")
 
 
+@pytest.mark.fast
 def test_only_widening_needs_a_confirmation(acme):
     mandate = new_mandate(acme, max_total=100, approval_above=10)
     require_confirmations(acme)

@@ -12,7 +12,9 @@ from orders.checkouts import unlocked_checkout
 from orders.clock import database_now
 from orders.core.mandate_usage import periods
 from orders.models import ApiKey
+from orders.payments import accept
 from tests.mandates import change_mandate, new_mandate, purchase, read_mandate, spent_and_held
+from tests.orders.payments.test_guarded_statements import race as race
 from tests.shop import TEE, new_key
 from tests.threads import at_once
 
@@ -141,6 +143,16 @@ class TestPeriods:
 
         assert [response.status for response in responses] == [200, 200, 409, 200]
         assert datetime.fromisoformat(responses[2].json()["resets_at"]) == end
+
+    @pytest.mark.fast
+    def test_hold_on_a_local_evening_when_another_purchase_overtakes(self, acme, set_clock, race):
+        mandate = new_mandate(acme, max_per_day=5000, time_zone="America/Los_Angeles")
+        set_clock(datetime(2027, 3, 2, 4, tzinfo=UTC))  # still 1 March there
+        results = race(accept, lambda _: purchase(acme, mandate))
+
+        response = purchase(acme, mandate)
+
+        assert (results, response.json().get("limit_type")) == (["lost"], "max_per_day")
 
     def test_are_not_reopened_by_a_clock_that_is_set_back(self, acme, set_clock):
         mandate = new_mandate(acme, max_per_day=3500)

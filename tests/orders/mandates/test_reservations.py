@@ -101,11 +101,11 @@ class TestRefund:
         assert read_mandate(acme, mandate).items() >= {"spent": 7000, "left": 0}.items()
 
 
-def late_charge(shop, stripe, mandate, meanwhile, *, in_header=False):
+def late_charge(shop, stripe, mandate, meanwhile, *, in_header=False, **fields):
     """Return the retry of a charge that Stripe made after it was recorded as not sent."""
     key = new_key()
     naming = {"headers": {"Sarvex-Mandate": mandate}} if in_header else {"mandate": mandate}
-    retry = partial(shop.complete, shop.checkout(), key, **naming)
+    retry = partial(shop.complete, shop.checkout(**fields), key, **naming)
     stripe.gate(key, times=1, account=shop.account, method="POST")
     with Threads(1) as pool:
         sent = pool.submit(retry)
@@ -168,3 +168,14 @@ class TestLateMoney:
         acme.hear_all(stripe)
 
         assert spent_and_held(acme, mandate) == (spent, 0)
+
+    @pytest.mark.fast
+    def test_is_released_by_a_void_although_refunds_restore_nothing(self, acme, stripe):
+        mandate = new_mandate(acme, refunds_restore=False)
+        key, _ = late_charge(acme, stripe, mandate, lambda: None, capture="manual")
+        assert sum(spent_and_held(acme, mandate)) == 3500
+
+        stripe.expire(Operation.objects.get(idempotency_key=key).contradicted_by)
+        acme.hear_all(stripe)
+
+        assert spent_and_held(acme, mandate) == (0, 0)

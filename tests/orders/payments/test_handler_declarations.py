@@ -106,9 +106,13 @@ class Lagging(StripeHandler):
     proof = Proof(absence_delay=timedelta(hours=1))
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("handler", "seconds", "code"),
-    [(Unprovable, 90 * 86400, "absence_not_proof"), (Lagging, 1800, "not_seen_yet")],
+    [
+        (Unprovable, 90 * 86400, "absence_not_proof"),
+        (Lagging, 3601, "not_seen_yet"),  # the lag begins when the request can no longer arrive
+    ],
 )
 def test_an_empty_look_up_keeps_the_hold_unless_it_is_proof(
     acme, stripe, use, handler, seconds, code

@@ -163,6 +163,7 @@ class TestLateTransfer:
 
 
 class TestReversal:
+    @pytest.mark.fast
     @pytest.mark.parametrize(("restores", "spent"), [(False, 2500), (True, 1500)])
     def test_restores_the_limit_only_if_refunds_do(self, acme, restores, spent):
         payee = new_payee(acme, refunds_restore=restores)

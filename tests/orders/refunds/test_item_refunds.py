@@ -100,6 +100,15 @@ def test_a_pending_refund_holds_its_units_and_restocks_nothing_if_it_fails(acme,
     assert refund(acme, order_id, 0, 1).status == 202
 
 
+@pytest.mark.fast
+def test_a_pending_refund_holds_the_shipping(acme):
+    order_id = acme.bought("pm_card_pendingRefund")
+
+    responses = [acme.ask(order_id, "refund", {"shipping_amount": 500}) for _ in range(2)]
+
+    assert [response.status for response in responses] == [202, 409]
+
+
 def test_a_bounced_refund_can_be_repeated_without_restocking_again(acme, stripe):
     order_id = buy_items(acme)
     stripe.end_refund(refund(acme, order_id, 1, restock=True).json()["reference"], "failed")

@@ -56,6 +56,7 @@ class TestPaidAnotherWay:
         entries = [row for row in acme.mutations() if row["mutation_type"] == "offline_refund"]
         assert [row["actor"] for row in entries] == [manager.actor]
 
+    @pytest.mark.fast
     def test_covers_only_its_amount_and_stops_a_refund_form_opened_before(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -73,6 +74,7 @@ class TestPaidAnotherWay:
         assert "has since been paid 4.00 USD another way" in page
         assert "A refund made here is in addition to that." in page
         manager.do(path_of(order_id), note=NOTE)
+        assert acme.order(order_id)["amount_refunded_offline"] == 1000
         assert_owes(acme, order_id, None)
         fail(acme, stripe, refund(acme, order_id, 500))
         assert_owes(acme, order_id, "5.00")

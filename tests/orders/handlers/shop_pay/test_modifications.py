@@ -99,11 +99,15 @@ class TestARefund:
 
         assert look_up_newest(shop)["error"]["code"] == "not_sent"
 
-    def test_with_a_key_conflict_is_not_declined(self, shop):
+    @pytest.mark.fast
+    @pytest.mark.parametrize("read_back_fails", [False, True])
+    def test_with_a_key_conflict_is_not_declined(self, shop, read_back_fails):
         order = shop.buy()
         error = '{"message": "This request is currently in progress, please try again."}'
         body = f'{{"data": {{"refundCreate": {{"refund": null, "userErrors": [{error}]}}}}}}'
         shop.provider().fault("error_before", kind="refund", status=200, body=body)
+        if read_back_fails:
+            shop.provider().fault("error_before", kind="read", nth=2, status=503)
 
         assert shop.ask(order, "refund", {"amount": 1000}).status == 202
 

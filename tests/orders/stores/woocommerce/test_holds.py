@@ -51,6 +51,14 @@ def test_a_coupon_keeps_its_limit(acme, woo, limit, other_email, discounted):
     assert pay_both(acme, first, second).count(1500) == discounted
 
 
+@pytest.mark.fast
+def test_a_buyers_limit_holds_while_the_coupon_has_uses_left(acme, woo):
+    woo.add_coupon("half", "50", usage_limit=5, usage_limit_per_user=1)
+    first, second = (open_checkout(acme, discount_codes=["half"]) for _ in range(2))
+
+    assert pay_both(acme, first, second).count(1500) == 1
+
+
 def test_erasure_removes_the_hold_that_is_named_after_the_buyer(acme, woo):
     woo.add_coupon("half", "50", usage_limit=5, usage_limit_per_user=1)
     acme.complete(open_checkout(acme, discount_codes=["half"])["id"], new_key())
