@@ -9,6 +9,8 @@ from orders.base.storable import Storable
 
 # The `category` of a `payout` entry that returns a failed or cancelled payout to the balance.
 PAYOUT_REVERSAL = "payout_reversal"
+# Part of the error of a provider that has no report before its first payout.
+NO_PAYOUT_YET = "has announced no payout yet"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 from orders.handlers.balance import BalanceCoverage
 from orders.handlers.registry import configured_handlers, coverage_of, label_of
 from orders.models import BalanceReading
-from orders.reports.money_movements import OVERDUE_AFTER, is_unused, reports_movements
+from orders.reports.money_movements import OVERDUE_AFTER, reports_movements
 from orders.reports.period_totals import Period
 
 
@@ -39,8 +39,6 @@ def balance_gaps(period: Period, *, now: datetime) -> dict[str, BalanceGaps]:
     expected = filter(reports_movements, configured if merchant.created_at < period.end else ())
     gaps = {}
     for name in sorted({*active, *expected}, key=label_of):
-        if name not in active and is_unused(merchant.id, name):
-            continue
         provider = label_of(name)
         if not reports_movements(name):
             reason = f"Sarvex cannot read fees or bank payouts from {provider}. See its dashboard."

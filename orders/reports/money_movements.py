@@ -15,7 +15,7 @@ from django.db.models import F, Min, Q, QuerySet
 from django.utils.module_loading import import_string
 
 from orders.core.mode_filters import IS_COUNTED
-from orders.handlers.balance import PAYOUT_REVERSAL
+from orders.handlers.balance import NO_PAYOUT_YET, PAYOUT_REVERSAL
 from orders.handlers.defaults import implements
 from orders.handlers.registry import (
     configured_handlers,
@@ -102,7 +102,11 @@ def is_unused(merchant_id: str, handler: str) -> bool:
     """Whether the merchant uses other providers, and no money is known to have moved at this one.
 
     Its balance is still read, but needs no warning: Adyen, for one, has no report before a payout.
+    After any other failure, the lack of transactions proves nothing.
     """
+    failed = BalanceReading.objects.filter(merchant=merchant_id, handler=handler).exclude(error="")
+    if failed.exclude(error__contains=NO_PAYOUT_YET).exists():
+        return False
     operations = Operation.objects.filter(merchant=merchant_id)
     transactions = BalanceTransaction.objects.filter(merchant=merchant_id, handler=handler)
     is_used = operations.filter(handler=handler).exists() or transactions.exists()

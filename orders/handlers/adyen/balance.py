@@ -14,7 +14,7 @@ from orders.handlers.adyen.records import Record, records_of
 from orders.handlers.adyen.report_file import MalformedReport
 from orders.handlers.adyen.reports import EPOCH, SLACK, Reports
 from orders.handlers.adyen.settlement_file import Batch, parse_batch
-from orders.handlers.balance import BalanceCoverage, BalanceTransactionData
+from orders.handlers.balance import NO_PAYOUT_YET, BalanceCoverage, BalanceTransactionData
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.history import EventHistory
 
@@ -25,7 +25,7 @@ COVERAGE = BalanceCoverage(
 FILE_NAME = re.compile(r"settlement_detail_report_batch_([0-9]{1,9})(_[\w-]+)?\.csv", re.ASCII)
 REPORT_URL = re.compile(r"https://ca-(test|live)\b[^/]*/reports/download/MerchantAccount/([^/]+)/")
 NOT_ANNOUNCED = (
-    "Adyen has announced no payout yet. Turn on automatic generation of the Settlement details"
+    f"Adyen {NO_PAYOUT_YET}. Turn on automatic generation of the Settlement details"
     " report as CSV in the Customer Area, and the REPORT_AVAILABLE webhook."
 )
 KEY_REJECTED = (
