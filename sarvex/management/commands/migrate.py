@@ -83,6 +83,8 @@ class Command(migrate.Command):
         with connection.cursor() as cursor:
             cursor.execute(LOCK_TIMEOUT)
             cursor.execute("SET statement_timeout = 0")
+            # Django builds models between statements, which is slow on a busy machine.
+            cursor.execute("SET idle_in_transaction_session_timeout = '5min'")
         migrate_all = super().handle
         with own_executor(), connection.execute_wrapper(self._execute):
             self._try_again(lambda: migrate_all(*args, **options))
