@@ -16,7 +16,7 @@ from typing import Any, NoReturn
 from urllib.parse import urlencode
 
 from sarvex.dev import demo
-from sarvex.dev.client import Answer, Api, Failed, keyed_headers
+from sarvex.dev.client import Answer, Api, Failed, is_retryable, keyed_headers
 from sarvex.dev.console import say, show
 from sarvex.dev.demo_buyers import NAMES, contact_of
 
@@ -46,7 +46,7 @@ class Row:
     orders: int
     charges: int
     replays: int
-    contradictions: int = 0  # responses with another order, or a decline despite a charge
+    contradictions: int = 0  # responses with another order, or a final error despite a charge
 
     @property
     def violation(self) -> str:
@@ -147,8 +147,8 @@ def tally(responses: list[Answer], *, orders: int, charges: int) -> Row:
     paid = [response for response in responses if response.document.get("object") == "order"]
     same = max(Counter(response.body for response in paid).values(), default=0)
     replays = sum(response.replayed for response in paid)
-    declines = sum(response.status == 402 for response in responses)
-    contradictions = len(paid) - same + (declines if charges else 0)
+    errors = sum(each.status in (402, 409) and not is_retryable(each) for each in responses)
+    contradictions = len(paid) - same + (errors if charges else 0)
     return Row("sarvex", len(responses), same, orders, charges, replays, contradictions)
 
 

@@ -81,13 +81,23 @@ def buy_cart(merchant: Api, agent: Api, sandbox: Api, *, profile_url: str) -> Ca
     outcomes = Counter(map(_outcome, responses))
     answers = outcomes[PAID] + outcomes[ALREADY_COMPLETED]
     replays = sum(response.replayed for response in responses)
+    order_ids = [order["order_id"] for order in orders]
+    contradictions = sum(contradicts(each, order_ids) for each in responses) if charges else 0
     return CartResult(
-        row=Row("cart", len(responses), answers, len(orders), charges, replays),
+        row=Row("cart", len(responses), answers, len(orders), charges, replays, contradictions),
         outcomes=outcomes,
         retries=sum(response.retries for response in responses),
         orders=orders,
         spent=merchant.read("GET", f"{base}/mandates/{mandate}")["spent"],
     )
+
+
+def contradicts(response: Answer, order_ids: list[str]) -> bool:
+    """Whether a response about a charged cart names another order, or is a decline."""
+    outcome = _outcome(response)
+    if outcome == PAID:
+        return not any(order_id.encode() in response.body for order_id in order_ids)
+    return response.status == 402 or "declined" in outcome
 
 
 def asks_for_retry(response: Answer) -> bool:

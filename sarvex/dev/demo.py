@@ -112,23 +112,18 @@ def prepared(home: Path, database_url: str) -> Demo:
     return demo
 
 
-def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> Demo:
+def seed(home: Path, supervisor: Supervisor, handlers: Sequence[str] = ()) -> Demo | None:
     """Migrate, create the missing demo merchants and users, and return the demo.
 
-    The merchant is connected to the simulators of `handlers` at every start.
+    The merchant is connected to the simulators of `handlers` at every start. Returns None, and
+    forgets the demo, if its merchant is no longer in the database.
 
     Raises:
         Refused: a command refused; the line has its reason.
     """
     command = [sys.executable, "-m", "sarvex.dev.seeding", *handlers]
     supervisor.ask(command, purpose="setting up the database")
-    return _known(home)
-
-
-def _known(home: Path) -> Demo:
-    demo = read(home)
-    assert demo is not None, "`prepared` wrote it down"
-    return demo
+    return read(home)
 
 
 def tell(demo: Demo, address: str) -> None:

@@ -18,7 +18,10 @@ def main() -> None:
     known = demo.read(home)
     assert known is not None, "the demo merchant has been seeded"
     clients = burst.clients_of(known)
-    rows, cart = _compare(*clients), _buy_cart(known, *clients)
+    rows = _compare(*clients)
+    # An error in the cart demo must not hide a broken guarantee.
+    is_broken = any(row.violation for row in rows if row.name != "naive")
+    cart = None if is_broken else _buy_cart(known, *clients)
     say(f"one purchase, sent {burst.REQUESTS} times at once (naive: straight to the provider)")
     lines = burst.table([*rows, cart.row]) + cart.notes() if cart else burst.table(rows)
     show("\n".join(lines))

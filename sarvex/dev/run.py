@@ -46,7 +46,7 @@ def run_stack(argv: list[str], *, prog: str) -> None:
     parser = argparse.ArgumentParser(
         prog=prog,
         description="Start Sarvex with its own PostgreSQL, Valkey and provider simulators.",
-        epilog="Environment: PORT (8000), SARVEX_HOME (.sarvex), DEMO=0 (skip the demo merchant),"
+        epilog="Environment: PORT (8000), SARVEX_HOME (.sarvex), DEMO=0 (start no new demo),"
         " DATABASE_URL and REDIS_URL (use your own servers).",
     )
     parser.add_argument("--procfile", type=Path, help="start these processes instead")
@@ -242,7 +242,9 @@ class Stack:
         if self.has_demo:
             self._demo()  # the seeding reads its secrets from the home
             with progress("applying migrations and setting up the demo"):
-                demo.seed(self.home, self.supervisor, self.simulated)
+                if demo.seed(self.home, self.supervisor, self.simulated) is None:
+                    self.has_demo = self.wants_demo = False
+                    say(f"the demo merchant is gone; the next `{run_command()}` creates a new one")
         else:
             with progress("applying migrations"):
                 self.supervisor.ask([sys.executable, "-m", *demo.MIGRATE], purpose="migrating")

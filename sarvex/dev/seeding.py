@@ -34,10 +34,10 @@ from sarvex.dev.demo import (
 from sarvex.dev.servers import default_home
 from sarvex.management.execute import execute
 
-CONTACT_DETAILS = (
-    "--support-email=hello@shop.example",
-    "--seller-address=Demo Goods LLC\n48 Alder Street\nPortland, OR 97205\n+1 503 555 0142",
-)
+CONTACT_DETAILS = {
+    "support_email": "hello@shop.example",
+    "seller_address": "Demo Goods LLC\n48 Alder Street\nPortland, OR 97205\n+1 503 555 0142",
+}
 
 
 def main() -> None:
@@ -58,13 +58,17 @@ def main() -> None:
 
 
 def _seed(home: Path) -> None:
+    from orders.models import Merchant  # needs Django's setup
+
     demonstration = demo.read(home)
     assert demonstration is not None, "`make run` writes down what is to be created"
+    if demonstration.complete and not Merchant.objects.filter(id=MERCHANT).exists():
+        demo.path_in(home).unlink()  # the database has been replaced
+        return
     try:
         if not demonstration.complete:
             demonstration.api_keys = _merchant_keys(MERCHANT, "Demo shop", demonstration)
             demo.write(home, demonstration)
-            call_command("set_merchant", MERCHANT, *CONTACT_DETAILS, stdout=StringIO())
             _create_people(demonstration)
             demonstration.complete = True
             demo.write(home, demonstration)
@@ -106,8 +110,13 @@ def _seed_stores(home: Path, demonstration: Demo, *, with_shop: bool) -> None:
     from orders.models import Merchant
     from sarvex.dev.demo_stores import connect_shop, seed_catalogue, seed_details, seed_pictures
 
-    demonstration.has_remote_store = Merchant.objects.get(id=MERCHANT).store is not None
-    if not demonstration.has_catalogue:
+    merchant = Merchant.objects.get(id=MERCHANT)
+    demonstration.has_remote_store = merchant.store is not None
+    # The samples need today's products, also where an earlier release began the demo.
+    begins_samples = not demonstration.has_samples and not demonstration.gallery.api_keys
+    if not demonstration.has_catalogue or (begins_samples and "stripe" in demonstration.handlers):
+        if not merchant.is_live and not any(getattr(merchant, name) for name in CONTACT_DETAILS):
+            call_command("set_merchant", MERCHANT, **CONTACT_DETAILS, stdout=StringIO())
         seed_catalogue()
         demonstration.has_catalogue = True
     seed_details()

@@ -8,7 +8,7 @@ import pytest
 from django.contrib.auth.password_validation import validate_password
 
 from sarvex.dev import burst, client, console, demo
-from sarvex.dev.cart_burst import asks_for_retry
+from sarvex.dev.cart_burst import asks_for_retry, contradicts
 from sarvex.dev.client import Answer, Api, Failed, backoff, is_retryable
 from sarvex.dev.demo_buyers import NAMES, email_of
 from sarvex.dev.demo_catalogue import CATALOGUE
@@ -91,6 +91,19 @@ class TestRetries:
 
 class TestVerdict:
     @pytest.mark.parametrize(
+        ("received", "expected"),
+        [
+            (response(200, order={"id": "first"}), False),
+            (response(200, order={"id": "second"}), True),
+            (response(409, code="checkout_already_completed"), False),
+            (PENDING, False),
+            (DECLINE, True),
+        ],
+    )
+    def test_compares_each_response_with_the_charged_cart(self, received, expected):
+        assert contradicts(received, ["first"]) == expected
+
+    @pytest.mark.parametrize(
         ("responses", "orders", "charges", "printed"),
         [
             ([ORDER] + [REPLAY] * 49, 1, 1, "50 50 1 1 49"),
@@ -116,6 +129,7 @@ class TestVerdict:
             ([ORDER], 0, 1),
             ([ORDER, response(200, object="order", id="b")], 1, 1),
             ([DECLINE], 0, 1),
+            ([ORDER, response(409, retryable=False)], 1, 1),
         ],
     )
     def test_fails_for_a_broken_guarantee(self, responses, orders, charges):

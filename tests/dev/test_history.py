@@ -17,6 +17,7 @@ from orders.reconciliation.record_comparison import record_comparison
 from orders.reports.period_totals import period_totals
 from orders.sandbox.client import SandboxControl, SandboxRefused
 from orders.sandbox.faults import SAMPLE_ACCOUNT
+from orders.stores.connect import set_store
 from sarvex.dev.client import Api
 from sarvex.dev.demo_buyers import BUDGET_BUYER, contact_of
 from sarvex.dev.samples.history import add_history
@@ -88,7 +89,26 @@ def test_unused_providers_cause_no_warning(shop):
 
     assert "sync" not in manager.see("/orders/dashboard")
     assert "could not be read" not in manager.see("/orders/exports")
-    assert "Adyen's fees" not in manager.see(f"/orders/month-end?month={timezone.now():%Y-%m}")
+    assert "no payout yet" in manager.see(f"/orders/month-end?month={timezone.now():%Y-%m}")
+
+
+def test_an_unused_provider_that_cannot_be_read_causes_a_warning():
+    shop = open_shop("acme", handlers=("stripe", "paypal"))
+    shop.bought()
+    shop.provider("paypal").fault("error_before", status=403, times=None)
+
+    read_balance(Merchant.objects.get(id=shop.id), at_most=timedelta(minutes=1))
+
+    assert "could not be read" in member_of(shop, "manager").see("/orders/exports")
+
+
+def test_is_not_sent_to_a_connected_store(acme, stripe, woo):
+    options, now = woo.credentials(), timezone.now()
+    set_store(merchant_id=acme.id, kind="woocommerce", options=options, actor="system:t", now=now)
+
+    add_history(acme.id, stripe, acme.account)
+
+    assert acme.orders() == []
 
 
 def test_a_past_order_can_be_refunded(shop):

@@ -8,11 +8,12 @@ import socket
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from sarvex.dev import endpoints, liveness, servers
+from sarvex.dev import demo, endpoints, liveness, servers
 from tests.dev.conftest import clear_away, copy_home, short_folder
 from tests.dev.stacks import RunningStack, stand_in_procfile
 from tests.dev.test_servers import ask, listening, ping
@@ -62,6 +63,16 @@ def eventually(holds: Callable[[], object], what: str) -> None:
 
 
 class TestRun:
+    def test_starts_when_the_demos_database_was_replaced(self, start, folder, migrated):
+        home = folder / "home"
+        copy_home(migrated, home)
+        demo.write(home, replace(demo.prepared(home, "embedded"), complete=True))
+
+        stack = start().await_ready()
+
+        assert "the demo merchant is gone" in stack.printed
+        assert demo.read(home) is None
+
     def test_serves_until_told_to_end_and_leaves_only_other_stacks(self, serving, start):
         stack = start(verbose=True).await_ready()
         others = serving.processes()

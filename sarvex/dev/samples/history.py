@@ -28,7 +28,8 @@ DROP_OWN_EVENTS = "DELETE FROM idempotency_outboxevent WHERE xmin = pg_current_x
 def add_history(merchant_id: str, sandbox: SandboxControl, account: str) -> None:
     """Add the month before the merchant was created, unless it is there. It appears all at once."""
     merchant = Merchant.objects.get(id=merchant_id)
-    if not merchant.is_live and not merchant.orders.filter(serial=LAST_NUMBER).exists():
+    is_in_use = merchant.is_live or merchant.store is not None  # a store would receive the orders
+    if not is_in_use and not merchant.orders.filter(serial=LAST_NUMBER).exists():
         end = merchant.created_at.astimezone(UTC).replace(hour=0, minute=0, second=0, microsecond=0)
         begin, stripe = end - timedelta(days=DAYS), PastStripe(sandbox, account)
         with transaction.atomic(durable=True), connection.cursor() as cursor:
