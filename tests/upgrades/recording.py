@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 import secrets
-from datetime import UTC, datetime
+from datetime import datetime
+from zoneinfo import ZoneInfo
 
 import redis
 from django.conf import settings
@@ -12,7 +13,7 @@ from django.conf import settings
 from tests.people import filled_in
 from tests.upgrades.agent_scenario import AgentScenario
 from tests.upgrades.buyer_scenario import BuyerScenario
-from tests.upgrades.scenario import PASSWORD, Scenario
+from tests.upgrades.scenario import PASSWORD, TIME_ZONE, Scenario
 from tests.upgrades.stored_data import alter_first_audit_entry, new_database
 
 # Each user is named after its role or group.
@@ -51,7 +52,7 @@ class Recording:
         with redis.from_url(settings.REDIS_URL) as cache:
             keys = cache.keys("sarvex:replay:*")
             self.cache = {key: cache.dump(key) for key in keys}
-        self.month = f"{datetime.now(UTC):%Y-%m}"
+        self.month = f"{datetime.now(ZoneInfo(TIME_ZONE)):%Y-%m}"
         with new_database(copy_of=database) as copy, sarvex.using(copy):
             self.exports = self.export(sarvex)
             self.responses = self.visit(sarvex, [("GET", path) for _, path in self.paths])

@@ -11,6 +11,8 @@ from dataclasses import dataclass
 from orders.sandbox.webhooks import signature
 from tests.shop import BASKET, Reply
 
+TIME_ZONE = "Asia/Tokyo"
+
 PASSWORD = "a long upgrade passphrase"
 WEBHOOK_SECRET = "whsec_test"
 DETAILS = {
@@ -45,7 +47,7 @@ class Scenario:
         self.exchanges, self.checkouts, self.orders = {}, {}, {}
         created = sarvex.command(
             "create_merchant", self.merchant, "--name=Acme", "--currency=usd", "--json",
-            "--idempotency=optional", "--time-zone=Asia/Tokyo",
+            "--idempotency=optional", f"--time-zone={TIME_ZONE}",
             f"--stripe-secret-key={self.account}", f"--stripe-webhook-secret={WEBHOOK_SECRET}",
         )  # fmt: skip
         self.keys = json.loads(created)["api_keys"]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import time
 from pathlib import Path
 
 from orders.sandbox.client import SandboxControl
@@ -15,6 +16,7 @@ from tests.orders.sandbox.server import (
 
 # Written by commit 71603a1: a payment with a refund of 500 and an inquiry, then an authorisation.
 RELEASED_JOURNAL = Path(__file__).with_name("released_journal.jsonl")
+RELEASED_AT = 1_798_181_800
 # Written by commit 2a2f3ab: a payment with a refund of 500, a failed refund and an inquiry; an
 # unconfirmed intent; a 3-D Secure challenge.
 FIRST_JOURNAL = Path(__file__).with_name("first_journal.jsonl")
@@ -51,6 +53,7 @@ def test_keeps_methods_challenges_options_and_deferred_requests(tmp_path):
 def test_loads_a_journal_of_the_previous_release(tmp_path):
     state = shutil.copy(RELEASED_JOURNAL, tmp_path)
     with running_sandbox(tmp_path, "--state", str(state)) as url:
+        SandboxControl(url).shift_clock(RELEASED_AT - time.time())  # or the authorisation expires
         till = Till(url, "sk_test_released")
         held, paid = till.intents()
 
