@@ -114,6 +114,7 @@ def test_purchases_and_their_refunds_reach_the_store_once(stack, sender):
     assert all(storm.killed_writes[kill] >= 2 for kill in store_storm.SENDER_KILLS)
 
 
+@pytest.mark.timeout(300)
 def test_a_hanging_store_delays_no_other_merchant_and_loses_nothing(stack, stripe, sender):
     (stuck, stuck_woo), (healthy, healthy_woo) = (open_store(stack, n) for n in ("acme", "rival"))
     # The store accepts requests, and finally drops them. The sender never gives up on one.

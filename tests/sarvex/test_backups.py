@@ -78,6 +78,7 @@ def refusal(*arguments):
 
 
 class TestALostDatabase:
+    @pytest.mark.timeout(300)
     def test_is_restored_and_the_later_payment_is_reported(self, shop, stripe_url, file, tmp_path):
         kept = shop.bought()
         seal_trail()

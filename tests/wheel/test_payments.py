@@ -14,6 +14,8 @@ from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import at_once
 
+pytestmark = pytest.mark.timeout(900)  # the first test waits for the installations
+
 
 class Purchase:
     def __init__(self, stack):

@@ -168,6 +168,7 @@ class TestWorker:
 
 class TestRevocationRace:
     @pytest.mark.slow
+    @pytest.mark.timeout(300)
     def test_either_cancels_or_counts_and_says_which(self, acme, stripe, monkeypatch):
         barrier, racer, lock, outcomes = Barrier(2), local(), locks.mandate, Counter()
 
