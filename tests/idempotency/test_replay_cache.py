@@ -92,6 +92,7 @@ class TestShelf:
 
         assert find(claim) is None
 
+    @pytest.mark.fast
     def test_holds_an_answer_to_the_last_microsecond(self) -> None:
         claim = a_claim()
         keep(claim)
@@ -104,6 +105,7 @@ class TestShelf:
 
         assert 0 < server.pttl(name) <= DAY.total_seconds() * 1000
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(
         "answer",
         [
@@ -122,6 +124,7 @@ class TestShelf:
         assert find(claim) is None
         assert entries(server) == []
 
+    @pytest.mark.fast
     def test_takes_an_answer_in_the_last_moment_of_its_window(self) -> None:
         keep(a_claim(), now=NOON + DAY - MOMENT)
 
@@ -189,6 +192,7 @@ class TestEntry:
 
         assert find(claim) is None
 
+    @pytest.mark.fast
     def test_is_read_when_a_former_secret_sealed_it(
         self, server: redis.Redis, monkeypatch: pytest.MonkeyPatch
     ) -> None:

@@ -48,6 +48,18 @@ class TestARefundWithinTheLimit:
         assert acme.order(order_id)["amount_refunded"] == refunded
         assert RefundRequest.objects.filter(order_id=order_id).count() == requests
 
+    @pytest.mark.fast
+    def test_counts_every_earlier_refund(self, acme, support):
+        limit(acme, 2500)
+        order_id = order_of(acme)
+        path = page(order_id, "refund")
+
+        for amount in ("10.00", "11.00", "9.00"):
+            support.send(path, support.form(path, amount=amount, reason="Late"))
+
+        assert acme.order(order_id)["amount_refunded"] == 2100
+        assert RefundRequest.objects.filter(order_id=order_id).count() == 1
+
     def test_is_made_once_however_often_its_form_is_sent(
         self, acme: Shop, stripe: SandboxControl, support: Person
     ) -> None:

@@ -102,6 +102,14 @@ class TestEachProvider:
 
 
 class TestSpending:
+    @pytest.mark.fast
+    def test_a_new_consent_can_lower_the_limit(self, assistant, consent):
+        assistant.buyer_pays(assistant.cart(2), budget="50")
+        sync_consents()
+
+        assert read_mandate(assistant.shop, consent.mandate_id)["max_per_month"] == 5000
+
+    @pytest.mark.fast
     def test_above_the_limit_the_buyer_pays_and_can_raise_it(self, assistant, consent):
         assistant.pay_saved(assistant.cart(6))
         cart = assistant.cart(2)
@@ -257,6 +265,7 @@ class TestGranting:
         sync_consents()
         assert assistant.pay_saved(assistant.cart())["status"] == "completed"
 
+    @pytest.mark.fast
     def test_the_worker_looks_soon_after_a_long_unknown_outcome(self, assistant):
         assistant.shop.provider().fault("drop_after", kind="charge")
         assistant.buyer_pays(assistant.cart(1), budget="100")

@@ -69,6 +69,7 @@ class TestAuthorize:
         assert (sum(decisions), card.spent_and_held) == (3, (0, 3000))
         assert reasons(card).count("mandate_limit_exceeded") == 5
 
+    @pytest.mark.fast
     def test_holds_once_for_duplicates(self, acme, monkeypatch):
         monkeypatch.setattr(authorize, "LOCK_TIMEOUT", timedelta(seconds=30))
         card = new_card(acme, max_per_day=1000)

@@ -32,10 +32,12 @@ def test_stripe_enforces_a_period_limit(acme, limit):
     assert stripe_approves(new_card(acme, **{limit: 5000}), 5000, 1) == [True, False]
 
 
+@pytest.mark.fast
 def test_stripes_default_does_not_limit_an_unlimited_mandate(acme):
     assert stripe_approves(new_card(acme), 60_000) == [True]
 
 
+@pytest.mark.fast
 def test_a_refund_can_be_spent_again(acme):
     card = new_card(acme, max_total=5000, max_per_day=5000, refunds_restore=True)
     (capture,) = card.issuing.capture(card.pay(5000))["transactions"]
@@ -47,6 +49,7 @@ def test_a_refund_can_be_spent_again(acme):
     assert stripe_approves(card, 1) == [False]
 
 
+@pytest.mark.fast
 def test_yesterdays_payment_leaves_todays_limit_whenever_it_is_captured(acme, monkeypatch):
     card = new_card(acme, max_per_day=5000)
     monkeypatch.setattr(reservations, "day_of", lambda now, _: now.date() - timedelta(days=1))
@@ -160,6 +163,7 @@ def test_reaches_an_older_card_and_keeps_the_merchants_own_controls(acme):
     assert controls["blocked_merchant_countries"] == ["FR"]
 
 
+@pytest.mark.fast
 def test_an_issuer_that_cannot_change_limits_keeps_its_first_ones(acme, monkeypatch):
     monkeypatch.delattr(StripeIssuer, "set_limits")
     card = new_card(acme, max_per_day=5000)

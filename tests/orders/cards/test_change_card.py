@@ -69,6 +69,7 @@ class TestOrdinaryChanges:
         assert card.post("close", role="agent").status == 403
         assert card.post("close", role="operator").status == 200
 
+    @pytest.mark.fast
     def test_respect_the_status(self, card):
         assert status_of(card.post("unfreeze")) == (409, "invalid_transition")
         card.post("close")
@@ -77,6 +78,7 @@ class TestOrdinaryChanges:
         assert status_of(card.post("unfreeze")) == (409, "invalid_transition")
         assert status_of(card.post("close")) == (200, "closed")
 
+    @pytest.mark.fast
     def test_discover_a_card_that_was_cancelled_at_stripe(self, frozen):
         frozen.issuing.update_card(frozen.reference, status="canceled")
 
@@ -213,6 +215,7 @@ class TestMandate:
         run_outbox(card.shop)
         return pending, *card.statuses
 
+    @pytest.mark.fast
     def test_freezes_unfreezes_and_closes_its_cards(self, card):
         assert self.change(card, "suspend") == ("freeze_pending", "frozen", "inactive")
         assert status_of(card.post("unfreeze")) == (403, "mandate_suspended")
@@ -261,6 +264,7 @@ class TestChangesAtStripe:
 
         assert card.statuses == ("frozen", "inactive")
 
+    @pytest.mark.fast
     def test_include_the_expiry(self, card, monkeypatch):
         expires_at = Card.objects.get(id=card.id).expires_at
         for offset, status in [(-1, "active"), (0, "expired")]:
@@ -289,6 +293,7 @@ class TestEphemeralKey:
         assert secret not in str(entries) + caplog.text
         assert card.issuing.revealed_cards() == []
 
+    @pytest.mark.fast
     def test_needs_the_merchant_an_open_card_and_stripe(self, card):
         body = {"nonce": "ephkn_pub_1"}
         assert card.post("ephemeral-key", body, role="agent").status == 403

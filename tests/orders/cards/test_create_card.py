@@ -230,6 +230,7 @@ class TestActivation:
         assert [card["status"] for card in issuing_of(acme).cards()] == ["active"]
         assert create().json()["status"] == "active"
 
+    @pytest.mark.fast
     def test_is_retried_if_it_was_not_sent(self, acme, create):
         issuing_of(acme).fault("rate_limited", **UPDATE)
         response = create()

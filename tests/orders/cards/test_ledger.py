@@ -250,6 +250,7 @@ class TestOverCapture:
 
         assert (synced(card), card.read()["status"]) == ((4800, 0), "active")
 
+    @pytest.mark.fast
     def test_freezes_one_of_two_cards_whose_tips_breach_a_limit_together(self, card):
         cards, merchant = (
             [card, new_card(card.shop, card.mandate)],
@@ -315,6 +316,7 @@ class TestUnapprovedSpending:
 
         assert (synced(card), card.read()["status"]) == ((4500, 0), "frozen")
 
+    @pytest.mark.fast
     def test_survives_a_crash_before_its_operation(self, card, monkeypatch):
         card.issuing.force_capture(card.reference, 900)
         with monkeypatch.context() as patch:
@@ -415,6 +417,7 @@ class TestReconcileCards:
         assert synced(card) == (0, 0)
         assert not CardAuthorization.objects.filter(card=card.id).exists()
 
+    @pytest.mark.fast
     def test_finds_a_freeze_that_a_restore_lost(self, card):
         card.issuing.update_card(card.reference, status="inactive")
         Merchant.objects.filter(id=card.shop.id).update(restored_since=database_now())

@@ -28,7 +28,6 @@ def test_a_freeze_that_got_a_500_is_followed_by_another_within_minutes(acme):
     assert card.statuses == ("frozen", "inactive")
 
 
-@pytest.mark.slow
 def test_a_freeze_that_fails_for_a_day_is_retried_rarely(acme):
     card = new_card(acme)
     card.issuing.fault("rate_limited", method="POST", times=None)

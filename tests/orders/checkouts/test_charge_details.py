@@ -26,6 +26,7 @@ class TestDescriptionAndShipping:
         assert request["params"]["description"] == "Order A-1: 2 × Black tee"
         assert request["params"]["shipping"] == {"name": "Zoë", "address": ADDRESS}
 
+    @pytest.mark.fast
     def test_are_not_added_to_a_charge_from_an_earlier_release(self, acme, stripe):
         checkout, key = acme.checkout(shipping_address=ADDRESS, buyer={"name": "Zoë"}), new_key()
         stripe.fault("rate_limited", account=acme.account, method="POST")
@@ -86,6 +87,7 @@ def test_only_the_merchant_sees_a_fraud_decline_code(acme, card, code):
     assert acme.complete(checkout, new_key(), card, role="merchant").json()["decline_code"] == code
 
 
+@pytest.mark.fast
 def test_a_review_opened_by_the_charge_warns_from_the_first_event(acme):
     response = acme.complete(acme.checkout(), new_key(), "pm_card_riskLevelElevated")
 

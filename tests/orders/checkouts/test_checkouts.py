@@ -25,6 +25,7 @@ def cancel(shop: Shop, checkout: str, key: str | None = None, *, role: str = "ag
 
 
 class TestCreateCheckout:
+    @pytest.mark.fast
     def test_tells_where_the_session_is_and_all_that_is_in_it(self, acme: Shop) -> None:
         body = {
             **BASKET,
@@ -93,6 +94,7 @@ class TestCreateCheckout:
 
 
 class TestCancelCheckout:
+    @pytest.mark.fast
     def test_closes_the_session_for_good(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
 
@@ -130,6 +132,7 @@ class TestCancelCheckout:
         outcomes = [one["outcome"] for one in acme.get(path).json()["arrivals"]]
         assert outcomes == ["changed_nothing", "fresh"]
 
+    @pytest.mark.fast
     def test_tells_the_merchant_who_took_a_key_and_agents_nothing(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

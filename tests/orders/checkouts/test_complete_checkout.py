@@ -137,6 +137,7 @@ class TestCompleteCheckout:
 
         assert (response.status, response.json()["code"]) == (409, "amount_changed")
         assert "total is 35.00 USD, not 34.00 USD" in response.json()["detail"]
+        assert acme.complete(checkout, key, expected_amount_total=3501).status == 409
         assert charges(stripe, acme) == 0
         assert acme.complete(checkout, key, expected_amount_total=3500).status == 200
 

@@ -118,6 +118,7 @@ class TestAnUnknownOutcome:
         assert acme.orders() == []
         assert charges(stripe, acme) == 1
 
+    @pytest.mark.fast
     def test_is_settled_by_the_command(self, acme: Shop, stripe: SandboxControl) -> None:
         from django.core.management import call_command
 
@@ -177,6 +178,7 @@ class TestAChargeThatWasNotSent:
         assert sent[0]["idempotency_key"] == sent[1]["idempotency_key"]
         assert sent[0]["idempotency_key"] == f"{acme.id}:{key}"
 
+    @pytest.mark.fast
     def test_is_told_as_misconfigured_when_the_credentials_are_refused(
         self, stripe: SandboxControl
     ) -> None:

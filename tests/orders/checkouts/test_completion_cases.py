@@ -189,6 +189,7 @@ class TestRequiredMandate:
     def required(self, acme):
         ApiKey.objects.filter(merchant=acme.id, role="agent").update(requires_mandate=True)
 
+    @pytest.mark.fast
     def test_is_the_one_that_is_not_used_up(self, acme, agent):
         agent.complete(agent.open(), header=new_mandate(acme, max_purchases=1))
         checkout_id = agent.open()
@@ -238,6 +239,7 @@ class TestRequiredMandate:
         assert agent.complete(checkout_id).code.startswith("mandate_")
         assert charges(acme) == []
 
+    @pytest.mark.fast
     def test_must_be_named_after_an_overload_that_may_be_an_old_retry(self, acme, agent):
         old, new, checkout_id = new_mandate(acme), new_mandate(acme), acme.checkout()
         assert agent.complete(checkout_id, DECLINED, header=new).code == "payment_declined"

@@ -9,8 +9,6 @@ from tests.protocols.mcp import Mcp
 from tests.shop import BASKET
 from tests.stores import add_product, create_cart, items
 
-pytestmark = pytest.mark.slow
-
 BODIES = [BASKET, {"line_items": items(MUG=1)}]
 
 
@@ -25,6 +23,7 @@ def create(shop, body):
 
 @pytest.mark.parametrize("body", BODIES)
 class TestKey:
+    @pytest.mark.slow
     def test_replays_after_its_first_generation_is_deleted(self, acme, body):
         first = create(acme, body)
         records = IdempotencyRecord.objects.filter(merchant=acme.id, key="key")

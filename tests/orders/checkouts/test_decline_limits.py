@@ -74,6 +74,7 @@ class TestCheckoutLimit:
         assert Counter(at_once(*[try_card] * 100)) == {402: 2, 429: 98}
         assert sent(acme) == 2
 
+    @pytest.mark.fast
     def test_replays_a_retry_without_a_key(self, stripe, one_decline):
         shop = open_shop("acme", idempotency="optional")
         complete = partial(shop.complete, shop.checkout(), None)
@@ -85,6 +86,7 @@ class TestCheckoutLimit:
         ]
         assert sent(shop) == 1
 
+    @pytest.mark.fast
     def test_lets_a_request_that_was_not_sent_try_again(self, acme, one_decline):
         checkout = acme.checkout()
         acme.provider().fault("rate_limited")
@@ -95,6 +97,7 @@ class TestCheckoutLimit:
 
         assert acme.complete(checkout, "first").status == 200
 
+    @pytest.mark.fast
     @pytest.mark.parametrize("handler", ["paypal", "adyen", "braintree", "shop_pay"])
     def test_counts_the_declines_of_every_provider(self, stripe, one_decline, handler):
         shop = open_shop("acme", handlers=(handler,))
@@ -166,6 +169,7 @@ class TestAgentLimit:
         assert challenge().status == 200
         assert acme.complete(third, "other", token=acme.another_key("agent", "other")).status == 200
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(("role", "limit"), [("merchant", 1), ("agent", 0)])
     def test_does_not_apply_to_merchants_or_when_off(self, acme, settings, role, limit):
         settings.SARVEX_AGENT_DECLINE_LIMIT, settings.SARVEX_CHECKOUT_DECLINE_LIMIT = limit, 0

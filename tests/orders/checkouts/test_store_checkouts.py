@@ -96,6 +96,7 @@ class TestCreating:
 
         assert (response.status, list(response.json()["errors"])) == (400, ["line_items.1.sku"])
 
+    @pytest.mark.fast
     def test_refuses_another_currency(self, acme):
         assert list(create_cart(acme, currency="eur").json()["errors"]) == ["currency"]
 
@@ -206,6 +207,7 @@ class TestChanging:
         assert change_cart(acme, checkout, role="merchant").status == 200
         assert change_cart(acme, open_cart(acme, role="merchant"), token=other).status == 200
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(
         "fields",
         [{"metadata": {"merchant_order_id": "1001"}}, {"provider_customers": {"stripe": "cus_1"}}],
@@ -215,6 +217,7 @@ class TestChanging:
 
         assert change_cart(acme, checkout, line_items=items(MUG=1)).status == 403
 
+    @pytest.mark.fast
     def test_by_one_agent_cannot_surprise_another(self, acme):
         checkout, other = open_cart(acme, role="merchant"), acme.another_key("agent", "other")
         change_cart(acme, checkout, token=other, shipping_address=PORTLAND)
@@ -443,6 +446,7 @@ class TestStock:
         assert (order.status, order.stock_available) == ("created", False)
         assert stock_of(acme) == (-1, 0)
 
+    @pytest.mark.fast
     def test_is_never_oversold_by_concurrent_buyers(self, acme, stripe):
         restock(acme, 3)
         checkouts = [open_cart(acme, items(MUG=1)) for _ in range(12)]

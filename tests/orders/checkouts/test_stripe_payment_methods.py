@@ -85,6 +85,7 @@ class TestMisconfiguration:
         problem(response, "payment_handler_misconfigured")
         return Operation.objects.get(merchant=shop.id, misconfigured=True).error_message
 
+    @pytest.mark.fast
     def test_of_an_account_that_cannot_charge_leaves_the_checkout_open(self, acme, stripe):
         checkout, key = acme.checkout(), new_key()
         stripe.configure_account(acme.account, charges_enabled=False)

@@ -11,12 +11,11 @@ from orders.prune import NEEDED
 from tests.shop import new_key, open_shop
 from tests.threads import at_once
 
-pytestmark = pytest.mark.slow
-
 FREE = {"discount_amount": 3500}
 
 
 class TestZeroTotal:
+    @pytest.mark.slow
     @pytest.mark.parametrize("capture", ["automatic", "manual"])
     @pytest.mark.parametrize(
         "body",
@@ -64,6 +63,7 @@ class TestZeroTotal:
 
         assert (retry.status, retry.content) == (200, first.content)
 
+    @pytest.mark.slow
     def test_keeps_its_key_for_good(self, acme):
         order_id = acme.bought(**FREE)
 
@@ -74,6 +74,7 @@ class TestZeroTotal:
 
         assert response.json()["code"] == "amount_changed"
 
+    @pytest.mark.slow
     def test_any_other_total_needs_a_payment(self, acme):
         checkout, key = acme.checkout(), new_key()
 

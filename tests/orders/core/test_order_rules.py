@@ -49,6 +49,7 @@ def test_one_minor_unit_cannot_be_refunded(fields, code):
         (0, 1001, None, CHANGED),
         (200, None, None, None),
         (200, 1000, None, IN_PROGRESS),
+        (200, 0, None, IN_PROGRESS),
         (200, 1000, 200, None),
         (200, 1000, 0, CHANGED),
     ],

@@ -11,7 +11,6 @@ from tests.shop import Shop, new_key
 
 
 class TestAnAuthorisation:
-    @pytest.mark.slow
     def test_that_the_provider_gives_up_lets_the_checkout_be_bought_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -43,6 +43,7 @@ def cancel(shop: Shop, operation: dict[str, Any]) -> None:
 
 
 class TestMoneyThatIsCapturedWhileOursWaits:
+    @pytest.mark.fast
     @pytest.mark.parametrize("verb", ["capture", "void"])
     def test_is_not_told_as_reserved_once_ours_is_cancelled(
         self, acme: Shop, stripe: SandboxControl, verb: str

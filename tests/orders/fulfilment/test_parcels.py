@@ -17,8 +17,6 @@ from tests.stores import add_download, items, open_cart
 from tests.threads import at_once
 from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
-pytestmark = pytest.mark.slow
-
 UPS = {"carrier": "UPS", "tracking_number": "1Z1"}
 UPS_LINK = "https://www.ups.com/track?tracknum="
 
@@ -36,6 +34,7 @@ def now_text(**later):
 
 
 class TestShip:
+    @pytest.mark.slow
     def test_ships_some_units_and_then_the_rest(self, acme):
         order_id, key = buy_items(acme), new_key()
 
@@ -47,6 +46,7 @@ class TestShip:
         links = [parcel["tracking_url"] for parcel in rest.json()["shipments"]]
         assert links == [f"{UPS_LINK}1Z1", "https://post.example/%C3%A9"]
 
+    @pytest.mark.slow
     def test_ships_a_unit_once_whatever_the_key(self, acme):
         order_id = buy_items(acme)
 
@@ -68,6 +68,7 @@ class TestShip:
             assert acme.ask(order_id, "ship", body).status == status, body
         assert acme.order(order_id)["shipments"] == []
 
+    @pytest.mark.slow
     def test_does_not_ship_refunded_units(self, acme):
         order_id = buy_items(acme)
         acme.ask(order_id, "refund", {"line_items": units(1)})
@@ -80,7 +81,6 @@ class TestShip:
         assert (nothing.status, nothing.json()["code"]) == (409, "invalid_transition")
         assert "Nothing is left to ship" in nothing.json()["detail"]
 
-    @pytest.mark.fast
     def test_ships_units_in_a_pending_refund_only_despite_it(self, acme):
         order_id = buy_items(acme, "pm_card_pendingRefund")
         acme.ask(order_id, "refund", {"line_items": units(1)})
@@ -93,6 +93,7 @@ class TestShip:
         assert free.json()["status"] == "confirmed"
         assert (anyway.json()["status"], contents(anyway)) == ("shipped", [units(2, 1), units(1)])
 
+    @pytest.mark.slow
     def test_a_download_does_not_keep_an_order_open(self, acme):
         add_download(acme)
         mixed, downloads = buy_items(acme, MUG=1, EBOOK=1), buy_items(acme, EBOOK=2)
@@ -100,6 +101,7 @@ class TestShip:
         assert ship(acme, mixed, 1).json()["status"] == "shipped"
         assert ship(acme, downloads, 1).json()["status"] == "confirmed"
 
+    @pytest.mark.slow
     def test_nothing_is_left_once_an_earlier_release_has_shipped_the_rest(self, acme):
         order_id = buy_items(acme)
         ship(acme, order_id, 1)
@@ -147,7 +149,6 @@ class TestCorrectAParcel:
         assert link_after(tracking_url="https://post.example/x") == "https://post.example/x"
         assert link_after(tracking_number="1Z3") == "https://post.example/x"
 
-    @pytest.mark.fast
     def test_marks_an_order_of_an_earlier_release_delivered(self, acme):
         order_id, at = acme.bought(), now_text()
         Order.objects.filter(id=order_id).update(status="shipped", **UPS)
@@ -156,6 +157,7 @@ class TestCorrectAParcel:
 
         assert (parcel["delivered_at"], parcel["tracking_url"]) == (at, f"{UPS_LINK}1Z1")
 
+    @pytest.mark.slow
     def test_works_after_a_partly_shipped_order_is_refunded(self, acme):
         order_id = buy_items(acme)
         ship(acme, order_id, 1)
@@ -164,7 +166,6 @@ class TestCorrectAParcel:
         assert acme.ask(order_id, "shipping", {"delivered_at": now_text()}).status == 200
 
 
-@pytest.mark.fast
 def test_a_corrected_address_passes_the_checkouts_rules(acme):
     order_id = buy_items(acme)
     no_postcode = {name: value for name, value in ADDRESS.items() if name != "postal_code"}
@@ -175,7 +176,6 @@ def test_a_corrected_address_passes_the_checkouts_rules(acme):
     assert acme.ask(order_id, "shipping", {"shipping_address": moved}).status == 200
 
 
-@pytest.mark.fast
 def test_the_order_and_its_export_have_the_option_and_the_parcels(acme):
     stock_shelves(acme)
     shop = ShippingOption.objects.create(merchant_id=acme.id, name="Shop", amount=0, pickup=True)
@@ -208,6 +208,7 @@ def test_the_order_and_its_export_have_the_option_and_the_parcels(acme):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("carrier", "number", "link"),
     [

@@ -7,10 +7,9 @@ import pytest
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop, new_key, open_shop
 
-pytestmark = pytest.mark.slow
-
 
 class TestShippingAndConfirming:
+    @pytest.mark.slow
     def test_answer_with_the_order_and_repeat_it(self, stripe: SandboxControl) -> None:
         shop = open_shop("acme", confirm="manual")
         order_id, key = shop.bought(), new_key()
@@ -58,6 +57,7 @@ class TestShippingAndConfirming:
         assert all("stock" in one.json()["violations"][0] for one in responses)
         assert shop.ask(order_id, "confirm", {"stock_available": True}).status == 200
 
+    @pytest.mark.slow
     def test_are_not_done_by_a_capture_while_the_goods_are_missing(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -149,6 +149,7 @@ class TestWithoutClockAccountAndBalance:
         operation = Operation.objects.get(merchant=shop.id)
         assert impossible_verdicts(operation, look_up.ask(operation)) == {}
 
+    @pytest.mark.fast
     def test_a_half_created_payment_is_held_for_the_key_window(self, shop, stripe, monkeypatch):
         declined = Outcome(result=Result.DECLINED, code=NOT_CONFIRMED, message="Not attempted.")
         monkeypatch.setattr(v0_1.ExamplePay, "look_up_charge", lambda *_: declined)

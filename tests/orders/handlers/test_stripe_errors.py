@@ -70,8 +70,8 @@ class TestRejection:
         assert rejected(till, "refund", message, None, "amount").result is Result.DECLINED
 
 
+@pytest.mark.fast
 class TestServerError:
-    @pytest.mark.fast
     @pytest.mark.parametrize("kind", KINDS)
     @pytest.mark.parametrize("status", [500, 503])
     def test_may_complete_late_also_when_replayed(self, till, stripe, kind, status):

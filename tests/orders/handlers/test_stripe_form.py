@@ -115,6 +115,7 @@ def test_is_unavailable_if_stripe_cannot_be_read(till, stripe, form, visit, toke
             form.check_token(token, visit)
 
 
+@pytest.mark.fast
 def test_names_a_missing_permission(till, stripe, form, visit, token):
     key = stripe.restricted_key(till.shop.account, without=["payment_methods:read"])
     client = client_for(key, stripe.base_url)

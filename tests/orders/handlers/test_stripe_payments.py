@@ -23,6 +23,7 @@ class TestAPayment:
 
         assert len(stripe.requests(account=till.shop.account)) == before + 4
 
+    @pytest.mark.fast
     def test_that_was_declined_and_then_canceled_has_released_nothing(self, till: Provider) -> None:
         refused = Act(till, "charge").send(
             token="pm_card_chargeDeclinedInsufficientFunds", capture=False

@@ -13,6 +13,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestCreate:
+    @pytest.mark.fast
     def test_returns_the_terms_and_what_is_left(self, acme):
         terms = {"max_per_day": 5000, "max_total": 9000, "skus": ["TEE-M"], "handlers": ["stripe"]}
 
@@ -68,6 +69,7 @@ class TestCreate:
     def test_is_for_the_merchant_only(self, acme, role):
         assert post_mandate(acme, role=role).status == 403
 
+    @pytest.mark.fast
     def test_revokes_the_mandate_that_it_replaces(self, acme):
         old = new_mandate(acme, max_total=100)
 
@@ -75,6 +77,7 @@ class TestCreate:
 
         assert (new["replaces"], read_mandate(acme, old)["status"]) == (old, "revoked")
 
+    @pytest.mark.fast
     def test_replaces_a_mandate_only_once(self, acme):
         replace = partial(post_mandate, acme, replaces=new_mandate(acme))
 
@@ -100,6 +103,7 @@ class TestRead:
         assert acme.get(f"{{m}}/mandates/{other}/reservations", role="agent").status == 404
         assert acme.get("{m}/mandates?agent=other").json()["data"][0]["id"] == other
 
+    @pytest.mark.fast
     def test_hides_it_from_another_merchant(self, acme, rival, stripe):
         mandate = new_mandate(acme)
 

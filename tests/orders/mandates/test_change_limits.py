@@ -44,6 +44,7 @@ def test_a_retry_does_not_undo_a_later_change(acme, limit):
     assert read_mandate(acme, mandate)["max_total"] == 50
 
 
+@pytest.mark.fast
 def test_only_valid_limits_of_a_current_mandate_change(acme, rival):
     mandate = new_mandate(acme)
     for name, value in {"max_total": 0, "approval_above": -1, "time_zone": "Asia/Tokyo"}.items():

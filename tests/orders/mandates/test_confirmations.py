@@ -71,6 +71,7 @@ class TestCreateIntent:
 
         assert intent["approval_url"].startswith("http://testserver/orders/")
 
+    @pytest.mark.fast
     def test_rejects_what_the_action_would_reject(self, acme, rival):
         own, foreign = new_mandate(acme), new_mandate(rival)
         card, for_tees = {"mandate": own, "cardholder": "ich_1"}, new_mandate(acme, skus=["TEE-M"])
@@ -113,6 +114,7 @@ class TestCreateIntent:
 
 
 class TestDecision:
+    @pytest.mark.fast
     def test_needs_a_person_of_that_merchant(self, acme, rival):
         intent_id = new_intent(acme, "create_mandate", body=TERMS)
 
@@ -125,6 +127,7 @@ class TestDecision:
 
         assert read_intent(acme, intent_id)["status"] == "pending"
 
+    @pytest.mark.fast
     def test_lasts_ten_minutes_from_the_first_approval(self, acme):
         intent_id = new_intent(acme, "create_mandate", body=TERMS)
         later = timezone.now() + timedelta(minutes=9)
@@ -138,6 +141,7 @@ class TestDecision:
         assert entry["actor"] == intent.decided_by == "merchant:anna@pages"
         assert entry["handler_response"]["confirmation_intent"] == intent_id
 
+    @pytest.mark.fast
     def test_cannot_approve_an_expired_intent(self, acme):
         intent_id = new_intent(acme, "create_mandate", body=TERMS)
         age(intent_id, 10)
@@ -199,6 +203,7 @@ class TestUse:
         assert outcomes == {(201, None): 1, (403, "confirmation_invalid"): 7}
         assert mandate_count(shop) == 1
 
+    @pytest.mark.fast
     def test_covers_no_other_body_actor_or_merchant(self, shop, rival):
         header = approved(shop, "create_mandate", body=TERMS)
         path, other_key = f"/merchants/{shop.id}/mandates", shop.another_key("merchant", "other")

@@ -47,6 +47,7 @@ def set_clock(monkeypatch):
 
 
 class TestLimits:
+    @pytest.mark.fast
     @pytest.mark.parametrize("limit", ["max_per_day", "max_per_week", "max_per_month", "max_total"])
     def test_allow_the_exact_amount_and_no_more(self, acme, stripe, limit):
         mandate = new_mandate(acme, **{limit: 5000})
@@ -71,6 +72,7 @@ class TestLimits:
 
         assert statuses == [200, 409, 200]
 
+    @pytest.mark.fast
     def test_count_only_purchases_that_hold_or_spent_money(self, acme):
         mandate = new_mandate(acme, max_purchases=1)
         assert purchase(acme, mandate, pm="pm_card_visa_chargeDeclined").status == 402
@@ -107,6 +109,7 @@ class TestLimits:
         assert Counter(response.status for response in responses) == {200: 3, 409: 9}
         assert stripe.summary(acme.account).charges == 3
 
+    @pytest.mark.fast
     def test_leave_the_key_and_checkout_free_and_are_audited(self, acme):
         checkout, key, small = acme.checkout(), new_key(), new_mandate(acme, max_total=1)
         assert acme.complete(checkout, key, mandate=small).status == 409
@@ -120,6 +123,7 @@ class TestLimits:
 
 
 class TestPeriods:
+    @pytest.mark.fast
     @pytest.mark.parametrize(
         ("limit", "zone", "start", "end"),
         [
@@ -168,6 +172,7 @@ class TestPeriods:
 
         assert [str(day) for day in month] == ["2027-01-01", "2027-02-01"]
 
+    @pytest.mark.fast
     def test_start_at_not_before_and_end_at_expires_at(self, acme, set_clock):
         start = database_now().replace(microsecond=0) + timedelta(days=1)
         end, instant, codes = start + timedelta(hours=1), timedelta(microseconds=1), []
@@ -202,6 +207,7 @@ class TestScope:
 
         assert purchase(acme, mandate).json()["mandate_id"] == mandate
 
+    @pytest.mark.fast
     @pytest.mark.parametrize("basket", [{}, FREE])
     def test_is_one_agent(self, acme, basket):
         for mandate in (new_mandate(acme, agent="other"), "mnd_unknown"):

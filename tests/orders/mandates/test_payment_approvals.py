@@ -184,6 +184,7 @@ class TestPayout:
 
 
 class TestPurchase:
+    @pytest.mark.fast
     def test_has_a_day_for_the_decision_and_a_day_to_pay(self, acme, complete):
         let_hours_pass(acme, 23)
         decide_newest(acme, "approve")
@@ -205,6 +206,7 @@ class TestPurchase:
 
         assert (code(complete()), statuses(acme)) == (REQUIRED, ["pending", "expired"])
 
+    @pytest.mark.fast
     @pytest.mark.parametrize("reason", ["changed", "canceled", "revoked"])
     def test_cannot_be_approved_once_it_is_obsolete(self, acme, mandate, cart, complete, reason):
         if reason == "changed":

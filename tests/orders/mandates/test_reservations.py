@@ -79,6 +79,7 @@ class TestAuthorisation:
 
 
 class TestRefund:
+    @pytest.mark.fast
     @pytest.mark.parametrize(("restores", "spent"), [(False, 3500), (True, 2000)])
     def test_restores_only_if_the_mandate_says_so(self, acme, stripe, restores, spent):
         mandate = new_mandate(acme, refunds_restore=restores)
@@ -139,6 +140,7 @@ class TestLateMoney:
             >= {"spent": 7000, "held": 0, "purchases": 2}.items()
         )
 
+    @pytest.mark.fast
     def test_stays_with_its_mandate_when_the_retry_names_another(self, acme, stripe):
         first, second = new_mandate(acme), new_mandate(acme)
         _, retry = late_charge(acme, stripe, first, lambda: None, in_header=True)

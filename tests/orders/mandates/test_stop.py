@@ -19,7 +19,7 @@ from tests.patience import PATIENCE
 from tests.shop import new_key
 from tests.threads import at_once
 
-pytestmark = pytest.mark.usefixtures("stripe")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 ASYNC = {"Prefer": "respond-async"}
 LISTS = ("cancelled", "already_submitted", "recently_spent")
 
@@ -28,7 +28,6 @@ def listed(report):
     return {name: [operation["id"] for operation in report[name]] for name in LISTS}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("action", "status"), [("suspend", "suspended"), ("revoke", "revoked")])
 class TestStop:
     def test_cancels_what_is_queued_and_lists_the_rest(self, acme, stripe, action, status):
@@ -67,6 +66,7 @@ class TestStop:
         )
         assert acme.complete(checkout, new_key()).status == 200
 
+    @pytest.mark.fast
     def test_cancels_a_payment_that_waits_for_the_buyer(self, acme, action, status):
         mandate = new_mandate(acme)
         retry = partial(acme.complete, acme.checkout(), new_key(), payment=PAYMENT, mandate=mandate)
@@ -122,7 +122,6 @@ class TestStop:
 
 
 class TestResume:
-    @pytest.mark.slow
     def test_is_not_undone_by_a_late_retry_of_the_suspension(self, acme):
         mandate, key = new_mandate(acme), new_key()
         first = change_mandate(acme, mandate, "suspend", key=key)
@@ -132,6 +131,7 @@ class TestResume:
         assert change_mandate(acme, mandate, "suspend", key=key).content == first.content
         assert purchase(acme, mandate).status == 200
 
+    @pytest.mark.fast
     def test_lets_an_agent_without_keys_buy_again(self, acme, monkeypatch):
         Merchant.objects.filter(id=acme.id).update(idempotency="optional")
         mandate = new_mandate(acme)
@@ -145,6 +145,7 @@ class TestResume:
 
         assert buy().json()["object"] == "order"
 
+    @pytest.mark.fast
     def test_is_impossible_after_revocation(self, acme):
         mandate = new_mandate(acme)
         change_mandate(acme, mandate, "revoke")
@@ -154,6 +155,7 @@ class TestResume:
 
 
 class TestWorker:
+    @pytest.mark.fast
     def test_cancels_an_operation_whose_mandate_has_expired(self, acme, stripe, monkeypatch):
         expires_at = database_now() + timedelta(hours=1)
         mandate = new_mandate(acme, expires_at=expires_at.isoformat())
@@ -167,7 +169,6 @@ class TestWorker:
 
 
 class TestRevocationRace:
-    @pytest.mark.slow
     @pytest.mark.timeout(300)
     def test_either_cancels_or_counts_and_says_which(self, acme, stripe, monkeypatch):
         barrier, racer, lock, outcomes = Barrier(2), local(), locks.mandate, Counter()

@@ -24,7 +24,6 @@ def fail_next_refund(shop, stripe, action="rate_limited"):
     stripe.fault(action, account=shop.account, path="/v1/refunds", method="POST")
 
 
-@pytest.mark.slow
 def test_a_cancellation_is_made_once_and_refunded_once(acme, stripe):
     order_id, key = buy_items(acme), new_key()
 
@@ -51,7 +50,6 @@ def test_a_cancellation_is_made_once_and_refunded_once(acme, stripe):
     ) == 1
 
 
-@pytest.mark.slow
 def test_a_return_refunds_the_price_paid_and_the_shipping_if_chosen(acme):
     order_id = shipped_items(acme)
     assert "Ask for a return" in send_request(acme, order_id).json()["detail"]
@@ -105,7 +103,6 @@ def test_a_refund_that_was_not_sent_is_sent_by_accepting_again(acme, stripe):
     assert (result_of(acme, request), stock_of(acme)) == (("accepted", "succeeded"), (8, 0))
 
 
-@pytest.mark.slow
 def test_an_accepted_cancellation_stops_shipping_although_its_refund_failed(acme, stripe):
     request = requested(acme, buy_items(acme))
     fail_next_refund(acme, stripe)
@@ -207,7 +204,6 @@ def test_a_refund_by_amount_since_the_request_is_deducted(acme):
     assert decide(acme, requested(acme, order_id, 1), "accept").json()["amount"] == 999
 
 
-@pytest.mark.slow
 def test_the_replacement_of_an_older_failed_refund_is_not_deducted(acme, stripe):
     order_id = shipped_items(acme)
     stripe.end_refund(acme.ask(order_id, "refund", {"amount": 400}).json()["reference"], "failed")

@@ -121,6 +121,7 @@ class TestAccept:
         assert not IdempotencyRecord.objects.filter(merchant=acme.id, key="buy").exists()
         assert acme.complete(acme.checkout(), "buy").status == 200
 
+    @pytest.mark.fast
     def test_sends_nothing_once_a_restore_is_declared(self, acme, race):
         merchant, now = Merchant.objects.filter(id=acme.id), timezone.now()
         checkout = acme.checkout()
@@ -253,6 +254,7 @@ class TestCartUnderMandate:
     def mugs(self, acme):
         return add_product(acme)
 
+    @pytest.mark.fast
     def test_another_purchase_that_leaves_just_enough_is_no_conflict(self, acme, race):
         mandate = new_mandate(acme, max_per_day=15000, max_total=15000, max_purchases=2)
         cart, other = open_cart(acme), open_cart(acme, items(MUG=8))
@@ -275,6 +277,7 @@ class TestCartUnderMandate:
         assert (results, error["limit_type"], charges(acme)) == (["lost"], limit, 1)
         assert (stock_of(acme), spent_and_held(acme, mandate)) == ((8, 0), (3000, 0))
 
+    @pytest.mark.fast
     def test_does_not_count_an_earlier_period(self, acme, race):
         mandate = new_mandate(acme, max_per_day=3000)
         yesterday = timezone.now().date() - timedelta(days=1)
@@ -329,6 +332,7 @@ class TestCartUnderMandate:
 
             assert (response.result().json()["code"], charges(acme)) == (code, 1)
 
+    @pytest.mark.fast
     def test_settles_beside_a_change_of_stock(self, acme, race):
         products = Product.objects.filter(merchant=acme.id)
         results = race(settle, lambda _: products.update(stock=2))

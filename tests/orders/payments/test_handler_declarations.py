@@ -17,8 +17,6 @@ from tests.orders.api.merchant_events import events_of
 from tests.shop import new_key
 from tests.threads import at_once
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 def use(settings):
@@ -37,6 +35,7 @@ class Limited(StripeHandler):
     amounts = AmountRules(currencies=frozenset({"usd", "kwd"}))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("checkout", "method", "field"),
     [
@@ -72,6 +71,7 @@ class Exclusive(StripeHandler):
     capabilities = Capabilities(exclusive_tokens=True, token_identity=str.lower)
 
 
+@pytest.mark.slow
 class TestAnExclusiveToken:
     def test_pays_one_of_many_checkouts_at_any_merchant(self, acme, rival, stripe, use):
         use(Exclusive)
@@ -106,7 +106,6 @@ class Lagging(StripeHandler):
     proof = Proof(absence_delay=timedelta(hours=1))
 
 
-@pytest.mark.fast
 @pytest.mark.parametrize(
     ("handler", "seconds", "code"),
     [
@@ -169,6 +168,7 @@ class Unsettled(StripeHandler):
         return Outcome(result=Result.NOT_SENT, code=NOT_SETTLED, message="Not settled yet.")
 
 
+@pytest.mark.slow
 def test_a_refund_before_settlement_can_be_retried_under_its_key(acme, use):
     order, key = acme.bought(), new_key()
     use(Unsettled)
@@ -208,6 +208,7 @@ class Batched(StripeHandler):
         return [replace(event, event_id=f"{event.event_id}-{number}") for number in range(7)]
 
 
+@pytest.mark.slow
 class TestAWebhook:
     def test_with_many_events_stores_all_once(self, acme, use):
         use(Batched)

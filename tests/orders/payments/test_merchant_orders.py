@@ -154,6 +154,7 @@ class TestAnOrderOfTheShop:
         assert pay(acme).status == 409
         assert anomalies(acme) == []
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(
         "before",
         [

@@ -2,11 +2,7 @@
 
 from dataclasses import replace
 
-import pytest
-
 from orders.handlers.stripe import StripeHandler
-
-pytestmark = pytest.mark.slow
 
 
 def test_is_never_asked_for_a_partial_capture(acme, monkeypatch):

@@ -91,6 +91,7 @@ class TestExistingAccount:
 
         assert listed(acme)[0]["status"] == "onboarding"
 
+    @pytest.mark.fast
     def test_follows_a_restriction_after_a_declined_payout(self, acme, payee):
         connect(acme).restrict(listed(acme)[0]["destination"])
         payee.pay()
@@ -99,6 +100,7 @@ class TestExistingAccount:
 
         assert listed(acme)[0]["status_reason"] == "requirements.past_due"
 
+    @pytest.mark.fast
     def test_at_paypal_is_saved_in_canonical_form(self, stripe):
         shop = open_shop("acme", handlers=("paypal",))
 
@@ -107,6 +109,7 @@ class TestExistingAccount:
         assert (saved["destination"], saved["status"]) == ("ada@example.com", "active")
         assert post_link(shop, saved["id"]).json()["code"] == "beneficiary_not_ready"
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(
         ("fields", "field"),
         [
@@ -234,6 +237,7 @@ class TestPermissions:
         assert post_beneficiary(acme, role=role).status == 403
         assert post_link(acme, new_beneficiary(acme), role=role).status == 403
 
+    @pytest.mark.fast
     def test_another_merchants_beneficiary_does_not_exist(self, acme, rival):
         beneficiary = new_beneficiary(acme)
 

@@ -83,6 +83,7 @@ class TestExecution:
         (transfer,) = connect(acme).transfers()
         assert (transfer["amount"], transfer["currency"]) == (amount, currency)
 
+    @pytest.mark.fast
     def test_rejects_an_amount_that_the_provider_would_round(self, acme):
         payee = new_payee(acme, currency="kwd")
 
@@ -155,12 +156,14 @@ class TestMandate:
     def test_allows_only_its_own_handlers(self, acme):
         assert new_payee(acme, handlers=["paypal"]).pay().json()["code"] == "mandate_scope_mismatch"
 
+    @pytest.mark.fast
     def test_is_not_another_agents_or_merchants(self, acme, rival, payee):
         other_agent = payee.pay(token=acme.another_key("agent", "other"))
         other_merchant = execute(rival, payee.mandate, payee.beneficiary)
 
         assert other_agent.json()["code"] == other_merchant.json()["code"] == "mandate_not_yours"
 
+    @pytest.mark.fast
     def test_shows_its_payouts_and_beneficiaries_only_to_its_agent(self, acme, payee):
         payout, other = payee.pay().json()["payout_id"], acme.another_key("agent", "other")
         new_beneficiary(acme)
@@ -175,6 +178,7 @@ class TestMandate:
 
 
 class TestReference:
+    @pytest.mark.fast
     def test_is_paid_once_whatever_the_key_amount_or_mandate(self, acme, payee):
         first = payee.pay().json()["payout_id"]
 
@@ -224,6 +228,7 @@ class TestRespondAsync:
         submit_accepted(accepted.json()["id"])
         assert payee.pay(key=key).json()["status"] == "succeeded"
 
+    @pytest.mark.fast
     def test_is_cancelled_by_a_revocation_which_frees_the_reference(self, acme, payee):
         operation = payee.pay(headers=ASYNC).json()["id"]
 

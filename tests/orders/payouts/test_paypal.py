@@ -178,6 +178,7 @@ class TestFailingByHand:
         with pytest.raises(Invalid, match="may still complete"):
             resolve(shop, unknown(payee, "drop_after"), "failed", accept=False)
 
+    @pytest.mark.fast
     def test_a_known_batch_is_refused_while_it_is_unreadable(self, shop, payee):
         shop.provider().configure(payout_status="UNCLAIMED")
         operation_id = payee.pay().json()["id"]
@@ -188,6 +189,7 @@ class TestFailingByHand:
 
         assert payee.spent_and_held() == (0, 2500)
 
+    @pytest.mark.fast
     @pytest.mark.parametrize(
         ("item", "counted"), [("UNCLAIMED", (0, 2500)), ("SUCCESS", (2500, 0))]
     )
@@ -215,6 +217,7 @@ class TestBatch:
 
         assert paypal_batches.parse({"batch_header": header}, "acme").state is PayoutState.FAILED
 
+    @pytest.mark.fast
     def test_is_sent_under_the_idempotency_key(self, shop, payee, settings, monkeypatch):
         sent, session = [], transport.session_at(settings.PAYPAL_API_BASE)
         hook = lambda response, **_: sent.append(response.request.headers)  # noqa: E731
@@ -241,6 +244,7 @@ class TestRepeat:
         shop.catch_up()
         assert (payee.statuses(), len(batches(shop))) == (["paid"], 1)
 
+    @pytest.mark.fast
     def test_is_sent_once_for_each_order(self, shop, payee):
         operation_id, key = unknown(payee, "drop_before"), new_key()
         shop.provider().fault("drop_before", **SEND)
@@ -269,6 +273,7 @@ class TestRepeat:
         repeat(shop, operation_id, accept_stopped_mandate=True)
         assert len(batches(shop)) == 1
 
+    @pytest.mark.fast
     def test_is_refused_after_29_days(self, shop, payee):
         operation_id = unknown(payee, "drop_before")
         shop.let_time_pass(timedelta(days=29).total_seconds())
@@ -276,6 +281,7 @@ class TestRepeat:
         with pytest.raises(NotRepeatable, match="After 29 days"):
             repeat(shop, operation_id)
 
+    @pytest.mark.fast
     def test_is_refused_at_another_account(self, shop, payee):
         operation_id = unknown(payee, "drop_after")
         other = open_shop("other", handlers=("paypal",)).provider().credentials()
@@ -288,6 +294,7 @@ class TestRepeat:
         with pytest.raises(NotRepeatable, match="already reported"):
             repeat(shop, payee.pay().json()["id"])
 
+    @pytest.mark.fast
     def test_is_refused_at_stripe(self, acme):
         payee = new_payee(acme)
         connect(acme).fault("drop_before", kind="payout")

@@ -17,7 +17,7 @@ from tests.patience import PATIENCE
 from tests.payouts import connect, post_beneficiary
 from tests.people import member_of
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("mails")]
+pytestmark = pytest.mark.usefixtures("mails")
 EMAIL = "ada@example.com"
 
 
@@ -59,6 +59,7 @@ def wait(monkeypatch):
     return wait
 
 
+@pytest.mark.slow
 def test_recipient_finishes_with_a_new_link(acme, created, emailed):
     User.objects.filter(username=member_of(acme, "manager").username).update(email="m@example.com")
 
@@ -74,6 +75,7 @@ def test_recipient_finishes_with_a_new_link(acme, created, emailed):
         assert not Mail.objects.filter(text__contains=secret).exists()
 
 
+@pytest.mark.slow
 def test_refresh_url_alone_gives_no_link(acme, refresh_url):
     pages = [Client().get(refresh_url), Client().post(refresh_url, {"email": "eve@example.com"})]
     [emailed] = emailed_links(acme)
@@ -83,6 +85,7 @@ def test_refresh_url_alone_gives_no_link(acme, refresh_url):
         assert Client().post(url).status_code == 404
 
 
+@pytest.mark.slow
 def test_mail_scanners_change_nothing(acme, refresh_url, emailed, wait):
     wait(minutes=10)
 
@@ -104,13 +107,13 @@ def test_emails_are_limited(acme, refresh_url, emailed, wait):
     assert Client().post(refresh_url).status_code == 200
 
 
+@pytest.mark.slow
 def test_emailed_link_survives_a_double_click_but_is_limited(refresh_url, emailed):
     targets = [Client().post(emailed).headers["Location"] for _ in range(4)]
 
     assert [target == refresh_url for target in targets] == [False, False, False, True]
 
 
-@pytest.mark.fast
 def test_links_expire_and_a_renewal_extends_nothing(refresh_url, emailed, wait):
     wait(minutes=29)
     assert expire(Client().post(emailed).headers["Location"]) == refresh_url
@@ -121,7 +124,6 @@ def test_links_expire_and_a_renewal_extends_nothing(refresh_url, emailed, wait):
     assert Client().post(refresh_url).status_code == 404
 
 
-@pytest.mark.fast
 def test_completed_account_gets_no_link_even_before_its_event(acme, created, emailed):
     connect(acme).finish_onboarding(created["destination"])
     connect(acme).fault("error_before", method="GET")
@@ -138,7 +140,6 @@ def test_needs_an_email_address_and_leaves_the_merchants_url_alone(acme):
     assert expire(own.json()["onboarding_url"]) == url
 
 
-@pytest.mark.fast
 def test_a_newer_link_revokes_earlier_renewals(acme, created, refresh_url, emailed):
     newer = expire(post_link(acme, created["id"]).json()["onboarding_url"])
 
@@ -149,6 +150,7 @@ def test_a_newer_link_revokes_earlier_renewals(acme, created, refresh_url, email
     assert Client().post(newer).status_code == 404
 
 
+@pytest.mark.slow
 def test_activation_ends_renewals_even_if_restricted_later(acme, created, refresh_url, emailed):
     connect(acme).finish_onboarding(created["destination"])
     assert read(acme, created["id"])["status"] == "active"
@@ -160,7 +162,6 @@ def test_activation_ends_renewals_even_if_restricted_later(acme, created, refres
     assert [Client().post(url).status_code for url in (refresh_url, emailed)] == [404, 404]
 
 
-@pytest.mark.fast
 def test_an_active_accounts_link_is_not_renewable(acme, created):
     finish(created["onboarding_url"])
     assert read(acme, created["id"])["status"] == "active"

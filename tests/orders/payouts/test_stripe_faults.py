@@ -69,6 +69,7 @@ class TestLostResponse:
 
         assert look_up(acme, operation_id, after=300)["status"] == "indeterminate"
 
+    @pytest.mark.fast
     def test_of_another_amount_is_not_believed(self, acme, payee):
         connect(acme).fault("wrong_amount", kind="payout")
 
@@ -150,6 +151,7 @@ class TestLateTransfer:
 
         assert (payee.statuses(), len(connect(acme).transfers())) == (["paid", "failed"], 1)
 
+    @pytest.mark.fast
     def test_overrules_staff_who_marked_it_as_failed(self, acme, payee):
         connect(acme).fault("error_before", kind="payout")
         operation_id = payee.pay().json()["id"]
@@ -182,12 +184,14 @@ class TestReversal:
 
         assert (payee.statuses(), payee.pay().status) == (["paid"], 409)
 
+    @pytest.mark.fast
     def test_without_a_webhook_is_found_by_reconciliation_once(self, acme, payee):
         connect(acme).reverse(payee.pay().json()["reference"], 700)
 
         assert (reconcile(acme), reconcile(acme)) == (["payout_synced"], [])
         assert payee.payouts()[0]["amount_returned"] == 700
 
+    @pytest.mark.fast
     def test_before_a_look_up_found_the_transfer_is_recorded(self, acme, payee):
         connect(acme).fault("drop_after", kind="payout")
         operation_id = payee.pay().json()["id"]
@@ -217,5 +221,6 @@ class TestReconciliation:
 
         assert (reconcile(acme), payee.statuses()) == (["payout_unreadable"], ["paid"])
 
+    @pytest.mark.fast
     def test_asks_nothing_for_a_merchant_without_beneficiaries(self, acme):
         assert (reconcile(acme), connect(acme).requests()) == ([], [])

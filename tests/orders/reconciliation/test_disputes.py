@@ -43,6 +43,7 @@ class TestADispute:
         assert money(acme, order_id) == (0, 0, 0, 3500)
         assert acme.ask(order_id, "refund").status == 200
 
+    @pytest.mark.fast
     def test_that_grows_out_of_an_inquiry_stands_out_beside_a_refund(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -95,6 +95,7 @@ class TestAnEventBeforeTheResponse:
         assert [operation["status"] for operation in acme.operations()] == [status]
         assert not ProviderEvent.objects.filter(merchant=acme.id, processed_at=None)
 
+    @pytest.mark.fast
     def test_is_stored_without_the_action_url(self, acme, stripe):
         with slow_response(stripe, acme, partial(hand_off, acme, acme.checkout())) as response:
             acme.hear_all(stripe, "payment_intent.requires_action")

@@ -85,6 +85,7 @@ class TestAnEarlyFraudWarning:
         assert acme.ask(order_id, "ship").status == 200
         assert warnings(acme) == ["early_fraud_warning"] * 2
 
+    @pytest.mark.fast
     def test_is_found_by_any_read_of_the_payment(self, acme, stripe):
         order_id = acme.bought()
         stripe.early_fraud_warning(payment_of(acme, order_id))

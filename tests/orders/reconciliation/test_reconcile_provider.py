@@ -70,6 +70,7 @@ class TestReconcilingWithTheProvider:
         assert not look
         assert said.startswith("1 payments read, 0 of them")
 
+    @pytest.mark.fast
     def test_tells_a_charge_of_ours_that_is_not_in_the_database(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -16,9 +16,8 @@ from orders.reconciliation.possible_verdicts import (
 from orders.reconciliation.resolve_operation import resolve_operation
 from tests.shop import new_key, open_shop
 
-pytestmark = pytest.mark.slow
 
-
+@pytest.mark.slow
 def test_a_refund_that_awaits_its_webhook_cannot_be_marked_failed(stripe):
     shop = open_shop("acme", handlers=("adyen",))
     refund = shop.ask(shop.buy(), "refund").json()
@@ -64,6 +63,7 @@ def test_an_unknown_charge_is_not_cancelled_while_a_restore_is_being_checked(str
     assert [is_cancelled(database_now()), is_cancelled(None)] == [False, True]
 
 
+@pytest.mark.slow
 def test_releasing_an_authentication_first_seen_by_staff_needs_their_confirmation(stripe):
     shop = open_shop("acme", handlers=("shop_pay",))
     charge = shop.complete(shop.checkout(), new_key(), shop.token("action_required")).json()

@@ -43,6 +43,16 @@ class TestARefundAtTheProvidersDesk:
         assert acme.ask(order_id, "refund", {"amount": 2500}).status == 200
         assert stripe.summary(acme.account).amount_refunded == 3500
 
+    @pytest.mark.fast
+    def test_adds_to_an_earlier_one(self, acme, stripe):
+        order_id = acme.bought()
+
+        for amount in (1000, 500):
+            acme.refund_at_the_desk(stripe, order_id, amount)
+            acme.deliver_events()
+
+        assert money(acme, order_id) == (1500, 1500, 0, 2000)
+
     def test_of_everything_ends_the_order(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         stripe.dashboard_refund(payment_of(acme, order_id), account=acme.account)
@@ -72,6 +82,7 @@ class TestARefundAtTheProvidersDesk:
         assert len(lines(acme, order_id, "external_refund")) == 2
         assert ExternalMovement.objects.filter(order_id=order_id).count() == 2
 
+    @pytest.mark.fast
     def test_beside_one_of_ours_that_is_unknown_stands_out(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -102,6 +113,7 @@ class TestARefundAtTheProvidersDesk:
         assert "as re_" in again.json()["violations"][0]
         assert acme.ask(order_id, "refund", refund).status == 200
 
+    @pytest.mark.fast
     def test_in_the_place_of_one_of_ours_is_seen_before_its_event_comes(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -195,6 +207,7 @@ class TestARefundAtTheProvidersDesk:
         assert (back["status"], back["amount_refundable"]) == ("confirmed", 3500)
         assert acme.order(order_id)["status"] == "refunded"
 
+    @pytest.mark.fast
     def test_in_another_currency_stands_out_and_is_not_counted(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -217,6 +230,7 @@ class TestARefundAtTheProvidersDesk:
         assert money(acme, order_id) == (0, 0, 0, 3500)
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
 
+    @pytest.mark.fast
     def test_that_carries_the_name_of_one_of_ours_is_another_one(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

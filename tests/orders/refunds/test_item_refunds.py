@@ -159,6 +159,7 @@ class TestAFailedRefund:
 
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 1], (10, 0))
 
+    @pytest.mark.fast
     def test_passes_its_items_to_a_dashboard_refund_of_its_amount(self, acme, stripe, order_id):
         stripe.end_refund(acme.refund_at_the_desk(stripe, order_id, 2000)["id"], "succeeded")
         acme.hear_all(stripe)

@@ -45,6 +45,7 @@ class TestARefundAtTheDeskInThePlaceOfOurs:
         assert (answer.status, answer.json()["code"]) == (409, "amount_changed")
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.fast
     def test_is_asked_about_once_before_a_refund_that_a_silent_provider_holds_up(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:

@@ -146,6 +146,7 @@ class TestDelivery:
 
         assert "Choose another delivery option" in tab.go(tab.pay(tab.card())["url"])
 
+    @pytest.mark.fast
     def test_a_link_shows_no_address_once_the_cart_is_another_agents(self, shop):
         add_delivery(shop)
         shop.another_key("agent", "other")
@@ -265,6 +266,7 @@ class TestMandates:
 
         assert sum(spent_and_held(shop, mandate)) == 1500
 
+    @pytest.mark.fast
     def test_a_method_that_the_mandate_can_stop_is_not_the_default(self, stripe):
         shop = stocked(open_shop("acme", handlers=("adyen", "paypal")))
         new_mandate(shop, max_total=2000, enforce=True)

@@ -83,6 +83,7 @@ def test_a_checkout_needs_no_public_url(acme):
     assert (response.status, response.json()["buyer_url"]) == (201, None)
 
 
+@pytest.mark.fast
 def test_a_replay_keeps_its_link_until_the_window_ends(acme, settings):
     def create():
         return acme.call("POST", "/checkout", BASKET, role="merchant", key="k")

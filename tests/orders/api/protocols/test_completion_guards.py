@@ -110,6 +110,7 @@ def test_a_late_retry_of_a_decline_does_not_make_a_paid_checkout_look_payable(sh
     assert acp.complete(session_id, DECLINED_CARD, key="k").json()["status"] == "completed"
 
 
+@pytest.mark.fast
 def test_a_ucp_retry_finds_its_payment_after_its_handler_is_withdrawn(shop):
     ucp = Ucp.of(shop)
     checkout_id, token = ucp.open(), shop.token("drop_after", amount=3000, method="google_pay")

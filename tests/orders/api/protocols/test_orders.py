@@ -11,8 +11,6 @@ from orders.models import Order
 from tests.protocols.order_states import order_states, parcel_states
 from tests.protocols.ucp import ADDRESS, Ucp, cart, stock_shop
 
-pytestmark = pytest.mark.slow
-
 PARTIAL, OUTSIDE = ("price_adjustment", "completed", 500), ("refund", "completed", 200)
 # ACP's status, the lines' status, ACP's refunded total, and the adjustments.
 EXPECTED = {
@@ -40,6 +38,7 @@ def totals(document):
     return {total["type"]: total["amount"] for total in document["totals"]}
 
 
+@pytest.mark.slow
 def test_both_protocols_show_each_state_and_nothing_private(acme, stripe):
     seen, shipments = {}, []
     for name, order in order_states(acme, stripe):
@@ -63,7 +62,6 @@ def test_both_protocols_show_each_state_and_nothing_private(acme, stripe):
     assert shipments == [shipments[0] | {"carrier": "UPS", "tracking_number": "1Z9"}] * 5
 
 
-@pytest.mark.fast
 def test_an_order_repeats_its_checkouts_lines_and_totals(acme):
     options, platform = stock_shop(acme), Ucp.of(acme)
     checkout_id = platform.open(cart(MUG=1))

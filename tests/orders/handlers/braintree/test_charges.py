@@ -93,6 +93,7 @@ class TestCharge:
         assert declined.status == "declined"
         assert shop.order(order)["payment"]["reference"] == retry.reference
 
+    @pytest.mark.fast
     def test_waits_while_the_transaction_is_authorizing(self, shop, braintree):
         response = shop.complete(shop.checkout(), new_key(), shop.token("pending"))
         assert (response.status, response.json()["waiting_for"]) == (202, "provider")
@@ -109,6 +110,7 @@ class TestCharge:
         assert [payment.status for payment in braintree.payments()] == ["captured", "declined"]
         assert (second.result, second.reference) == (Result.SUCCEEDED, first.reference)
 
+    @pytest.mark.fast
     def test_is_not_sent_with_a_key_that_the_account_lacks(self, shop, braintree):
         reconfigure(shop, api_request_key=True)
 
@@ -130,6 +132,7 @@ class TestCharge:
 
 
 class TestOptionalData:
+    @pytest.mark.fast
     def test_has_the_buyer_address_and_order_number(self, shop, braintree):
         shop.buy(
             buyer={"email": "ada@example.com", "name": "Ada K. Lovelace", "phone": "+44 20 7946"},

@@ -89,6 +89,7 @@ class TestRace:
         assert differences(shop) == []
         assert amounts_of(shop, order) == (3500, 3500)
 
+    @pytest.mark.fast
     def test_an_expiry_during_a_capture_cancels_the_order(self, shop, braintree):
         order = shop.buy(capture="manual")
         expire = partial(braintree.expire, payment_of(shop, order))

@@ -69,6 +69,7 @@ def test_finds_only_the_card_that_the_charge_saved(shop):
     assert vault.find(replace(charge, customer=vault.create_customer("cns_2"))) is None
 
 
+@pytest.mark.fast
 @pytest.mark.parametrize(
     ("behaviour", "requires_action"), [("challenge_later", True), ("decline_later", False)]
 )

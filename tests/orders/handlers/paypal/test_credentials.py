@@ -35,6 +35,7 @@ class TestCredentials:
 
         assert error.value.message_dict.keys() == change.keys()
 
+    @pytest.mark.fast
     def test_with_a_wrong_secret_are_refused(self, shop):
         handler = save(shop, client_secret="wrong")
 
@@ -81,6 +82,7 @@ class TestAccessToken:
 
         assert len(paypal.requests(path="/v1/oauth2/token")) == 2
 
+    @pytest.mark.fast
     def test_does_not_cause_a_resend_of_a_money_request(self, shop, paypal):
         paypal.fault("error_before", kind="charge", status=401)
 

@@ -65,6 +65,7 @@ def test_rejects_an_order_without_approval(shop):
         check(shop, "MISSING1234567890")
 
 
+@pytest.mark.fast
 def test_creates_the_order_without_rejected_details(shop):
     bad_address = {"shipping": {"line1": "1 Main St", "country": "US"}}
     bad_buyer = {"order": OrderDetails(reference="1042", buyer={"email": "åda@example.com"})}

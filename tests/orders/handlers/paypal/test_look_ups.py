@@ -80,6 +80,7 @@ class TestConflict:
 
         assert handler.charge(replace(request, prepared=request.token)).result is Result.SUCCEEDED
 
+    @pytest.mark.fast
     def test_is_unknown_while_the_order_shows_nothing(self, shop, paypal, handler):
         paypal.fault("error_before", kind="charge", status=422, code="ORDER_COMPLETION_IN_PROGRESS")
 

@@ -60,6 +60,7 @@ def test_keeps_the_details_that_the_buyer_approved(shop, paypal):
     assert order["payer"]["email_address"] == "buyer@example.com"
 
 
+@pytest.mark.fast
 def test_omits_only_the_detail_that_paypal_rejects(shop):
     order = pay(shop, shop.token(), buyer={"email": "ada@bücher.example"})
 

@@ -21,8 +21,6 @@ from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import Threads
 
-pytestmark = pytest.mark.slow
-
 NOTHING = json.dumps({"object": "list", "data": [], "has_more": False})
 CUT = json.dumps({"object": "list", "data": [], "has_more": True})
 
@@ -65,6 +63,7 @@ class TestAtAnotherAccount:
 
         assert why(acme.complete(checkout, key)) == "other_account"
 
+    @pytest.mark.slow
     def test_a_refund_is_not_sent_again(self, acme: Shop, stripe: SandboxControl) -> None:
         order, key = acme.bought(), new_key()
         stripe.fault("drop_after", account=acme.account, method="POST")
@@ -79,6 +78,7 @@ class TestAtAnotherAccount:
         assert (elsewhere.status, known.status) == (202, 200)
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("verb", ["capture", "void", "refund"])
     def test_nothing_that_follows_a_payment_is_declined(
         self, acme: Shop, stripe: SandboxControl, verb: str
@@ -106,6 +106,7 @@ class TestAtTheSameAccount:
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.slow
     def test_a_charge_waits_while_the_key_may_not_read_which_account_it_is(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -138,6 +139,7 @@ class TestAtTheSameAccount:
 
 
 class TestInAListThatIsNotWhole:
+    @pytest.mark.slow
     def test_a_charge_is_not_sent_again(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = lost(acme, stripe)
         stripe.fault("error_before", account=acme.account, method="GET", status=200, body=CUT)
@@ -164,6 +166,7 @@ class TestInAListThatIsNotWhole:
 
 
 class TestWhileTheDatabasesClockIsSet:
+    @pytest.mark.slow
     def test_back_a_charge_is_found_all_the_same(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout()
         with settable_clock() as set_wrong:
@@ -177,6 +180,7 @@ class TestWhileTheDatabasesClockIsSet:
         assert (found.status, other.status) == (200, 409)
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.slow
     def test_forward_a_charge_that_is_on_its_way_is_not_sent_again(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -237,6 +241,7 @@ class TestInABusyShop:
         asked = stripe.requests(account=shop.account, method="GET", path="/v1/payment_intents")
         return len(asked)
 
+    @pytest.mark.slow
     @pytest.mark.parametrize("fault", ["rate_limited", "drop_before"])
     def test_a_charge_of_yesterday_is_sent_again_without_reading_what_was_sold_since(
         self, acme: Shop, stripe: SandboxControl, fault: str

@@ -50,6 +50,7 @@ def topics(shop):
 
 
 class TestWaitingForTheBuyer:
+    @pytest.mark.fast
     def test_is_pending_and_not_unknown(self, acme, hand_off):
         operation = hand_off.retry().json()
 
@@ -80,6 +81,7 @@ class TestWaitingForTheBuyer:
         assert b"/pay/" not in other.content
         assert acme.call("POST", f"/checkout/{hand_off.checkout}/cancel").status == 409
 
+    @pytest.mark.fast
     def test_survives_a_failed_look_up_until_it_expires(self, acme, stripe, hand_off):
         stripe.fault("error_before", account=acme.account, method="GET", times=None)
         assert hand_off.retry().json() == hand_off.operation
@@ -106,6 +108,7 @@ class TestWaitingForTheBuyer:
 
         assert acme.get(accepted.headers["Location"], role="agent").json()["next_action"]
 
+    @pytest.mark.fast
     def test_is_looked_up_when_it_expires(self, acme, hand_off):
         acme.let_time_pass(EXPIRY - 30)
         hand_off.retry()

@@ -110,6 +110,7 @@ class TestMoneyThatWasGivenUp:
         assert response.status == 200
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.fast
     def test_is_taken_up_by_a_second_try_that_waits_for_a_worker(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -124,6 +125,7 @@ class TestMoneyThatWasGivenUp:
         assert acme.complete(checkout, key).json()["payment"]["reference"] == made
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.fast
     def test_is_not_told_as_nothing_by_a_second_try_that_the_provider_refused(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -182,6 +184,7 @@ class TestMoneyThatWasGivenUp:
         assert len(anomaly["operation_ids"]) == 2
         assert acme.complete(checkout, key).json()["code"] == "checkout_already_completed"
 
+    @pytest.mark.fast
     def test_holds_its_checkout_once_the_payment_that_had_taken_its_place_is_released(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -303,6 +306,7 @@ class TestMoneyThatWasGivenUp:
         assert acme.order(order_id)["amount_refunded"] == 2000
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.fast
     def test_of_a_refund_that_has_not_ended_holds_its_amount(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

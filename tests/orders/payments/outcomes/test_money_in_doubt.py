@@ -95,6 +95,7 @@ class TestAChargeInFlight:
 
 
 class TestALookUp:
+    @pytest.mark.fast
     def test_finds_a_retry_under_the_time_of_its_first_try(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -169,6 +170,7 @@ class TestALookUp:
 
 
 class TestAKeyUnderWhichTheProviderBroke:
+    @pytest.mark.fast
     @pytest.mark.parametrize("was_charged", [False, True])
     def test_comes_to_an_end_although_the_provider_repeats_its_error(
         self, acme: Shop, stripe: SandboxControl, was_charged: bool

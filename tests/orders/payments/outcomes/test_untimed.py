@@ -20,8 +20,6 @@ from tests.orders.api.intents import make_intent
 from tests.orders.api.problems import why
 from tests.orders.handlers.test_released_handlers import prepare
 
-pytestmark = pytest.mark.slow
-
 HOUR, DAY = 3600, 86_400
 
 
@@ -65,6 +63,7 @@ def migrate_line(operation):
     return next((line for line in output.getvalue().splitlines() if operation.id in line), None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("action", ["charge", "capture", "void", "refund"])
 def test_a_lost_request_is_released_a_minute_after_the_first_look_up(lose, wait, action):
     send, operation = lose(action)
@@ -77,6 +76,7 @@ def test_a_lost_request_is_released_a_minute_after_the_first_look_up(lose, wait,
     assert send().status == 200
 
 
+@pytest.mark.slow
 def test_an_old_one_is_released_at_once(lose, acme):
     send, operation = lose()
     acme.let_time_pass(2 * DAY)
@@ -86,6 +86,7 @@ def test_an_old_one_is_released_at_once(lose, acme):
     assert migrate_line(operation) is None
 
 
+@pytest.mark.slow
 def test_the_database_clock_alone_does_not_end_the_wait(lose, acme):
     send, _ = lose()
     send()
@@ -105,7 +106,6 @@ def test_a_charge_is_found_although_the_database_clock_was_fast(lose, acme, stri
     assert len(stripe.requests(account=acme.account, method="POST")) == 1
 
 
-@pytest.mark.fast
 def test_a_server_error_is_held_for_the_key_window(lose, wait):
     send, _ = lose(fault="error_before")
     send()
@@ -144,7 +144,6 @@ def test_the_wider_search_is_open_ended_only_after_a_server_error(lose, fault):
     assert span.end == (None if fault == "error_before" else latest)
 
 
-@pytest.mark.fast
 def test_a_half_created_payment_is_declined_in_the_end(lose, acme, stripe, wait):
     send, operation = lose()
     make_intent(stripe, acme, operation.id, confirm=False)
@@ -155,6 +154,7 @@ def test_a_half_created_payment_is_declined_in_the_end(lose, acme, stripe, wait)
     assert send().status == 402
 
 
+@pytest.mark.slow
 def test_a_key_that_another_request_used_is_left_for_staff(lose, wait):
     send, operation = lose(fault="error_before", status=400, type="idempotency_error")
     wait(3 * DAY)
@@ -163,6 +163,7 @@ def test_a_key_that_another_request_used_is_left_for_staff(lose, wait):
     assert "needs staff" in migrate_line(operation)
 
 
+@pytest.mark.slow
 def test_a_charge_is_left_for_staff_after_a_key_change(lose, acme, wait):
     send, operation = lose(fault="drop_after")
     store_key(acme, f"{acme.account}another", seconds_from_now=2)
@@ -172,7 +173,6 @@ def test_a_charge_is_left_for_staff_after_a_key_change(lose, acme, wait):
     assert "needs staff" in migrate_line(operation)
 
 
-@pytest.mark.fast
 def test_a_key_change_long_before_the_charge_does_not_matter(lose, acme):
     Merchant.objects.filter(id=acme.id).update(created_at=timezone.now() - timedelta(days=30))
     store_key(acme, acme.account, seconds_from_now=-10 * DAY)
@@ -182,6 +182,7 @@ def test_a_key_change_long_before_the_charge_does_not_matter(lose, acme):
     assert send().status == 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "handlers", [{}, {"stripe": "tests.orders.handlers.examplepay.v0_1.ExamplePay"}]
 )

@@ -31,6 +31,7 @@ def reused(reply: Reply) -> bool:
 
 
 class TestALateDuplicate:
+    @pytest.mark.fast
     def test_of_a_refund_sends_nothing_and_shows_the_order_as_it_stands(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -76,6 +77,7 @@ class TestALateDuplicate:
         assert stripe.summary(acme.account).charges == 1
         assert acme.complete(checkout, new_key()).status == 200
 
+    @pytest.mark.fast
     def test_of_a_declined_purchase_stays_declined(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

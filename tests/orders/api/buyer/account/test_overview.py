@@ -135,6 +135,7 @@ class TestTheAccountPage:
         assert "80.00" not in page
         assert "Payment method PayPal" in page
 
+    @pytest.mark.fast
     def test_signs_out_every_browser(self, assistant):
         ada, phone = account_of(assistant), account_of(assistant)
 
