@@ -8,6 +8,8 @@ from typing import Any
 
 import pytest
 
+from orders.models import Order
+from orders.payments.effects.merchant_orders import _is_money_left
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.payments import payment_of
 from tests.orders.api.problems import problem
@@ -220,3 +222,8 @@ class TestAnOrderOfTheShop:
         assert {pay(acme).status, pay(rival).status} == {200}
         for metadata in ({}, {}, {"merchant_order_id": ""}, {"merchant_order_id": ""}):
             assert acme.complete(acme.checkout(metadata=metadata), new_key()).status == 200
+
+
+@pytest.mark.fast
+def test_an_authorisation_counts_as_money_left(acme):
+    assert _is_money_left(Order.objects.get(id=paid(acme, capture="manual")))
