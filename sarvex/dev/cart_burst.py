@@ -26,6 +26,8 @@ RETRYABLE = BUSY | {
     "pending",
     "request_in_progress",
 }
+# UCP and ACP report a decline as a message in the checkout, with the status 200.
+DECLINES = {"payment_failed", "payment_declined"}
 
 
 @dataclass(frozen=True)
@@ -97,7 +99,8 @@ def contradicts(response: Answer, order_ids: list[str]) -> bool:
     outcome = _outcome(response)
     if outcome == PAID:
         return not any(order_id.encode() in response.body for order_id in order_ids)
-    return response.status == 402 or "declined" in outcome
+    codes = {message.get("code") for message in _result(response).get("messages", ())}
+    return response.status == 402 or "declined" in outcome or not codes.isdisjoint(DECLINES)
 
 
 def asks_for_retry(response: Answer) -> bool:

@@ -98,6 +98,9 @@ class TestVerdict:
             (response(409, code="checkout_already_completed"), False),
             (PENDING, False),
             (DECLINE, True),
+            (response(200, status="incomplete", messages=[{"code": "payment_failed"}]), True),
+            (response(200, status="ready", messages=[{"code": "payment_declined"}]), True),
+            (response(200, status="complete_in_progress", messages=[{"type": "info"}]), False),
         ],
     )
     def test_compares_each_response_with_the_charged_cart(self, received, expected):
