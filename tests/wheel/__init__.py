@@ -1,3 +1,4 @@
 import pytest
 
-pytestmark = pytest.mark.system
+# Whichever test runs first waits for the installations.
+pytestmark = [pytest.mark.system, pytest.mark.timeout(900)]

@@ -27,8 +27,6 @@ from tests.wheel.installations import run
 from tests.wheel.proxies import FILES, program
 from tests.wheel.server import Server, commands_under
 
-pytestmark = pytest.mark.timeout(900)  # the first test waits for the installations
-
 STRIPE_KEY = "sk_test_golive"
 MANAGER = {"username": "mia", "password": "a long password for tests"}
 IMPORT = "/orders/store/products/import"

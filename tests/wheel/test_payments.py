@@ -14,8 +14,6 @@ from tests.patience import PATIENCE
 from tests.shop import Shop, new_key
 from tests.threads import at_once
 
-pytestmark = pytest.mark.timeout(900)  # the first test waits for the installations
-
 
 class Purchase:
     def __init__(self, stack):

@@ -16,8 +16,6 @@ from tests.dev.conftest import short_folder
 from tests.patience import PATIENCE
 from tests.wheel.installations import BARE_ENVIRONMENT, make_user_folder, run
 
-pytestmark = pytest.mark.timeout(900)  # the first test waits for the installations
-
 
 class Host:
     """A folder in which an operator runs `sarvex`."""

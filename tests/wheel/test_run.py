@@ -11,8 +11,6 @@ from tests.dev.test_run import eventually
 from tests.journeys.browser import visitor
 from tests.wheel.installations import BARE_ENVIRONMENT, run
 
-pytestmark = pytest.mark.timeout(900)  # the first test waits for the installations
-
 
 class TestTheInstalledFiles:
     def test_are_four_packages(self, installations):

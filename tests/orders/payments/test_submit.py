@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import timedelta
+from types import SimpleNamespace
 
 import pytest
+from django.utils import timezone
 
 from idempotency.responses import Answer
 from orders.handlers.registry import handler_for
@@ -38,3 +41,14 @@ class TestAMerchantsKeyThatWasReplaced:
         assert stripe.summary(former).charges == 0
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(f"{former}_new").charges == 1
+
+
+@pytest.mark.fast
+@pytest.mark.parametrize(("hours", "is_retained"), [(22.9, True), (23, False), (24.5, False)])
+def test_a_key_is_not_trusted_in_its_last_hour(hours, is_retained):
+    request = SimpleNamespace(
+        spans=[SimpleNamespace(begin=timezone.now() - timedelta(hours=hours))]
+    )
+    handler = SimpleNamespace(clock=timezone, key_window=timedelta(hours=24))
+
+    assert submit._is_key_retained(request, handler) is is_retained

@@ -6,6 +6,8 @@ from functools import partial
 
 import pytest
 
+from orders.handlers.base import Result, Reversal
+from orders.handlers.braintree.outcomes import refund_outcome
 from tests.orders.handlers.braintree.steps import (
     amounts_of,
     differences,
@@ -145,3 +147,14 @@ class TestLostRequest:
         assert shop.ask(order, "refund", {"amount": 500}, key=key).status == 200
         assert braintree.summary().refunds == 1
         assert amounts_of(shop, order) == (3500, 500)
+
+
+@pytest.mark.fast
+@pytest.mark.parametrize(
+    ("status", "result"),
+    [("succeeded", Result.SUCCEEDED), ("failed", Result.DECLINED), ("pending", Result.UNKNOWN)],
+)
+def test_a_refund_is_unknown_until_it_is_final(status, result):
+    refund = Reversal(kind="refund", reference="r1", amount=2000, currency="usd", status=status)
+
+    assert refund_outcome(refund).result is result
