@@ -21,3 +21,4 @@ lock test ../pyproject.toml --all-extras test.in
 lock bench bench.in
 lock patroni patroni.in --no-deps
 lock build build.in
+lock pip pip.in

@@ -15,6 +15,12 @@ refuse() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
 wanted() { cat "$lock" | cksum; .venv/bin/python -c 'import sys; print(sys.version, sys.prefix)' 2>/dev/null; }
 is_installed() { [ -f "$1" ] && [ "$(wanted)" = "$(cat "$1")" ]; }
 
+# Exactly these versions and files, nothing compiled here, no other source of surprises.
+install_lock() {
+    .venv/bin/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes \
+        --no-deps --only-binary=:all: "$2" -r "$1" || refuse "installing $1 failed: see pip's lines above; try again with the same command"
+}
+
 is_installed "$stamp" && exit 0
 
 # Two commands at once do not install over one another. The lock is a folder: that works everywhere.
@@ -58,9 +64,8 @@ say "installing the locked requirements; the first time takes a minute"
 rm -f .venv/installed-*
 # Most modules of the test tools are never imported, and compiling them takes most of the install.
 [ "$kind" = test ] && bytecode=--no-compile || bytecode=--compile
-# Exactly these versions and files, nothing compiled here, no other source of surprises.
-.venv/bin/python -m pip install -qq --disable-pip-version-check --no-input --require-hashes \
-    --no-deps --only-binary=:all: "$bytecode" -r "$lock" || refuse "installing $lock failed: see pip's lines above; try again with the same command"
+install_lock requirements/pip.txt --no-compile
+install_lock "$lock" "$bytecode"
 wanted >"$stamp.draft"
 mv "$stamp.draft" "$stamp"
 # The lock for the tests holds all that running needs.

@@ -39,7 +39,7 @@ def lay_out(folder: Path) -> Path:
     (folder / "sarvex/dev").mkdir(parents=True)
     shutil.copy(CHECKOUT / "sarvex/dev/venv.sh", folder / "sarvex/dev")
     (folder / "requirements").mkdir()
-    for kind in ("run", "test"):
+    for kind in ("pip", "run", "test"):
         (folder / f"requirements/{kind}.txt").write_text("# nothing is needed here\n")
     return folder
 
