@@ -8,9 +8,20 @@ import struct
 
 import pytest
 from django.conf import settings
+from stripe import StripeError
 
 from orders.handlers.base import Result
+from orders.handlers.stripe.errors import outcome_of_error
+from orders.handlers.stripe.rejections import charge_rejection, modification_rejection
 from tests.orders.handlers.acts import Act
+from tests.orders.handlers.error_classes import (
+    DECLINED,
+    MAY_COMPLETE_LATE,
+    MISCONFIGURED,
+    NOT_SENT,
+    UNKNOWN,
+    class_of,
+)
 from tests.orders.handlers.providers import KINDS
 from tests.patience import PATIENCE
 from tests.threads import Threads
@@ -26,6 +37,51 @@ def rejected(till, kind, message, code=None, param=None):
     body = json.dumps({"error": error})
     till.control.fault("error_before", account=till.shop.account, status=400, body=body)
     return act.send()
+
+
+def outcome_of(status, error_type, code=None, headers=None, classify=charge_rejection):
+    """Classify Stripe's error, or a response without JSON if there is no `error_type`."""
+    body = {"error": {"type": error_type, "code": code}} if error_type else None
+    error = StripeError(http_status=status, json_body=body, headers=headers)
+    return outcome_of_error(error, classify)
+
+
+@pytest.mark.fast
+class TestOutcomeOfError:
+    @pytest.mark.parametrize(
+        ("status", "error_type", "code", "expected"),
+        [
+            (402, "card_error", "card_declined", DECLINED),
+            (400, "invalid_request_error", "token_already_used", DECLINED),
+            (400, "invalid_request_error", "amount_too_small", DECLINED),
+            (400, "invalid_request_error", "account_invalid", MISCONFIGURED),
+            (401, "invalid_request_error", None, MISCONFIGURED),
+            (403, "invalid_request_error", None, MISCONFIGURED),
+            (429, "invalid_request_error", "rate_limit", NOT_SENT),
+            (400, "idempotency_error", None, UNKNOWN),
+            (409, "invalid_request_error", "idempotency_key_in_use", UNKNOWN),
+            (402, None, None, UNKNOWN),
+            (503, None, None, UNKNOWN),
+            (500, None, None, MAY_COMPLETE_LATE),
+            (500, "invalid_request_error", None, MAY_COMPLETE_LATE),
+            (503, "api_error", None, MAY_COMPLETE_LATE),
+        ],
+    )
+    def test_classifies(self, status, error_type, code, expected):
+        assert class_of(outcome_of(status, error_type, code)) == expected
+
+    @pytest.mark.parametrize("headers", [{"Request-Id": "req_1"}, {"Idempotent-Replayed": "true"}])
+    def test_recognises_stripes_server_error_by_its_headers(self, headers):
+        assert class_of(outcome_of(503, None, headers=headers)) == MAY_COMPLETE_LATE
+
+    @pytest.mark.parametrize(
+        ("code", "expected"),
+        [("charge_already_refunded", DECLINED), ("account_invalid", MISCONFIGURED)],
+    )
+    def test_classifies_a_rejected_refund(self, code, expected):
+        outcome = outcome_of(400, "invalid_request_error", code, classify=modification_rejection)
+
+        assert class_of(outcome) == expected
 
 
 class TestRejection:

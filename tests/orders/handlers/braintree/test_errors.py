@@ -7,10 +7,16 @@ import json
 import pytest
 
 from orders.handlers.base import Result
-from orders.handlers.braintree.errors import Reply
+from orders.handlers.braintree.errors import Failure, Reply, before_sending, failed_look_up
 from tests.orders.handlers.braintree.steps import charge_request, handler_of
-
-DECLINED, NOT_SENT, UNKNOWN = Result.DECLINED, Result.NOT_SENT, Result.UNKNOWN
+from tests.orders.handlers.error_classes import (
+    DECLINED,
+    MAY_COMPLETE_LATE,
+    MISCONFIGURED,
+    NOT_SENT,
+    UNKNOWN,
+    class_of,
+)
 
 
 def error(error_class, code=None, path=("chargePaymentMethod",)):
@@ -25,13 +31,25 @@ def error(error_class, code=None, path=("chargePaymentMethod",)):
         (200, [error("VALIDATION", "99999")], DECLINED, UNKNOWN),
         (200, [error("VALIDATION", "81528")], DECLINED, DECLINED),
         (200, [error("VALIDATION", "915233")], UNKNOWN, UNKNOWN),
-        (200, [error("VALIDATION", "915231")], NOT_SENT, NOT_SENT),
-        (200, [error("VALIDATION", "81528"), error("INTERNAL")], UNKNOWN, UNKNOWN),
-        (200, [error("SERVICE_AVAILABILITY")], UNKNOWN, UNKNOWN),
+        (200, [error("VALIDATION", "915231")], MISCONFIGURED, MISCONFIGURED),
+        (200, [error("VALIDATION", "915232")], UNKNOWN, UNKNOWN),
+        (200, [error("VALIDATION", "915234")], UNKNOWN, UNKNOWN),
+        (200, [error("VALIDATION", "915235")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
+        (200, [error("VALIDATION", "91506")], NOT_SENT, NOT_SENT),
+        (
+            200,
+            [error("VALIDATION", "81528"), error("INTERNAL")],
+            MAY_COMPLETE_LATE,
+            MAY_COMPLETE_LATE,
+        ),
+        (200, [error("SERVICE_AVAILABILITY")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (200, [error("RESOURCE_LIMIT")], NOT_SENT, NOT_SENT),
-        (401, [error("AUTHENTICATION")], NOT_SENT, NOT_SENT),
+        (401, [error("AUTHENTICATION")], MISCONFIGURED, MISCONFIGURED),
+        (200, [error("AUTHORIZATION")], MISCONFIGURED, MISCONFIGURED),
         (200, [error("AUTHORIZATION", path=("charge", "transaction"))], UNKNOWN, UNKNOWN),
-        (500, [error("VALIDATION", "81528")], UNKNOWN, UNKNOWN),
+        (500, [error("VALIDATION", "81528")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
+        (500, [], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
+        (503, [error("SERVICE_AVAILABILITY")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (200, [error("NEW_CLASS")], UNKNOWN, UNKNOWN),
         (200, ["text"], UNKNOWN, UNKNOWN),
         (403, [], UNKNOWN, UNKNOWN),
@@ -40,8 +58,16 @@ def error(error_class, code=None, path=("chargePaymentMethod",)):
 def test_classifies(status, errors, without_key, with_key):
     reply = Reply(status, None, errors, "")
 
-    assert reply.outcome(has_key=False).result is without_key
-    assert reply.outcome(has_key=True).result is with_key
+    assert class_of(reply.outcome(has_key=False)) == without_key
+    assert class_of(reply.outcome(has_key=True)) == with_key
+
+
+@pytest.mark.parametrize("error_class", ["INTERNAL", "RESOURCE_LIMIT"])
+def test_a_failed_read_is_classified_by_its_purpose(error_class):
+    failure = Failure(Reply(200, None, [error(error_class)], "").outcome())
+
+    assert class_of(before_sending(failure)) == NOT_SENT
+    assert class_of(failed_look_up(failure)) == UNKNOWN
 
 
 def test_an_error_about_the_cards_details_does_not_hide_a_charge(shop, braintree):
@@ -64,4 +90,4 @@ def test_a_malformed_response_is_unknown(shop, braintree):
 
     for body in bodies:
         braintree.fault("error_before", kind="charge", status=200, body=body)
-        assert handler.charge(request).result is UNKNOWN, body
+        assert handler.charge(request).result is Result.UNKNOWN, body

@@ -4,12 +4,19 @@ from __future__ import annotations
 
 import pytest
 
-from orders.handlers.base import Result
 from orders.handlers.shop_pay import labels, tokens
 from orders.handlers.shop_pay.client import throttle_pause
-from orders.handlers.shop_pay.errors import outcome_of_errors
+from orders.handlers.shop_pay.errors import ShopifyError, outcome_of_errors, outcome_of_status
 from orders.handlers.shop_pay.payments import dispute_status
 from orders.handlers.shop_pay.records import Order
+from tests.orders.handlers.error_classes import (
+    DECLINED,
+    MAY_COMPLETE_LATE,
+    MISCONFIGURED,
+    NOT_SENT,
+    UNKNOWN,
+    class_of,
+)
 
 
 def token(amount="35.00", session='"abc"', method='"pm"'):
@@ -63,21 +70,50 @@ def test_a_session_has_one_identity():
 
 
 @pytest.mark.parametrize(
-    ("codes", "path", "data", "result"),
+    ("status", "expected"),
     [
-        (["THROTTLED"], [], {}, Result.NOT_SENT),
-        (["THROTTLED"], [], {"root": {"id": 1}}, Result.UNKNOWN),
-        (["THROTTLED", "INTERNAL_SERVER_ERROR"], [], {}, Result.UNKNOWN),
-        (["ACCESS_DENIED"], ["root"], {"root": None}, Result.NOT_SENT),
-        (["ACCESS_DENIED"], ["root", "refund"], {"root": None}, Result.UNKNOWN),
-        (["INTERNAL_SERVER_ERROR"], [], {}, Result.UNKNOWN),
-        ([None], [], {}, Result.UNKNOWN),
+        (401, MISCONFIGURED),
+        (403, MISCONFIGURED),
+        (429, NOT_SENT),
+        (408, UNKNOWN),
+        (409, UNKNOWN),
+        (500, MAY_COMPLETE_LATE),
+        (503, MAY_COMPLETE_LATE),
     ],
 )
-def test_only_an_error_before_execution_proves_no_effect(codes, path, data, result):
+def test_classifies_an_http_error(status, expected):
+    assert class_of(outcome_of_status(status)) == expected
+
+
+@pytest.mark.parametrize("status", [429, 500])
+def test_a_failed_read_is_classified_by_its_purpose(status):
+    error = ShopifyError(outcome_of_status(status))
+
+    assert (class_of(error.not_sent), class_of(error.unknown)) == (NOT_SENT, UNKNOWN)
+
+
+@pytest.mark.parametrize(
+    ("codes", "path", "data", "expected"),
+    [
+        (["THROTTLED"], [], {}, NOT_SENT),
+        (["THROTTLED"], [], {"root": {"id": 1}}, UNKNOWN),
+        (["THROTTLED", "INTERNAL_SERVER_ERROR"], [], {}, MAY_COMPLETE_LATE),
+        (["ACCESS_DENIED"], ["root"], {"root": None}, MISCONFIGURED),
+        (["ACCESS_DENIED"], ["root", "refund"], {"root": None}, UNKNOWN),
+        (["INTERNAL_SERVER_ERROR"], [], {}, MAY_COMPLETE_LATE),
+        ([None], [], {}, UNKNOWN),
+    ],
+)
+def test_only_an_error_before_execution_proves_no_effect(codes, path, data, expected):
     errors = [{"path": path, "extensions": {"code": code}} for code in codes]
 
-    assert outcome_of_errors(errors, data).result is result
+    assert class_of(outcome_of_errors(errors, data)) == expected
+
+
+def test_invalid_variables_are_declined():
+    errors = [{"extensions": {"problems": [{"explanation": "Expected value to not be null"}]}}]
+
+    assert class_of(outcome_of_errors(errors, {})) == DECLINED
 
 
 @pytest.mark.parametrize(("available", "pause"), [(900, 0), (200, 2), (-5000, 10), (None, 0)])
