@@ -49,15 +49,17 @@ class TestARefundWithinTheLimit:
         assert RefundRequest.objects.filter(order_id=order_id).count() == requests
 
     @pytest.mark.fast
-    def test_counts_every_earlier_refund(self, acme, support):
+    def test_counts_every_earlier_refund_even_if_its_outcome_is_unknown(self, acme, support):
         limit(acme, 2500)
         order_id = order_of(acme)
         path = page(order_id, "refund")
+        acme.provider().fault("drop_before", kind="refund")
 
         for amount in ("10.00", "11.00", "9.00"):
             support.send(path, support.form(path, amount=amount, reason="Late"))
 
-        assert acme.order(order_id)["amount_refunded"] == 2100
+        order = acme.order(order_id)
+        assert (order["amount_refund_pending"], order["amount_refunded"]) == (1000, 1100)
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
     def test_is_made_once_however_often_its_form_is_sent(

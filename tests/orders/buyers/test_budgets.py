@@ -8,6 +8,7 @@ from django.utils import timezone
 
 from orders.buyers import budgets, saved_methods
 from orders.buyers.connections import disconnect
+from orders.checkouts.saved_payment import _place
 from orders.clock import database_now
 from orders.errors import Invalid, NotFound
 from orders.models import Consent, Mandate, Operation
@@ -154,6 +155,22 @@ class TestSpending:
     def test_only_an_approved_destination(self, assistant, consent, arguments, code):
         assert code_of(assistant.pay_saved(assistant.cart(**arguments))) == code
 
+    @pytest.mark.fast
+    @pytest.mark.parametrize(
+        ("change", "is_same"),
+        [
+            ({"line1": "1 MAIN STREET.", "state": "MA", "name": "A Neighbour"}, True),
+            ({"line1": "11 Main Street"}, False),
+            ({"line2": "Flat 2"}, False),
+            ({"city": "Salem"}, False),
+            ({"state": "NH"}, False),
+            ({"postal_code": "02135"}, False),
+            ({"country": "CA", "state": "MA"}, False),
+        ],
+    )
+    def test_each_part_of_an_address_names_the_destination(self, change, is_same):
+        assert (_place(ADDRESS | change) == _place(ADDRESS)) is is_same
+
     def test_a_retry_replays_after_the_budget_has_ended(self, assistant, consent):
         cart, key = assistant.cart(), new_key()
         order_id = assistant.pay_saved(cart, key)["order_id"]
@@ -293,6 +310,17 @@ class TestChanging:
         assert code_of(assistant.pay_saved(cart)) == "mandate_revoked"
         with pytest.raises(NotFound):
             budgets.resume_budget(*ids, now=now)
+
+    @pytest.mark.fast
+    def test_a_pause_is_not_undone_by_a_pending_consent(self, assistant, consent):
+        assistant.shop.provider().fault("drop_after", kind="charge")
+        assistant.buyer_pays(assistant.cart(), budget="200")
+        budgets.pause_budget(assistant.connection.id, consent.mandate_id, now=timezone.now())
+
+        look_up_unknown(assistant.shop)
+        sync_consents()
+
+        assert code_of(assistant.pay_saved(assistant.cart(3))) == "mandate_suspended"
 
     @pytest.mark.fast
     def test_the_merchant_can_only_narrow_it(self, acme, consent):

@@ -287,6 +287,7 @@ class TestCompleting:
         assert acme.complete(checkout, new_key()).json()["amount_captured"] == 1500
         assert stock_of(acme) == (9, 0)
 
+    @pytest.mark.fast
     def test_needs_a_new_key_if_the_old_one_was_sent_for_another_cart(self, acme, stripe):
         checkout, key = open_cart(acme), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")

@@ -204,6 +204,15 @@ def test_a_refund_by_amount_since_the_request_is_deducted(acme):
     assert decide(acme, requested(acme, order_id, 1), "accept").json()["amount"] == 999
 
 
+def test_a_return_waits_for_a_refund_by_amount_whose_outcome_is_unknown(acme, stripe):
+    request = requested(acme, shipped_items(acme), 1)
+    fail_next_refund(acme, stripe, "drop_before")
+    assert acme.ask(request["order_id"], "refund", {"amount": 999}).status == 202
+
+    assert decide(acme, request, "accept").status == 409
+    assert stripe.summary(acme.account).refunds == 0
+
+
 def test_the_replacement_of_an_older_failed_refund_is_not_deducted(acme, stripe):
     order_id = shipped_items(acme)
     stripe.end_refund(acme.ask(order_id, "refund", {"amount": 400}).json()["reference"], "failed")

@@ -108,6 +108,18 @@ class TestALateDuplicate:
         assert (late.status, late.json()["status"], late.replayed) == (200, "cancelled", True)
         assert not stripe.requests(account=acme.account)
 
+    @pytest.mark.fast
+    def test_of_a_refund_is_replayed_after_its_key_has_refunded_another_order(self, acme, stripe):
+        first_order, second_order, key = acme.bought(), acme.bought(), new_key()
+        first = acme.ask(first_order, "refund", {"amount": 1000}, key=key)
+        let_the_window_pass(acme)
+        assert acme.ask(second_order, "refund", {"amount": 500}, key=key).status == 200
+
+        late = acme.ask(first_order, "refund", {"amount": 1000}, key=key)
+
+        assert (late.status, late.replayed, late.json()["id"]) == (200, True, first.json()["id"])
+        assert stripe.summary(acme.account).amount_refunded == 1500
+
     def test_finds_its_own_answer_behind_what_the_key_has_come_to_mean(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

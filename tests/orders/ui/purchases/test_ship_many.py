@@ -10,6 +10,7 @@ from django.core.files.uploadedfile import SimpleUploadedFile
 from orders.models import Order, ShipmentLine
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import asked_by, order_of
+from tests.orders.reconciliation.test_lagging_reads import lagging
 from tests.people import Person, member_of, staff_of
 from tests.shop import Shop
 from tests.threads import at_once
@@ -37,6 +38,17 @@ def shipped_events(shop: Shop, order: str) -> int:
 
 
 class TestABatch:
+    @pytest.mark.fast
+    def test_holds_an_order_whose_dispute_arrived_after_the_preview(self, acme, manager):
+        order = acme.order(acme.bought())
+        address, _ = pasted(manager, order["order_id"])
+        form = manager.opens(address)
+        with lagging(acme, order["payment"]["reference"]):
+            acme.provider().dispute(order["payment"]["reference"])
+
+        assert "has reported a dispute" in form.send().text
+        assert acme.order(order["order_id"])["status"] == "confirmed"
+
     def test_shows_what_each_line_will_do_and_ships_what_can_be(
         self, acme: Shop, rival: Shop, stripe: SandboxControl, manager: Person
     ) -> None:
