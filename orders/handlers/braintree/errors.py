@@ -141,7 +141,9 @@ class Reply:
             outcomes = []
         if self.status >= 500:
             return replace(SERVER_ERROR, response={"status": self.status})
-        outcomes.sort(key=lambda outcome: outcome.result is not Result.UNKNOWN)
+        outcomes.sort(
+            key=lambda each: (each.result is not Result.UNKNOWN, not each.may_complete_late)
+        )
         return outcomes[0] if outcomes else replace(UNREADABLE, response={"status": self.status})
 
     def _classify(self, error: dict[str, Any], *, has_key: bool) -> Outcome:
@@ -149,7 +151,9 @@ class Reply:
         error_class, code = extensions.get("errorClass"), str(extensions.get("legacyCode") or "")
         if len(path) > 1:
             # The mutation ran, and only a part of its result failed.
-            outcome = UNREADABLE
+            outcome = (
+                SERVER_ERROR if _BY_CLASS.get(str(error_class)) is SERVER_ERROR else UNREADABLE
+            )
         elif error_class in _BY_CLASS:
             outcome = _BY_CLASS[error_class]
         elif error_class == "VALIDATION" and code in _BY_CODE:

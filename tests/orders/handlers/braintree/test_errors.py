@@ -42,6 +42,8 @@ def error(error_class, code=None, path=("chargePaymentMethod",)):
             MAY_COMPLETE_LATE,
             MAY_COMPLETE_LATE,
         ),
+        (200, [error("VALIDATION"), error("INTERNAL")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
+        (200, [error("INTERNAL", path=("charge", "id"))], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (200, [error("SERVICE_AVAILABILITY")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (200, [error("RESOURCE_LIMIT")], NOT_SENT, NOT_SENT),
         (401, [error("AUTHENTICATION")], MISCONFIGURED, MISCONFIGURED),
