@@ -268,6 +268,7 @@ class TestRequiredMandate:
 
         assert agent.complete(agent.open()).code == code
 
+    @pytest.mark.fast
     def test_is_not_guessed_and_the_error_says_how_to_name_it(self, acme, agent):
         suspended, _ = new_mandate(acme), new_mandate(acme)
         change_mandate(acme, suspended, "suspend")

@@ -5,6 +5,7 @@ import pytest
 from orders.checkouts.recover_charge import RecoveringCharge
 from tests.orders.reconciliation.test_reconcile_provider import reconciled
 from tests.restores import bought, lose_purchase, purchase_of
+from tests.shop import open_shop
 from tests.threads import at_once
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
@@ -33,3 +34,15 @@ class TestRecovery:
 
         assert acme.order(acme.bought())["status"] == "confirmed"
         assert stripe.summary(acme.account).charges == 2
+
+    @pytest.mark.fast
+    def test_stays_with_its_provider_if_the_retry_names_another(self, stripe):
+        shop = open_shop("acme", handlers=("stripe", "paypal"))
+        checkout, key, order = bought(shop)
+        lose_purchase(checkout)
+        reconciled(shop)
+
+        retry = shop.complete(checkout, key, shop.token(handler="paypal"), handler="paypal")
+
+        assert shop.provider("paypal").requests(kind="charge") == []
+        assert purchase_of(retry) == (order["order_id"], order["payment"]["reference"])

@@ -218,11 +218,13 @@ class TestChanging:
         assert change_cart(acme, checkout, line_items=items(MUG=1)).status == 403
 
     @pytest.mark.fast
-    def test_by_one_agent_cannot_surprise_another(self, acme):
+    @pytest.mark.parametrize("price", [1500, 0])
+    def test_by_one_agent_cannot_surprise_another(self, acme, price):
+        reprice(acme, price)
         checkout, other = open_cart(acme, role="merchant"), acme.another_key("agent", "other")
         change_cart(acme, checkout, token=other, shipping_address=PORTLAND)
 
-        assert acme.complete(checkout, new_key(), expected_amount_total=3000).status == 403
+        assert acme.complete(checkout, new_key(), expected_amount_total=2 * price).status == 403
         assert acme.complete(checkout, new_key(), token=other).status == 200
 
     def test_of_nothing_does_not_take_the_cart(self, acme):
@@ -230,6 +232,24 @@ class TestChanging:
         change_cart(acme, checkout, token=other)
 
         assert change_cart(acme, checkout, line_items=items(MUG=1)).status == 200
+
+    @pytest.mark.fast
+    def test_is_refused_after_an_authorisation_has_expired(self, acme, stripe):
+        checkout = open_cart(acme, role="merchant", capture="manual")
+        stripe.expire(acme.complete(checkout, new_key()).json()["payment"]["reference"])
+        acme.hear_all(stripe, "payment_intent.canceled")
+
+        response = change_cart(acme, checkout, role="merchant", line_items=items(MUG=1))
+
+        assert (response.status, "has had an order" in response.json()["detail"]) == (400, True)
+
+    @pytest.mark.fast
+    def test_and_cancelling_are_refused_after_a_restore(self, acme):
+        checkout = open_cart(acme)
+        Merchant.objects.filter(id=acme.id).update(restored_since=Now())
+
+        assert acme.call("POST", f"/checkout/{checkout}/cancel", {}, key=new_key()).status == 503
+        assert change_cart(acme, checkout, line_items=items(MUG=1)).status == 503
 
     def test_refuses_a_merchant_priced_checkout(self, acme):
         assert change_cart(acme, acme.checkout(), line_items=items(MUG=1)).status == 400

@@ -8,6 +8,7 @@ import pytest
 
 from idempotency.models import IdempotencyRecord
 from orders.prune import NEEDED
+from tests.mandates import change_mandate, new_mandate
 from tests.shop import new_key, open_shop
 from tests.threads import at_once
 
@@ -68,6 +69,14 @@ class TestZeroTotal:
         order_id = acme.bought(**FREE)
 
         assert not IdempotencyRecord.objects.exclude(NEEDED).filter(result_id=order_id).exists()
+
+    def test_needs_a_usable_mandate_that_allows_the_items(self, acme):
+        checkout, mandate = acme.checkout(**FREE), new_mandate(acme, skus=["MUG"])
+        complete = partial(acme.complete, checkout, new_key(), mandate=mandate)
+
+        assert complete().json().get("code") == "mandate_scope_mismatch"
+        change_mandate(acme, mandate, "suspend")
+        assert complete().json().get("code") == "mandate_suspended"
 
     def test_checks_the_expected_total(self, acme):
         response = acme.complete(acme.checkout(**FREE), new_key(), expected_amount_total=3500)
