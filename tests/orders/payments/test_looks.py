@@ -6,7 +6,10 @@ from datetime import timedelta
 
 import pytest
 
-from orders.payments import look_up
+from orders.clock import database_now
+from orders.handlers.base import Outcome, Result
+from orders.models import Operation
+from orders.payments import look_up, submit
 from orders.sandbox.client import SandboxControl
 from tests.shop import Shop, new_key
 
@@ -34,3 +37,15 @@ class TestAnOperationOfUnknownOutcome:
         assert held.json()["code"] == "checkout_in_progress"
         assert looked_at[operation["id"]] == "failed"
         assert acme.complete(checkout, new_key()).status == 200
+
+
+@pytest.mark.fast
+def test_a_look_up_does_not_decline_a_charge_that_is_still_being_sent(acme, monkeypatch):
+    queued = acme.complete(acme.checkout(), new_key(), headers={"Prefer": "respond-async"}).json()
+    submit._begin(Operation.objects.get(id=queued["id"]))
+    declined = Outcome(result=Result.DECLINED, code="card_declined")
+    monkeypatch.setattr(look_up, "query_provider", lambda *_: declined)
+
+    look_up.look_up(queued["id"], actor="system:test", now=database_now())
+
+    assert Operation.objects.get(id=queued["id"]).status == "submitting"

@@ -10,7 +10,7 @@ import pytest
 from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.handlers.stripe.client import clock_at
-from orders.models import Merchant, Operation
+from orders.models import Merchant, Operation, ProviderEvent
 from orders.payments import look_up
 from orders.payments.outcomes.accounts import account_of
 from orders.sandbox.client import SandboxControl
@@ -159,8 +159,12 @@ class TestInAListThatIsNotWhole:
         stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
 
         unknown = acme.complete(checkout, key)
+        # An event that is no longer retried still shows that the request arrived.
+        ProviderEvent.objects.filter(merchant_id=acme.id).update(processed_at=database_now())
+        stripe.fault("error_before", account=acme.account, method="GET", status=200, body=NOTHING)
+        still_unknown = acme.complete(checkout, key)
 
-        assert why(unknown) == "event_seen"
+        assert why(unknown) == why(still_unknown) == "event_seen"
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 

@@ -201,7 +201,13 @@ class TestMoneyThatWasGivenUp:
         assert acme.order(other["order_id"])["payment"]["status"] == "voided"
         assert (third.status, third.json().get("code")) == (409, "checkout_in_progress")
 
-    @pytest.mark.parametrize("told", [("succeeded", "canceled"), ("canceled", "succeeded")])
+    @pytest.mark.parametrize(
+        "told",
+        [
+            pytest.param(("succeeded", "canceled"), marks=pytest.mark.fast),
+            ("canceled", "succeeded"),
+        ],
+    )
     def test_keeps_its_checkout_closed_where_it_came_under_the_name_of_a_released_payment(
         self, acme: Shop, stripe: SandboxControl, told: tuple[str, str]
     ) -> None:
@@ -253,6 +259,7 @@ class TestMoneyThatWasGivenUp:
         assert acme.complete(checkout, key).status == 200
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.fast
     def test_of_a_void_does_not_put_up_for_sale_what_the_merchant_took_back(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

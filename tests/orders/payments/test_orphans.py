@@ -1,0 +1,62 @@
+"""A payment that the provider has and the database does not."""
+
+import pytest
+
+from idempotency.responses import Claim
+from orders.clock import database_now
+from orders.handlers.base import ProviderPayment
+from orders.models import Merchant, OrphanCharge
+from orders.models.orders import request_digits
+from orders.payments.orphans import MoneyStillThere, release_orphan
+from orders.reconciliation.compare_payment import compare_payment
+from tests.orders.api.intents import charge_at
+from tests.shop import new_key
+
+
+def find(shop, checkout_id, *, key="lost", reference="", **state):
+    payment = ProviderPayment(
+        reference=reference or new_key("pi"),
+        amount=3500,
+        currency="usd",
+        operation_id="op_lost",
+        checkout_id=checkout_id,
+        request_digits=request_digits(merchant=shop.id, key=key, generation=0),
+        **{"status": "captured", "captured_amount": 3500, **state},
+    )
+    compare_payment(Merchant.objects.get(id=shop.id), "stripe", payment, actor="system:tests")
+    return OrphanCharge.held().filter(reference=payment.reference).first()
+
+
+def test_is_held_while_it_has_or_can_get_money(acme):
+    def is_held(**state):
+        return find(acme, "", captured_amount=0, **state) is not None
+
+    assert is_held(status="authorized")
+    assert is_held(status="other", is_undecided=True)
+    assert not is_held(status="voided")
+
+
+def test_does_not_pay_for_another_checkout_under_its_key(acme, stripe):
+    key = new_key()
+    find(acme, acme.checkout(), key=key)
+
+    response = acme.complete(acme.checkout(), key)
+
+    assert (response.status, response.json().get("code")) == (409, "idempotency_key_reused")
+
+
+def test_cannot_be_released_while_the_provider_has_its_money(acme, stripe):
+    orphan = find(acme, acme.checkout(), reference=charge_at(stripe, acme))
+    claim = Claim(
+        merchant=acme.id,
+        key=new_key(),
+        actor="staff:finance",
+        fingerprint="release",
+        route="release_orphan",
+        subject=orphan.reference,
+        request_id="req_release",
+        traceparent="",
+    )
+
+    with pytest.raises(MoneyStillThere):
+        release_orphan(orphan_id=orphan.id, claim=claim, reason="Refunded.", now=database_now())
