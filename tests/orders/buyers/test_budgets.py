@@ -1,5 +1,6 @@
 """A buyer grants a budget while paying for one mug (15.00 USD), and the assistant spends it."""
 
+import json
 from datetime import timedelta
 from functools import partial
 
@@ -8,14 +9,17 @@ from django.utils import timezone
 
 from orders.buyers import budgets, saved_methods
 from orders.buyers.connections import disconnect
-from orders.checkouts.saved_payment import _place
+from orders.buyers.consents import activate
+from orders.checkouts import saved_payment
+from orders.checkouts.saved_payment import CHANGED, NEW_ADDRESS, OTHER_EMAIL, _place, why_unapproved
 from orders.clock import database_now
 from orders.errors import Invalid, NotFound
-from orders.models import Consent, Mandate, Operation
+from orders.handlers.vaults import SavedMethod
+from orders.models import Connection, Consent, Mandate, Operation
 from orders.payments.look_up import look_up
 from tests.budgets import PAY_ON_PAGE, SAVED, Assistant, stocked, sync_consents
 from tests.buyer import ADDRESS, EMAIL, Tab
-from tests.buyer_accounts import a_buyer
+from tests.buyer_accounts import a_buyer, a_connection
 from tests.cards import post_card
 from tests.mandates import (
     change_mandate,
@@ -171,6 +175,30 @@ class TestSpending:
     def test_each_part_of_an_address_names_the_destination(self, change, is_same):
         assert (_place(ADDRESS | change) == _place(ADDRESS)) is is_same
 
+    @pytest.mark.fast
+    def test_a_consent_covers_only_its_email_address_and_mode(self, assistant, consent):
+        actor, paid = assistant.connection.actor, consent.checkout
+        reason = partial(why_unapproved, paid, consent.id, actor=actor, mandate=consent.mandate)
+        assert reason(buyer={"email": EMAIL.upper()}) == ""
+        assert reason(buyer={"email": "other@example.com"}) == OTHER_EMAIL
+
+        paid.shipping_address = ELSEWHERE
+        assert reason(buyer=None) == NEW_ADDRESS
+
+        paid.buyer = {"email": "other@example.com"}
+        assert reason(buyer=None) == OTHER_EMAIL
+
+        Consent.objects.filter(id=consent.id).update(livemode=True)
+        assert reason(buyer=None) == CHANGED
+
+    @pytest.mark.fast
+    def test_an_address_that_changed_after_its_payment_is_not_approved(self, monkeypatch):
+        # Each row has an address, the checkout's version now, and its version when it was paid.
+        rows = [(json.dumps(ELSEWHERE), 3, "2"), (json.dumps(ADDRESS), 2, "2")]
+        monkeypatch.setattr(saved_payment, "all_rows", lambda *_: rows)
+
+        assert saved_payment.approved_addresses(Connection(id="con_1")) == [ADDRESS]
+
     def test_a_retry_replays_after_the_budget_has_ended(self, assistant, consent):
         cart, key = assistant.cart(), new_key()
         order_id = assistant.pay_saved(cart, key)["order_id"]
@@ -300,6 +328,9 @@ class TestChanging:
         ids, now = (assistant.connection.id, consent.mandate_id), timezone.now()
         cart = assistant.create(items(MUG=2), shipping_address=ADDRESS)
 
+        for other in ({"host": "other.example"}, {"email": "stranger@example.com"}):
+            with pytest.raises(NotFound):
+                budgets.resume_budget(a_connection(assistant.shop, **other).id, ids[1], now=now)
         with pytest.raises(Invalid):
             budgets.lower_budget(*ids, limit=10001, now=now)
         budgets.lower_budget(*ids, limit=2999, now=now)
@@ -321,6 +352,17 @@ class TestChanging:
         sync_consents()
 
         assert code_of(assistant.pay_saved(assistant.cart(3))) == "mandate_suspended"
+
+    @pytest.mark.fast
+    def test_an_older_consent_that_is_saved_late_does_not_raise_the_limit(self, acme, consent):
+        older = Consent.objects.get(id=consent.id)
+        older.id, older.mandate, older.token = f"cns_{new_key()}"[:36], None, ""
+        older.max_per_month, older.given_at = 90_000, consent.given_at - timedelta(minutes=1)
+        older.save(force_insert=True)
+
+        activate(older, SavedMethod(token="pm_late", customer="cus_late"), now=timezone.now())
+
+        assert read_mandate(acme, consent.mandate_id)["max_per_month"] == 10_000
 
     @pytest.mark.fast
     def test_the_merchant_can_only_narrow_it(self, acme, consent):

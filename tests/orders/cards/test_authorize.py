@@ -10,9 +10,10 @@ import pytest
 from django.db import transaction
 
 from orders.cards import authorize
+from orders.clock import database_now
 from orders.core import locks
 from orders.merchants.credentials import save_credentials
-from orders.models import Merchant, Operation, ProviderCredential
+from orders.models import Card, Merchant, Operation, ProviderCredential
 from orders.models.secrets import encrypt
 from orders.sandbox.stripe.signatures import signature
 from tests.cards import IssuedCard, new_card
@@ -86,6 +87,7 @@ class TestAuthorize:
 
         assert (card.ask(second), card.spent_and_held) == (False, (0, 0))
 
+    @pytest.mark.fast
     def test_declines_a_duplicate_with_another_amount(self, acme):
         card = new_card(acme)
         request = card.issuing.pending_request(card.swipe(100))
@@ -156,7 +158,9 @@ class TestDoubt:
     @pytest.mark.parametrize(
         "change",
         [
-            {"pending_request": {"amount": 100, "currency": "eur"}},
+            pytest.param(
+                {"pending_request": {"amount": 100, "currency": "eur"}}, marks=pytest.mark.fast
+            ),
             {"pending_request": {"amount": -100, "currency": "usd"}},
             {"pending_request": {"amount": "100", "currency": "usd"}},
             {"pending_request": None},
@@ -171,6 +175,14 @@ class TestDoubt:
 
         assert (response.status, response.json()) == (200, {"approved": False})
         assert card.spent_and_held == (0, 0)
+
+    @pytest.mark.fast
+    def test_declines_an_expired_card_before_it_is_synced(self, acme):
+        card = new_card(acme)
+        Card.objects.filter(id=card.id).update(exp_year=database_now().year - 1)
+
+        assert not card.ask(card.swipe(100))
+        assert reasons(card) == ["card_not_active"]
 
     @pytest.mark.parametrize("amount", [0, 100])
     def test_declines_once_the_mandate_is_suspended(self, acme, amount):

@@ -222,6 +222,7 @@ class TestMandate:
         assert self.change(card, "resume") == ("unfreeze_pending", "active", "active")
         assert self.change(card, "revoke") == ("close_pending", "closed", "canceled")
 
+    @pytest.mark.fast
     def test_resumes_no_card_that_was_frozen_before_the_suspension(self, frozen):
         self.change(frozen, "suspend")
 

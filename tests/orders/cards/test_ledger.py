@@ -7,13 +7,16 @@ import pytest
 from django.db.models import F
 
 from orders.cards import ledger
+from orders.cards.overspending import breached_limit
 from orders.cards.reconcile import reconcile_cards
+from orders.cards.release_hold import NoHoldKept, release_hold
 from orders.clock import database_now
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.issuing import StripeIssuer
-from orders.models import Card, CardAuthorization, Merchant, Operation, Reservation
+from orders.models import Card, CardAuthorization, Mandate, Merchant, Operation, Reservation
 from tests.cards import new_card, resolve, run_outbox, run_periodic_sync
 from tests.mandates import change_mandate
+from tests.orders.payouts.steps import staff_claim
 from tests.threads import at_once
 
 pytestmark = pytest.mark.slow
@@ -51,6 +54,9 @@ class TestApproval:
     def test_is_held_until_it_is_captured(self, card):
         authorization = card.pay(1000)
         assert (synced(card), payments(card)) == ((0, 1000), [("succeeded", 1000, False)])
+        claim, pending = staff_claim(card.shop, card.id), card.authorizations()[0]["id"]
+        with pytest.raises(NoHoldKept):
+            release_hold(claim=claim, authorization_id=pending, now=database_now())
 
         card.issuing.capture(authorization)
 
@@ -170,6 +176,27 @@ class TestApproval:
 
         assert (card.spent_and_held, card.read()["status"]) == ((600, 0), "active")
 
+    @pytest.mark.fast
+    def test_keeps_an_increment_that_overtook_a_read(self, card, monkeypatch):
+        authorization, read = card.pay(1000), StripeIssuer.read_authorization
+        merchant = Merchant.objects.get(id=card.shop.id)
+        sync = partial(
+            ledger.read_authorization, merchant, "stripe", authorization, actor="system:t"
+        )
+
+        def overtaken(issuer, reference):
+            monkeypatch.setattr(StripeIssuer, "read_authorization", read)
+            stale = read(issuer, reference)
+            card.issuing.increment(authorization, 500)
+            card.decide(authorization)
+            sync()
+            return stale
+
+        monkeypatch.setattr(StripeIssuer, "read_authorization", overtaken)
+        sync()
+
+        assert card.spent_and_held == (0, 1500)
+
 
 def approved_on_timeout(card):
     card.issuing.configure_authorizations(on_timeout="approve")
@@ -241,6 +268,17 @@ class TestOverCapture:
         assert (card.spent_and_held, card.read()["status"]) == ((sum(captures), 0), status)
         kinds = {anomaly["kind"] for anomaly in acme.get("{m}/anomalies").json()["data"]}
         assert ("unapproved_card_spending" in kinds) == (status == "frozen")
+
+    @pytest.mark.fast
+    def test_breaches_a_limit_together_with_what_is_held(self, card):
+        card.pay(4500)
+        meal, now = CardAuthorization(captured=2000), database_now()
+        day = Reservation.objects.get(mandate=card.mandate).day
+
+        for limit in ("max_per_day", "max_total"):
+            mandate = Mandate(id=card.mandate, currency="usd", **{limit: 5000})
+            breach = partial(breached_limit, mandate, meal, day=day, now=now)
+            assert (bool(breach(added=500)), bool(breach(added=501))) == (False, True)
 
     def test_is_no_breach_of_a_limit_that_was_lowered_below_the_spending(self, card):
         authorization = card.pay(4000)
@@ -339,7 +377,9 @@ class TestUnapprovedSpending:
 
 
 class TestRefund:
-    @pytest.mark.parametrize(("restores", "spent"), [(False, 1000), (True, 700)])
+    @pytest.mark.parametrize(
+        ("restores", "spent"), [pytest.param(False, 1000, marks=pytest.mark.fast), (True, 700)]
+    )
     def test_restores_the_limit_only_if_the_mandate_says_so(self, acme, restores, spent):
         card = new_card(acme, refunds_restore=restores)
         card.issuing.capture(card.pay(1000))

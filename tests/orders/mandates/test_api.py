@@ -70,8 +70,11 @@ class TestCreate:
         assert post_mandate(acme, role=role).status == 403
 
     @pytest.mark.fast
-    def test_revokes_the_mandate_that_it_replaces(self, acme):
+    @pytest.mark.parametrize("is_suspended", [False, True])
+    def test_revokes_the_mandate_that_it_replaces(self, acme, is_suspended):
         old = new_mandate(acme, max_total=100)
+        if is_suspended:
+            change_mandate(acme, old, "suspend")
 
         new = post_mandate(acme, max_total=200, replaces=old).json()
 

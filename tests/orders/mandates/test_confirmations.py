@@ -220,6 +220,7 @@ class TestUse:
         response = shop.call("POST", path, reordered, token=rotated, key=new_key(), headers=header)
         assert response.status == 201
 
+    @pytest.mark.fast
     def test_fails_after_expiry(self, shop):
         header = approved(shop, "create_mandate", body=TERMS)
         age(header[HEADER], 10)

@@ -81,6 +81,15 @@ class TestLimits:
         assert purchase(acme, mandate).json()["limit_type"] == "max_purchases"
         assert read_mandate(acme, mandate).items() >= {"status": "exhausted", "left": 0}.items()
 
+    @pytest.mark.fast
+    def test_count_a_purchase_that_overtakes_the_last_one(self, acme, race):
+        mandate = new_mandate(acme, max_purchases=1)
+        results = race(accept, lambda _: purchase(acme, mandate))
+
+        response = purchase(acme, mandate)
+
+        assert (results, response.json().get("limit_type")) == (["lost"], "max_purchases")
+
     def test_report_the_tightest_one(self, acme):
         mandate = new_mandate(acme, max_per_purchase=3000, max_per_week=2000, max_total=2500)
 
@@ -158,6 +167,7 @@ class TestPeriods:
 
         assert (results, response.json().get("limit_type")) == (["lost"], "max_per_day")
 
+    @pytest.mark.fast
     def test_are_not_reopened_by_a_clock_that_is_set_back(self, acme, set_clock):
         mandate = new_mandate(acme, max_per_day=3500)
         set_clock("2027-01-02T00:00:01Z")

@@ -15,8 +15,9 @@ from tests.payouts import new_beneficiary
 from tests.shop import new_key
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("actions", [("resume", "suspend"), ("suspend",)])
+@pytest.mark.parametrize(
+    "actions", [pytest.param(("resume", "suspend"), marks=pytest.mark.slow), ("suspend",)]
+)
 def test_an_unused_approval_cannot_undo_a_later_suspension(acme, actions):
     mandate = new_mandate(acme)
     change_mandate(acme, mandate, "suspend")

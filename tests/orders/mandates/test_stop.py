@@ -121,6 +121,19 @@ class TestStop:
         assert Operation.objects.get(id=queued).error_code == f"mandate_{status}"
 
 
+@pytest.mark.fast
+def test_a_stop_after_a_restore_keeps_the_hold_of_a_queued_payment(acme):
+    mandate = new_mandate(acme)
+    purchase(acme, mandate, headers=ASYNC)
+    merchant = Merchant.objects.filter(id=acme.id)
+    merchant.update(restored_since=database_now())
+
+    report = change_mandate(acme, mandate, "revoke").json()
+
+    merchant.update(restored_since=None)
+    assert (report["cancelled"], report["mandate"]["held"]) == ([], 3500)
+
+
 class TestResume:
     def test_is_not_undone_by_a_late_retry_of_the_suspension(self, acme):
         mandate, key = new_mandate(acme), new_key()

@@ -75,6 +75,7 @@ class TestAfterARestore:
         OrphanPayout.objects.filter(merchant=acme.id).update(reference="")  # as 0.3.0 stored it
         reconcile(acme)
 
+        assert payee.pay("INV-1", amount=2600).json()["code"] == "payout_reference_used"
         assert payee.saved_again().pay("#inv 1").json()["reference"] == lost
         assert (payee.pay("INV-1").status, len(connect(acme).transfers())) == (409, 1)
 

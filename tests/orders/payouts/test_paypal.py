@@ -262,6 +262,7 @@ class TestRepeat:
 
         assert (payee.statuses(), payee.spent_and_held()) == (["indeterminate"], (0, 2500))
 
+    @pytest.mark.fast
     def test_under_a_stopped_mandate_needs_the_persons_acceptance(self, shop, payee):
         operation_id = unknown(payee, "drop_before")
         change_mandate(shop, payee.mandate, "revoke")
@@ -289,6 +290,16 @@ class TestRepeat:
 
         with pytest.raises(NotRepeatable, match="different account"):
             repeat(shop, operation_id)
+
+    @pytest.mark.fast
+    def test_is_refused_once_a_late_payout_holds_its_reference(self, shop, payee):
+        first = unknown(payee, "drop_after")
+        resolve(shop, first, "failed")
+        second = unknown(payee, "drop_before", "inv 1")
+        shop.catch_up()
+
+        with pytest.raises(NotRepeatable, match="same reference"):
+            repeat(shop, second)
 
     def test_is_refused_for_a_payout_that_is_pending(self, shop, payee):
         with pytest.raises(NotRepeatable, match="already reported"):

@@ -3,7 +3,9 @@
 import pytest
 
 from idempotency.models import OutboxEvent
+from orders.models import Merchant
 from orders.payments.submit import submit_accepted
+from orders.payouts.sync import read_payout, sync_payout
 from tests.mandates import change_mandate
 from tests.orders.payouts.steps import look_up, reconcile, resolve, run_guardian, transfer_late
 from tests.payouts import connect, new_payee
@@ -118,6 +120,7 @@ class TestLateTransfer:
         assert payee.payouts()[0]["provider_reference"] == transfer["id"]
         assert payee.pay(key=key).json()["status"] == "succeeded"
 
+    @pytest.mark.fast
     def test_is_taken_over_by_a_retry_even_under_a_revoked_mandate(self, acme, payee):
         key = new_key()
         transfer_late(payee, given_up(payee, key))
@@ -171,9 +174,12 @@ class TestReversal:
         payee = new_payee(acme, refunds_restore=restores)
         transfer = payee.pay().json()["reference"]
         connect(acme).reverse(transfer, 400)
+        merchant = Merchant.objects.get(id=acme.id)
+        older_read = read_payout(merchant, "stripe", transfer)
         connect(acme).reverse(transfer, 600)
 
         acme.deliver_events()
+        sync_payout(merchant, "stripe", older_read, actor="system:tests")
 
         assert (payee.payouts()[0]["amount_returned"], payee.spent_and_held()) == (1000, (spent, 0))
         assert len(acme.mutations(mutation_type="payout_returned")) == 1
