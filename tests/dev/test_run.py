@@ -133,7 +133,7 @@ class TestRun:
 
         second = start().await_ready()
 
-        assert len(second.processes()) == 3
+        eventually(lambda: len(second.processes()) == 3, "the worker has started its child")
         assert second.end() == 0
         assert second.processes() == []
 
