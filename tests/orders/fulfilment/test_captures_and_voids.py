@@ -16,6 +16,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestACapture:
+    @pytest.mark.fast
     def test_of_money_that_the_provider_has_given_up_cancels_the_order(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
