@@ -135,26 +135,33 @@ class Reply:
 
     def outcome(self, *, has_key: bool = False) -> Outcome:
         """Classify a response without the requested object. The least certain error decides."""
-        try:
-            outcomes = [self._classify(error, has_key=has_key) for error in self.errors]
-        except MALFORMED:
-            outcomes = []
         if self.status >= 500:
             return replace(SERVER_ERROR, response={"status": self.status})
-        outcomes.sort(
-            key=lambda each: (each.result is not Result.UNKNOWN, not each.may_complete_late)
+        errors = self.errors if isinstance(self.errors, list) else []
+        outcomes = [self._read(error, has_key=has_key) for error in errors]
+        if not outcomes:
+            return replace(UNREADABLE, response={"status": self.status})
+        outcomes.sort(key=lambda each: (each.result is not Result.UNKNOWN, each.code != KEY_TAKEN))
+        may_complete_late = any(each.may_complete_late for each in outcomes)
+        return replace(outcomes[0], may_complete_late=may_complete_late)
+
+    def _read(self, error: dict[str, Any], *, has_key: bool) -> Outcome:
+        try:
+            outcome = self._classify(error, has_key=has_key)
+            is_nested = len(error.get("path") or ()) > 1
+        except MALFORMED:
+            return replace(UNREADABLE, response={"status": self.status})
+        if not is_nested:
+            return outcome
+        # The mutation ran, and only a part of its result failed.
+        return replace(
+            UNREADABLE, response=outcome.response, may_complete_late=outcome.may_complete_late
         )
-        return outcomes[0] if outcomes else replace(UNREADABLE, response={"status": self.status})
 
     def _classify(self, error: dict[str, Any], *, has_key: bool) -> Outcome:
-        extensions, path = error.get("extensions") or {}, error.get("path") or ()
+        extensions = error.get("extensions") or {}
         error_class, code = extensions.get("errorClass"), str(extensions.get("legacyCode") or "")
-        if len(path) > 1:
-            # The mutation ran, and only a part of its result failed.
-            outcome = (
-                SERVER_ERROR if _BY_CLASS.get(str(error_class)) is SERVER_ERROR else UNREADABLE
-            )
-        elif error_class in _BY_CLASS:
+        if error_class in _BY_CLASS:
             outcome = _BY_CLASS[error_class]
         elif error_class == "VALIDATION" and code in _BY_CODE:
             outcome = _BY_CODE[code]

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from orders.handlers.base import Result
+from orders.handlers.base import KEY_TAKEN, Result
 from orders.handlers.braintree.errors import Failure, Reply, before_sending, failed_look_up
 from tests.orders.handlers.braintree.steps import charge_request, handler_of
 from tests.orders.handlers.error_classes import (
@@ -44,6 +44,8 @@ def error(error_class, code=None, path=("chargePaymentMethod",)):
         ),
         (200, [error("VALIDATION"), error("INTERNAL")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (200, [error("INTERNAL", path=("charge", "id"))], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
+        (200, [error("INTERNAL"), "text"], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
+        (200, [error("VALIDATION", "915235", ("a", "b"))], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (200, [error("SERVICE_AVAILABILITY")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (200, [error("RESOURCE_LIMIT")], NOT_SENT, NOT_SENT),
         (401, [error("AUTHENTICATION")], MISCONFIGURED, MISCONFIGURED),
@@ -62,6 +64,24 @@ def test_classifies(status, errors, without_key, with_key):
 
     assert class_of(reply.outcome(has_key=False)) == without_key
     assert class_of(reply.outcome(has_key=True)) == with_key
+
+
+def test_a_server_error_does_not_hide_a_taken_key():
+    errors = [error("INTERNAL"), error("VALIDATION", "915232")]
+
+    outcome = Reply(200, None, errors, "").outcome(has_key=True)
+
+    assert (outcome.code, class_of(outcome)) == (KEY_TAKEN, MAY_COMPLETE_LATE)
+
+
+@pytest.mark.parametrize("is_saved_method", [False, True])
+def test_a_missing_part_of_the_result_is_not_a_decline(shop, braintree, is_saved_method):
+    missing = error("NOT_FOUND", path=("chargePaymentMethod", "transaction"))
+    body = {"data": {"chargePaymentMethod": {"transaction": None}}, "errors": [missing]}
+    request = charge_request(shop.token(), is_saved_method=is_saved_method)
+    braintree.fault("error_before", kind="charge", status=200, body=json.dumps(body))
+
+    assert handler_of(shop).charge(request).result is Result.UNKNOWN
 
 
 @pytest.mark.parametrize("error_class", ["INTERNAL", "RESOURCE_LIMIT"])
