@@ -11,8 +11,8 @@ stamp=.venv/installed-$kind
 say() { printf '%s\n' "sarvex: $*"; }
 refuse() { printf '%s\n' "sarvex: $*" >&2; exit 1; }
 
-# What the stamp says: the lock's content, and the interpreter that it was installed for.
-wanted() { cat "$lock" | cksum; .venv/bin/python -c 'import sys; print(sys.version, sys.prefix)' 2>/dev/null; }
+# What the stamp says: the locks' content, and the interpreter that it was installed for.
+wanted() { cat requirements/pip.txt "${1:-$lock}" | cksum; .venv/bin/python -c 'import sys; print(sys.version, sys.prefix)' 2>/dev/null; }
 is_installed() { [ -f "$1" ] && [ "$(wanted)" = "$(cat "$1")" ]; }
 
 # Exactly these versions and files, nothing compiled here, no other source of surprises.
@@ -64,9 +64,11 @@ say "installing the locked requirements; the first time takes a minute"
 rm -f .venv/installed-*
 # Most modules of the test tools are never imported, and compiling them takes most of the install.
 [ "$kind" = test ] && bytecode=--no-compile || bytecode=--compile
+rm .venv/created # an interrupted upgrade can leave no pip
 install_lock requirements/pip.txt --no-compile
+: >.venv/created
 install_lock "$lock" "$bytecode"
 wanted >"$stamp.draft"
 mv "$stamp.draft" "$stamp"
 # The lock for the tests holds all that running needs.
-[ "$kind" != test ] || { cat requirements/run.txt | cksum; .venv/bin/python -c 'import sys; print(sys.version, sys.prefix)'; } >.venv/installed-run
+[ "$kind" != test ] || wanted requirements/run.txt >.venv/installed-run

@@ -108,6 +108,17 @@ class TestVenv:
         assert "installing the locked requirements" in venv(installed)[1]
         assert venv(installed) == (0, "")
 
+    def test_is_made_anew_when_the_upgrade_of_pip_was_interrupted(self, installed):
+        pip_lock = installed / "requirements/pip.txt"
+        pip_lock.write_text("no-hash-given==1.0\n")
+        assert venv(installed)[0] == 1
+        shutil.rmtree(next(installed.glob(".venv/lib/*/site-packages/pip")))
+        pip_lock.write_text("# good again\n")
+
+        code, printed = venv(installed)
+
+        assert code == 0, printed
+
     def test_is_never_believed_after_an_install_that_failed(self, installed: Path) -> None:
         (installed / "requirements/run.txt").write_text("no-hash-given==1.0\n")
         for _ in range(2):
