@@ -107,6 +107,7 @@ class TestStop:
     def test_is_not_for_agents(self, acme, action, status):
         assert change_mandate(acme, new_mandate(acme), action, role="agent").status == 403
 
+    @pytest.mark.fast
     def test_works_after_a_restore_without_claiming_a_cancellation(self, acme, action, status):
         mandate = new_mandate(acme)
         queued = purchase(acme, mandate, headers=ASYNC).json()["id"]
@@ -117,21 +118,9 @@ class TestStop:
 
         merchant.update(restored_since=None)
         assert (report["cancelled"], listed(report)["already_submitted"]) == ([], [queued])
+        assert report["mandate"]["held"] == 3500
         assert not submit.submit_accepted(queued)
         assert Operation.objects.get(id=queued).error_code == f"mandate_{status}"
-
-
-@pytest.mark.fast
-def test_a_stop_after_a_restore_keeps_the_hold_of_a_queued_payment(acme):
-    mandate = new_mandate(acme)
-    purchase(acme, mandate, headers=ASYNC)
-    merchant = Merchant.objects.filter(id=acme.id)
-    merchant.update(restored_since=database_now())
-
-    report = change_mandate(acme, mandate, "revoke").json()
-
-    merchant.update(restored_since=None)
-    assert (report["cancelled"], report["mandate"]["held"]) == ([], 3500)
 
 
 class TestResume:

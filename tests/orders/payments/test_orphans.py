@@ -2,7 +2,6 @@
 
 import pytest
 
-from idempotency.responses import Claim
 from orders.clock import database_now
 from orders.handlers.base import ProviderPayment
 from orders.models import Merchant, OrphanCharge
@@ -10,6 +9,7 @@ from orders.models.orders import request_digits
 from orders.payments.orphans import MoneyStillThere, release_orphan
 from orders.reconciliation.compare_payment import compare_payment
 from tests.orders.api.intents import charge_at
+from tests.orders.payouts.steps import staff_claim
 from tests.shop import new_key
 
 
@@ -47,16 +47,7 @@ def test_does_not_pay_for_another_checkout_under_its_key(acme, stripe):
 
 def test_cannot_be_released_while_the_provider_has_its_money(acme, stripe):
     orphan = find(acme, acme.checkout(), reference=charge_at(stripe, acme))
-    claim = Claim(
-        merchant=acme.id,
-        key=new_key(),
-        actor="staff:finance",
-        fingerprint="release",
-        route="release_orphan",
-        subject=orphan.reference,
-        request_id="req_release",
-        traceparent="",
-    )
+    claim = staff_claim(acme, orphan.reference)
 
     with pytest.raises(MoneyStillThere):
         release_orphan(orphan_id=orphan.id, claim=claim, reason="Refunded.", now=database_now())
