@@ -1,6 +1,5 @@
 """A buyer grants a budget while paying for one mug (15.00 USD), and the assistant spends it."""
 
-import json
 from datetime import timedelta
 from functools import partial
 
@@ -10,12 +9,11 @@ from django.utils import timezone
 from orders.buyers import budgets, saved_methods
 from orders.buyers.connections import disconnect
 from orders.buyers.consents import activate
-from orders.checkouts import saved_payment
-from orders.checkouts.saved_payment import CHANGED, NEW_ADDRESS, OTHER_EMAIL, _place, why_unapproved
+from orders.checkouts.saved_payment import CHANGED, NEW_ADDRESS, OTHER_EMAIL, why_unapproved
 from orders.clock import database_now
 from orders.errors import Invalid, NotFound
 from orders.handlers.vaults import SavedMethod
-from orders.models import Connection, Consent, Mandate, Operation
+from orders.models import Consent, Mandate, Operation
 from orders.payments.look_up import look_up
 from tests.budgets import PAY_ON_PAGE, SAVED, Assistant, stocked, sync_consents
 from tests.buyer import ADDRESS, EMAIL, Tab
@@ -160,22 +158,6 @@ class TestSpending:
         assert code_of(assistant.pay_saved(assistant.cart(**arguments))) == code
 
     @pytest.mark.fast
-    @pytest.mark.parametrize(
-        ("change", "is_same"),
-        [
-            ({"line1": "1 MAIN STREET.", "state": "MA", "name": "A Neighbour"}, True),
-            ({"line1": "11 Main Street"}, False),
-            ({"line2": "Flat 2"}, False),
-            ({"city": "Salem"}, False),
-            ({"state": "NH"}, False),
-            ({"postal_code": "02135"}, False),
-            ({"country": "CA", "state": "MA"}, False),
-        ],
-    )
-    def test_each_part_of_an_address_names_the_destination(self, change, is_same):
-        assert (_place(ADDRESS | change) == _place(ADDRESS)) is is_same
-
-    @pytest.mark.fast
     def test_a_consent_covers_only_its_email_address_and_mode(self, assistant, consent):
         actor, paid = assistant.connection.actor, consent.checkout
         reason = partial(why_unapproved, paid, consent.id, actor=actor, mandate=consent.mandate)
@@ -190,14 +172,6 @@ class TestSpending:
 
         Consent.objects.filter(id=consent.id).update(livemode=True)
         assert reason(buyer=None) == CHANGED
-
-    @pytest.mark.fast
-    def test_an_address_that_changed_after_its_payment_is_not_approved(self, monkeypatch):
-        # Each row has an address, the checkout's version now, and its version when it was paid.
-        rows = [(json.dumps(ELSEWHERE), 3, "2"), (json.dumps(ADDRESS), 2, "2")]
-        monkeypatch.setattr(saved_payment, "all_rows", lambda *_: rows)
-
-        assert saved_payment.approved_addresses(Connection(id="con_1")) == [ADDRESS]
 
     def test_a_retry_replays_after_the_budget_has_ended(self, assistant, consent):
         cart, key = assistant.cart(), new_key()

@@ -6,7 +6,7 @@ from django.utils import timezone
 from orders.core.rules.order_rules import InvalidTransition, has_waiting_dispute
 from orders.fulfilment.ship_order import ship_order
 from orders.models import Order, ProviderEvent
-from tests.orders.refunds.test_refunds_by_people import claim
+from tests.orders.payouts.steps import staff_claim
 
 
 def test_a_reported_dispute_holds_shipping_although_the_user_saw_none(acme):
@@ -26,7 +26,7 @@ def test_a_reported_dispute_holds_shipping_although_the_user_saw_none(acme):
 
     with pytest.raises(InvalidTransition, match="dispute"):
         ship_order(
-            claim=claim(acme, order.id),
+            claim=staff_claim(acme, order.id),
             carrier=None,
             tracking_number=None,
             expected_amount_disputed=0,

@@ -5,7 +5,6 @@ from dataclasses import replace
 import pytest
 from django.utils import timezone
 
-from idempotency.responses import Claim
 from orders.core.refund_parts import refunds_of
 from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.item_rules import ItemChoice
@@ -22,6 +21,7 @@ from orders.refunds.request_refund import AlreadyRequested, request_refund
 from tests.order_requests import requested
 from tests.orders.admin.conftest import limit
 from tests.orders.api.late_money import take_back
+from tests.orders.payouts.steps import staff_claim
 from tests.orders.ui.purchases.test_refunds_owed import fail, refund
 from tests.shop import new_key
 
@@ -30,15 +30,7 @@ QUEUED = {"Prefer": "respond-async"}
 
 
 def claim(shop, order_id, actor="staff:finance"):
-    return Claim(
-        merchant=shop.id,
-        key=new_key(),
-        actor=actor,
-        fingerprint="0" * 64,
-        route="refund_order",
-        subject=order_id,
-        request_id="req_test",
-    )
+    return replace(staff_claim(shop, order_id), actor=actor, route="refund_order")
 
 
 def request_approval(shop, order_id, amount=1000, seen=NOTHING, items=None):
