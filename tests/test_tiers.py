@@ -87,3 +87,23 @@ def test_a_marker_that_its_tier_would_overlook_is_an_error(run):
     files = {"test_hidden.py": "from pytest import mark\n@mark.slow\ndef test_hidden(): pass"}
 
     assert "test_hidden: write its tier's marker" in run("--tier=fast", files=files)
+
+
+@pytest.mark.parametrize("arguments", [(), ("install/wheel/test_wait.py",)])
+def test_a_folders_timeout_applies_unless_a_test_has_its_own(run, arguments):
+    files = {
+        "install/__init__.py": "PYTESTMARK = [MARK.system, MARK.timeout(900)]",
+        "install/wheel/__init__.py": "",
+        "install/wheel/test_wait.py": """
+import time
+
+def test_long(): time.sleep(1)
+
+@MARK.timeout(0.5)
+def test_hanging(): time.sleep(60)
+""",
+    }
+
+    output = run("-p", "timeout", "--timeout=0.5", *arguments, files=files)
+
+    assert passed(output) == {"test_long"}, output

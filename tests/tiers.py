@@ -7,6 +7,7 @@ file or of a folder's `__init__.py`. A test without one is fast.
 from __future__ import annotations
 
 import re
+import runpy
 from functools import cache
 
 import pytest
@@ -52,6 +53,14 @@ def pytest_ignore_collect(collection_path, config):
     ):
         return True
     return None
+
+
+def pytest_collectstart(collector):
+    """Apply a folder's markers, such as a timeout. pytest ignores `pytestmark` in `__init__.py`."""
+    if isinstance(collector, pytest.Package):
+        markers = runpy.run_path(str(collector.path / "__init__.py")).get("pytestmark", [])
+        for marker in markers if isinstance(markers, list) else [markers]:
+            collector.add_marker(marker)
 
 
 def pytest_collection_modifyitems(config, items):

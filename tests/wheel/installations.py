@@ -45,14 +45,15 @@ class Installation:
         }
 
 
-def run(*command, **options):
-    result = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, **options)
+def run(*command, timeout=PATIENCE, **options):
+    result = subprocess.run(command, capture_output=True, text=True, timeout=timeout, **options)
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stdout
 
 
 def pip(*arguments, **options):
-    run(sys.executable, "-m", "pip", *arguments, env=installer_environment(), **options)
+    command = (sys.executable, "-m", "pip", *arguments)
+    run(*command, env=installer_environment(), timeout=3 * PATIENCE, **options)
 
 
 def commit_working_tree(repository):
