@@ -117,9 +117,7 @@ def _send(client: Client, request: ChargeRequest, fields: Node, decision: str) -
 
 def _rejected(client: Client, request: ChargeRequest, failure: Failure) -> Outcome:
     """Before declining a used nonce, check that this same request did not use it."""
-    if failure.outcome.result is Result.UNKNOWN:
-        return failure.outcome
-    rejection = errors.UNKNOWN_TOKEN if failure.has_class(errors.NOT_FOUND) else failure.outcome
+    rejection = errors.UNKNOWN_TOKEN if failure.is_missing else failure.outcome
     if rejection.code not in (PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE):
         return rejection
     if request.is_saved_method:

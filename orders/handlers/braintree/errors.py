@@ -32,6 +32,11 @@ class Failure(Exception):
         """Whether Braintree returned an error of this class."""
         return self.outcome.response.get("error_class") == error_class
 
+    @property
+    def is_missing(self) -> bool:
+        """Whether the requested object was not found. A missing part of it does not count."""
+        return self.has_class(NOT_FOUND) and self.outcome.result is not Result.UNKNOWN
+
 
 def unknown(code: str, message: str, *, may_complete_late: bool = False) -> Outcome:
     """Return an outcome that leaves open whether money moved."""
@@ -194,7 +199,7 @@ def failed_look_up(error: Exception) -> Outcome:
     """Return the outcome of a look-up that failed, which proves nothing."""
     if not isinstance(error, Failure):
         return UNREADABLE
-    code = NO_SUCH_ID if error.has_class(NOT_FOUND) else error.outcome.code
+    code = NO_SUCH_ID if error.is_missing else error.outcome.code
     return replace(
         error.outcome, result=Result.UNKNOWN, code=code, decline_code="", may_complete_late=False
     )

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from orders.handlers.braintree import queries
 from orders.handlers.braintree.client import Client, Node
-from orders.handlers.braintree.errors import NOT_FOUND, READ_ERRORS, Failure, failed_look_up
+from orders.handlers.braintree.errors import READ_ERRORS, Failure, failed_look_up
 from orders.handlers.braintree.outcomes import charge_outcome, describe_card
 from orders.handlers.braintree.transactions import Transaction
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
@@ -55,7 +55,7 @@ class BraintreeVault(Vault):
                     input=fields,
                 )
             except Failure as failure:
-                if not failure.has_class(NOT_FOUND):
+                if not failure.is_missing:
                     raise
                 # Another account's keys would not find the card either, nor its customer.
                 client.read(queries.CUSTOMER, "node.id", id=method.customer)
@@ -94,6 +94,6 @@ def _as_unavailable() -> Iterator[None]:
     try:
         yield
     except READ_ERRORS as error:
-        is_missing = isinstance(error, Failure) and error.has_class(NOT_FOUND)
+        is_missing = isinstance(error, Failure) and error.is_missing
         message = "Braintree cannot find the customer or the payment with the merchant's keys."
         raise VaultUnavailable(message if is_missing else failed_look_up(error).message) from None

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from orders.handlers.base import KEY_TAKEN, Result
+from orders.handlers.base import KEY_TAKEN, NO_SUCH_ID, Result
 from orders.handlers.braintree.errors import Failure, Reply, before_sending, failed_look_up
 from tests.orders.handlers.braintree.steps import charge_request, handler_of
 from tests.orders.handlers.error_classes import (
@@ -90,6 +90,23 @@ def test_a_failed_read_is_classified_by_its_purpose(error_class):
 
     assert class_of(before_sending(failure)) == NOT_SENT
     assert class_of(failed_look_up(failure)) == UNKNOWN
+
+
+@pytest.mark.parametrize(
+    ("paths", "code"),
+    [
+        ([("node",)], NO_SUCH_ID),
+        ([("node", "refunds")], "unreadable"),
+        ([("search", "transactions", "edges", 0, "node", "customer")], "unreadable"),
+        ([("node",), ("node", "refunds")], "unreadable"),
+    ],
+)
+def test_a_look_up_reports_a_missing_id_only_if_the_whole_object_is_missing(paths, code):
+    errors = [error("NOT_FOUND", path=path) for path in paths]
+
+    outcome = failed_look_up(Failure(Reply(200, None, errors, "").outcome()))
+
+    assert (outcome.result, outcome.code) == (Result.UNKNOWN, code)
 
 
 def test_an_error_about_the_cards_details_does_not_hide_a_charge(shop, braintree):
