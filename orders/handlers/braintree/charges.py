@@ -83,9 +83,11 @@ def charge(client: Client, request: ChargeRequest, accounts: Mapping[str, str]) 
         transaction = Transaction(node)
         if transaction.metadata.operation != metadata.operation:
             return ANOTHER
+        if client.has_partial_result and charge_outcome(transaction).result is Result.DECLINED:
+            transaction = client.node(node["id"])  # the failed field may link to a successful retry
         return _outcome(client, [transaction])
     except READ_ERRORS as error:
-        return errors.failed_look_up(error)
+        return replace(errors.failed_look_up(error), may_complete_late=True)  # the charge ran
 
 
 def look_up_charge(client: Client, request: LookUpRequest) -> Outcome:

@@ -23,6 +23,8 @@ class Client:
         self.requires_3ds = secrets.get("require_three_d_secure") == "true"
         # Braintree's time at the first response.
         self.began_at: datetime | None = None
+        # Whether the last mutation also returned errors, so that a null field may have failed.
+        self.has_partial_result = False
 
     def mutate(self, document: str, fields: Node, *, key: str = "") -> Node:
         """Send a mutation once and return its object, even if the response also has errors."""
@@ -33,6 +35,7 @@ class Client:
         node = _only_value(_only_value(reply.data))
         if not isinstance(node, dict) or reply.status >= 500:
             raise Failure(reply.outcome(has_key=has_key))
+        self.has_partial_result = bool(reply.errors)
         return node
 
     def read(self, document: str, path: str, **variables: Any) -> Any:

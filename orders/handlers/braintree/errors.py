@@ -62,6 +62,8 @@ def _unusable(message: str) -> Outcome:
 
 
 UNREADABLE = unknown("unreadable", "Braintree's response could not be read.")
+# A mutation ran, but a part of its result failed. A search that finds nothing is probably late.
+INCOMPLETE = replace(UNREADABLE, may_complete_late=True)
 SERVER_ERROR = unknown("provider_error", "Braintree reported an error.", may_complete_late=True)
 TAKEN = unknown(KEY_TAKEN, "Braintree has another request for this idempotency key.")
 UNSETTLED = Outcome(
@@ -146,9 +148,8 @@ class Reply:
         outcomes = [self._read(error, has_key=has_key) for error in errors]
         if not outcomes:
             return replace(UNREADABLE, response={"status": self.status})
-        outcomes.sort(key=lambda each: (each.result is not Result.UNKNOWN, each.code != KEY_TAKEN))
         may_complete_late = any(each.may_complete_late for each in outcomes)
-        return replace(outcomes[0], may_complete_late=may_complete_late)
+        return replace(min(outcomes, key=_certainty), may_complete_late=may_complete_late)
 
     def _read(self, error: dict[str, Any], *, has_key: bool) -> Outcome:
         try:
@@ -156,12 +157,7 @@ class Reply:
             is_nested = len(error.get("path") or ()) > 1
         except MALFORMED:
             return replace(UNREADABLE, response={"status": self.status})
-        if not is_nested:
-            return outcome
-        # The mutation ran, and only a part of its result failed.
-        return replace(
-            UNREADABLE, response=outcome.response, may_complete_late=outcome.may_complete_late
-        )
+        return replace(INCOMPLETE, response=outcome.response) if is_nested else outcome
 
     def _classify(self, error: dict[str, Any], *, has_key: bool) -> Outcome:
         extensions = error.get("extensions") or {}
@@ -180,6 +176,11 @@ class Reply:
             outcome = unknown("unclassified_error", "Braintree returned an unfamiliar error.")
         response = {"error_class": error_class, "legacy_code": code, "request_id": self.request_id}
         return replace(outcome, response=response)
+
+
+def _certainty(outcome: Outcome) -> tuple[bool, bool, bool]:
+    is_not_found = outcome.response.get("error_class") == NOT_FOUND
+    return outcome.result is not Result.UNKNOWN, outcome.code != KEY_TAKEN, is_not_found
 
 
 def _is_unknown_key_field(error: dict[str, Any]) -> bool:

@@ -71,7 +71,7 @@ def refund(client: Client, request: ModificationRequest) -> Outcome:
         except Failure as failure:
             return failure.outcome
         except MALFORMED:
-            return errors.UNREADABLE
+            return errors.INCOMPLETE
     return refund_outcome(created) if created.operation_id == metadata.operation else ANOTHER
 
 
@@ -130,7 +130,7 @@ def _end_authorization(
             if rejection.response.get("error_class") != "VALIDATION":
                 return rejection
         except MALFORMED:
-            return errors.UNREADABLE
+            return errors.INCOMPLETE
     if rejection.result is Result.UNKNOWN:
         return rejection
     try:
@@ -172,4 +172,4 @@ def _reversed(node: Node, request: ModificationRequest) -> Outcome:
     transaction = Transaction(node)
     if transaction.reference != request.payment:
         return ANOTHER
-    return refund_outcome(transaction.refunds[-1]) if transaction.is_reversed else errors.UNREADABLE
+    return refund_outcome(transaction.refunds[-1]) if transaction.is_reversed else errors.INCOMPLETE

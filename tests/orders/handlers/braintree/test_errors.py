@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import json
+from datetime import timedelta
 
 import pytest
 
-from orders.handlers.base import KEY_TAKEN, NO_SUCH_ID, Result
+from orders.handlers.base import KEY_TAKEN, NO_SUCH_ID, ModificationRequest, Result
 from orders.handlers.braintree.errors import Failure, Reply, before_sending, failed_look_up
 from tests.orders.handlers.braintree.steps import charge_request, handler_of
 from tests.orders.handlers.error_classes import (
@@ -50,7 +51,12 @@ def error(error_class, code=None, path=("chargePaymentMethod",)):
         (200, [error("RESOURCE_LIMIT")], NOT_SENT, NOT_SENT),
         (401, [error("AUTHENTICATION")], MISCONFIGURED, MISCONFIGURED),
         (200, [error("AUTHORIZATION")], MISCONFIGURED, MISCONFIGURED),
-        (200, [error("AUTHORIZATION", path=("charge", "transaction"))], UNKNOWN, UNKNOWN),
+        (
+            200,
+            [error("AUTHORIZATION", path=("charge", "id"))],
+            MAY_COMPLETE_LATE,
+            MAY_COMPLETE_LATE,
+        ),
         (500, [error("VALIDATION", "81528")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (500, [], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
         (503, [error("SERVICE_AVAILABILITY")], MAY_COMPLETE_LATE, MAY_COMPLETE_LATE),
@@ -109,18 +115,60 @@ def test_a_look_up_reports_a_missing_id_only_if_the_whole_object_is_missing(path
     assert (outcome.result, outcome.code) == (Result.UNKNOWN, code)
 
 
-def test_an_error_about_the_cards_details_does_not_hide_a_charge(shop, braintree):
-    handler, request = handler_of(shop), charge_request(shop.token())
-    handler.charge(request)
-    body = json.loads(braintree.requests(kind="charge")[0]["response"])
-    body["data"]["chargePaymentMethod"]["transaction"]["paymentMethodSnapshot"] = None
-    path = ("chargePaymentMethod", "transaction", "paymentMethodSnapshot")
-    body["errors"] = [error("AUTHORIZATION", path=path)]
-    braintree.fault("error_before", kind="charge", status=200, body=json.dumps(body))
+def test_a_missing_part_does_not_hide_a_server_error():
+    errors = [error("NOT_FOUND", path=("node", "refundedTransaction")), error("INTERNAL")]
 
-    outcome = handler.charge(request)
+    assert not Failure(Reply(200, None, errors, "").outcome()).has_class("NOT_FOUND")
 
-    assert (outcome.result, outcome.payment_method) == (Result.SUCCEEDED, {})
+
+class TestAChargeWithAFailedField:
+    @pytest.fixture
+    def charge_without(self, shop, braintree):
+        def charge_without(field, behaviour="succeed"):
+            handler, request = handler_of(shop), charge_request(shop.token(behaviour))
+            handler.charge(request)
+            body = json.loads(braintree.requests(kind="charge")[0]["response"])
+            body["data"]["chargePaymentMethod"]["transaction"][field] = None
+            path = ("chargePaymentMethod", "transaction", field)
+            body["errors"] = [error("AUTHORIZATION", path=path)]
+            braintree.fault("error_before", kind="charge", status=200, body=json.dumps(body))
+            return handler.charge(request)
+
+        return charge_without
+
+    def test_succeeds_without_the_cards_details(self, charge_without):
+        outcome = charge_without("paymentMethodSnapshot")
+
+        assert (outcome.result, outcome.payment_method) == (Result.SUCCEEDED, {})
+
+    @pytest.mark.parametrize(
+        ("behaviour", "result"), [("retried", Result.SUCCEEDED), ("decline", Result.DECLINED)]
+    )
+    def test_is_declined_only_if_no_retry_succeeded(self, charge_without, behaviour, result):
+        assert charge_without("retriedTransactions", behaviour).result is result
+
+    def test_waits_a_day_if_it_is_unreadable(self, charge_without):
+        assert class_of(charge_without("amount")) == MAY_COMPLETE_LATE
+
+
+@pytest.mark.parametrize(
+    ("verb", "capture"), [("capture", False), ("void", False), ("refund", True)]
+)
+def test_a_modification_with_an_unreadable_result_waits_a_day(shop, braintree, verb, capture):
+    handler = handler_of(shop)
+    payment = handler.charge(charge_request(shop.token(), capture=capture)).reference
+    request = ModificationRequest(
+        handler_key="other-key",
+        payment=payment,
+        amount=3500,
+        currency="usd",
+        metadata={"sarvex_operation": "op_2"},
+        begin_within=timedelta(seconds=30),
+    )
+    body = {"data": {verb: {"transaction": {"legacyId": payment, "amount": None}}}}
+    braintree.fault("error_before", kind=verb, status=200, body=json.dumps(body))
+
+    assert class_of(getattr(handler, verb)(request)) == MAY_COMPLETE_LATE
 
 
 def test_a_malformed_response_is_unknown(shop, braintree):
