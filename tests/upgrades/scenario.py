@@ -11,7 +11,8 @@ from dataclasses import dataclass
 from orders.sandbox.webhooks import signature
 from tests.shop import BASKET, Reply
 
-TIME_ZONE = "Asia/Tokyo"
+# The merchant's date must not change between a recording and its tests. Tokyo's does at 15:00 UTC.
+TIME_ZONE = "Asia/Dubai" if 12 <= time.gmtime().tm_hour < 15 else "Asia/Tokyo"
 
 PASSWORD = "a long upgrade passphrase"
 WEBHOOK_SECRET = "whsec_test"

@@ -18,6 +18,7 @@ from tests.upgrades.scenario import PASSWORD
 from tests.upgrades.stored_data import (
     advance_clock,
     alter_first_audit_entry,
+    connect,
     lost_values,
     new_database,
     read_tables,
@@ -190,7 +191,14 @@ def test_unfinished_operations_end_and_move_money_once(old, upgraded, stripe, st
     assert (after.charges - before.charges, after.refunds - before.refunds) == (3, 1)
 
 
-def test_undelivered_events_reach_the_merchant(old, today):
+def test_undelivered_events_reach_the_merchant(old, today, upgraded):
+    # The command also syncs stores. Pause them, because all tests share the simulated shop.
+    with connect(upgraded) as connection:
+        connection.execute(
+            "UPDATE orders_merchant SET restored_since = now()"
+            " WHERE id IN (SELECT merchant_id FROM orders_store)"
+        )
+
     today.command("deliver_webhooks", "--once")
 
     if old.webhook_secret:
