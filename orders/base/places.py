@@ -32,10 +32,29 @@ def may_be_same_place(first: Mapping[str, str] | None, second: Mapping[str, str]
     return (ours <= theirs or theirs <= ours) and _may_be_same_name(*names)
 
 
+def is_reformatted(address: Mapping[str, str], changes: Mapping[str, str]) -> bool:
+    """Whether the changes only shorten or move words, or extend a postal code, as carriers do."""
+    old, new = place_of(address), place_of({**address, **changes})
+    ours, theirs = (
+        [word for name in ("line1", "line2", "city") for word in place.get(name, ())]
+        for place in (old, new)
+    )
+    code = old.get("postal_code", [])
+    if len(ours) != len(theirs) or new.get("postal_code", [])[: len(code)] != code:
+        return False
+    return all(
+        word == other or (COMMON_WORDS.fullmatch(word) and _abbreviates(other, word))
+        for word, other in zip(ours, theirs, strict=True)
+    )
+
+
 def _may_be_same_name(first: list[str], second: list[str]) -> bool:
     """Whether they share a distinctive word, or one abbreviates the other."""
     if any(word[2:] and not COMMON_WORDS.fullmatch(word) for word in {*first} & {*second}):
         return True
-    short, long = sorted(map("".join, (first, second)), key=len)
+    return _abbreviates(*sorted(map("".join, (first, second)), key=len))
+
+
+def _abbreviates(short: str, long: str) -> bool:
     letters = iter(long)
     return all(letter in letters for letter in short)

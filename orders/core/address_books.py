@@ -7,10 +7,13 @@ from contextlib import contextmanager
 from datetime import datetime
 
 from orders.base.actor_names import connection_id_of
+from orders.base.countries import fold
 from orders.base.erased import is_known_address
+from orders.base.places import is_reformatted
 from orders.core.access import orders_of_connection
 from orders.core.connection_buyers import buyer_id_of
 from orders.models import AddressBook, Buyer, Connection, Operation, Order, ShippingCorrection
+from orders.models.address_books import address_id_of
 
 
 def read_book(buyer_id: str) -> AddressBook:
@@ -51,6 +54,21 @@ def correct_address(order: Order, address: dict[str, str] | None, *, now: dateti
             book.correct(order.shipping_address, address, at=now)
 
 
+def note_stored_address(order: Order, stored: dict[str, str], *, now: datetime) -> None:
+    """Stop using the locked order's address if the store's staff have replaced it."""
+    address = order.shipping_address
+    if not (address and stored.get("line1")) or is_reformatted(address, stored):
+        return
+    if is_reformatted(order.checkout.shipping_address or {}, stored):
+        return  # the store lacks a correction that was made in Sarvex
+    address_id = address_id_of(address)
+    for buyer_id in buyers_of(order):
+        with changing_book(buyer_id) as book:
+            # Every sync sees the change, and the buyer may have approved the address again.
+            if book.removed.get(address_id, 0) < order.created_at.timestamp():
+                book.remove(address_id, at=now)
+
+
 def buyers_of(order: Order) -> list[str]:
     """Return the buyers whose assistant placed the order, or who paid for it while signed in."""
     charges = order.operations.filter(type=Operation.Type.CHARGE)
@@ -70,10 +88,11 @@ def _add_charge(book: AddressBook, charge: Operation) -> None:
     # A checkout that was reopened can have been changed since.
     is_as_paid = request.get("checkout_version", 0) == checkout.version
     if address and is_known_address(address) and is_as_paid:
+        is_gift = name and fold(name) not in fold(address.get("name") or name)
         book.approve(
             ({"name": name} if name else {}) | address,
             (checkout.pricing or {}).get("shipping_option", ""),
-            is_default=request.get("default_address"),
+            is_default=request.get("default_address", False if is_gift else None),
             at=charge.created_at,
         )
 

@@ -62,7 +62,7 @@ def digest(stored: StoredOrder) -> str:
     parcel = (stored.carrier, stored.tracking_number)
     # A copy without these keeps the digest that release 0.3.0 stored, and is not synced again.
     tax = [stored.tax] if stored.is_tax_exact and stored.tax is not None else []
-    details = (stored.refunded, *parcel, *tax, *stored.problems)
+    details = (stored.refunded, *parcel, *tax, *stored.problems, *stored.address.values())
     return sha256(repr((*facts, *details)).encode()).hexdigest()[:32]
 
 

@@ -11,6 +11,9 @@ from orders.base.order_items import Parcel
 from orders.core.refund_parts import RefundPart
 from orders.stores.quotes import Quote
 
+# Stores have their own codes for states and territories, so those are not compared.
+ADDRESS_FIELDS = ("line1", "line2", "city", "postal_code")
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Refund:
@@ -106,6 +109,7 @@ class StoredOrder:
     difference in it is not reported. Each of `problems` is a sentence for the merchant about
     something else that is wrong with the copy, and how to end it. `shipping_reference` is that of
     the last `ShippingUpdate` written: empty before the first, and None if the store takes none.
+    `address` has the store's values for `ADDRESS_FIELDS`, if it gives them.
     """
 
     id: str
@@ -122,6 +126,7 @@ class StoredOrder:
     is_tax_exact: bool = field(default=True, compare=False)
     problems: tuple[str, ...] = ()
     shipping_reference: str | None = field(default=None, compare=False)
+    address: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
 
     @property
     def refunded(self) -> int:

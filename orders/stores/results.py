@@ -12,6 +12,7 @@ from django.utils import timezone
 from idempotency.rows import write
 from orders.base import storable
 from orders.core import audit_lines, events, locks
+from orders.core.address_books import note_stored_address
 from orders.core.audit_lines import Origin
 from orders.core.order_units import parcels_of, units_of
 from orders.models import Order, StockHold, StoreOrder
@@ -48,6 +49,7 @@ def record_copy(
     if stored is not None and stored.status != StoredStatus.DELETED:
         _take_number(order, stored)
         _take_shipment(order, stored)
+        note_stored_address(order, stored.address, now=timezone.now())
     if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
         _end_holds(order)
     if stored is not None:
@@ -102,6 +104,7 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
     if is_own and stored is not None:
         _take_number(order, stored)
         _take_shipment(order, stored)
+        note_stored_address(order, stored.address, now=timezone.now())
     health.record_success(lease.row.store)
 
 

@@ -1,6 +1,6 @@
 import pytest
 
-from orders.base.places import may_be_same_place
+from orders.base.places import is_reformatted, may_be_same_place
 from tests.buyer import ADDRESS
 
 HOME = ADDRESS | {"line2": "Apartment 2"}
@@ -34,3 +34,17 @@ def test_recognises_an_address_in_another_spelling(change, is_same):
 )
 def test_recognises_a_street_without_a_common_word(streets):
     assert may_be_same_place(*(ADDRESS | {"line1": street} for street in streets))
+
+
+@pytest.mark.parametrize(
+    ("change", "expected"),
+    [
+        ({"line1": "1 MAIN ST APT 2", "line2": "", "postal_code": "02134-1234"}, True),
+        ({"line1": "1 Man Street"}, False),
+        ({"line1": "1 Main Rd"}, False),
+        ({"line2": ""}, False),
+        ({"postal_code": "02143"}, False),
+    ],
+)
+def test_a_reformatted_address_is_not_a_corrected_one(change, expected):
+    assert is_reformatted(HOME, change) is expected

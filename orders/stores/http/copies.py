@@ -11,6 +11,7 @@ from orders.stores.http.fields import Fields
 from orders.stores.http.pricing import MAX_CURSOR
 from orders.stores.quotes import Quote, QuotedLine
 from orders.stores.records import (
+    ADDRESS_FIELDS,
     Changes,
     OrderSnapshot,
     Refund,
@@ -164,6 +165,7 @@ def _copy(order: Fields) -> StoredOrder:
     except ValueError:
         raise order.error("status", f"must be one of {', '.join(StoredStatus)}") from None
     stored_id = order.key("id", most=255)
+    address: dict[str, Any] = order.added("shipping_address", {})
     return StoredOrder(
         id=stored_id,
         number=order.text("number", most=255, required=False) or stored_id,
@@ -178,6 +180,7 @@ def _copy(order: Fields) -> StoredOrder:
         shipping_reference=order.added("shipping_reference", "")
         if order.has("shipping_reference")
         else None,
+        address={name: str(address[name] or "") for name in ADDRESS_FIELDS if name in address},
     )
 
 

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from orders.stores.records import ADDRESS_FIELDS
+from orders.stores.woocommerce.values import plain_name
+
 FIELDS = {
     "address_1": "line1",
     "address_2": "line2",
@@ -21,6 +24,14 @@ def address_fields(address: Mapping[str, str]) -> dict[str, str]:
     if address.get("country") == "US" and address.get("state") in US_TERRITORIES:
         address = {**address, "country": address["state"], "state": ""}
     return {theirs: address.get(ours) or "" for theirs, ours in FIELDS.items()}
+
+
+def stored_address(fields: Mapping[str, object]) -> dict[str, str]:
+    return {
+        ours: plain_name(fields[theirs], most=500)
+        for theirs, ours in FIELDS.items()
+        if ours in ADDRESS_FIELDS and theirs in fields
+    }
 
 
 def contact_fields(*sources: Mapping[str, str]) -> dict[str, str]:

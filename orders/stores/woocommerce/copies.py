@@ -6,6 +6,7 @@ import re
 from typing import Any
 
 from orders.stores.records import Note, Refund, StoredOrder, StoredStatus
+from orders.stores.woocommerce.addresses import stored_address
 from orders.stores.woocommerce.values import exact_minor, minor, plain_name
 
 CREATED_VIA = "sarvex"
@@ -33,12 +34,12 @@ REFUND_REASON = re.compile(r"\[Sarvex (.+?)\] ?(.*)", re.DOTALL)
 
 FIELDS = (
     "id,number,status,currency,total,total_tax,date_created_gmt,date_paid_gmt,meta_data,refunds,"
-    "coupon_lines"
+    "coupon_lines,shipping"
 )
 LINE_FIELDS = "prices_include_tax,needs_processing,line_items,shipping_lines,fee_lines"
 # Without `dp`, amounts are rounded to the store's current number of decimals.
 SUMMARY = {"dp": "6", "_fields": FIELDS}
-DETAIL = {"dp": "6", "_fields": f"{FIELDS},{LINE_FIELDS},shipping"}
+DETAIL = {"dp": "6", "_fields": f"{FIELDS},{LINE_FIELDS}"}
 
 
 def copy_of(record: dict[str, Any]) -> StoredOrder | None:
@@ -66,6 +67,7 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         is_tax_exact=bool(meta_value(record, EXACT_TAX_KEY)),
         problems=(*_coupon_problems(record), *_address_problems(record)),
         shipping_reference=str(meta_value(record, SHIPPING_KEY) or ""),
+        address=stored_address(record.get("shipping") or {}),
     )
 
 

@@ -262,6 +262,18 @@ def test_an_upgraded_account_gets_its_addresses_from_its_orders(
     assert [to for to in (ADDRESS, MOTHER) if is_approved(assistant, to)] == approved
 
 
+@pytest.mark.parametrize(("address", "default"), [(ADDRESS, ADDRESS), (MOTHER, None)])
+def test_an_upgraded_accounts_only_address_is_no_default_if_it_was_for_a_gift(
+    acme, assistant, address, default
+):
+    cart = assistant.cart(shipping_address=address, buyer={"name": "ada"})
+    assert not assistant.buyer_pays(cart, budget="100")["error"]
+
+    AddressBook.objects.filter(buyer__merchant=acme.id).delete()
+
+    assert default_of(assistant) == default
+
+
 def test_an_erasure_removes_an_orders_address_or_all_of_an_account(acme, assistant):
     assistant.grant()
     anne = {"email": "anne@example.com"}
