@@ -34,9 +34,10 @@ class EntryPoint:
     def __init__(self, shop):
         self.shop = shop
 
-    def complete(self, checkout_id, token=acp.CARD, *, key="", header="", **fields):
-        """`header` is the mandate to send in Sarvex-Mandate."""
+    def complete(self, checkout_id, token=acp.CARD, *, key="", header="", repeats="", **fields):
+        """`header` is the mandate to send in Sarvex-Mandate, and `repeats` is Sarvex-Repeat-Of."""
         headers = {"Sarvex-Mandate": header} if header else {}
+        headers |= {"Sarvex-Repeat-Of": repeats} if repeats else {}
         return self._complete(checkout_id, token, key or new_key(), headers, fields)
 
 

@@ -13,7 +13,7 @@ from orders.api.acp.paths import json_path
 from orders.api.problems import MAX_FIELD_LENGTH, response_for
 from orders.api.protocols.buyer_advice import NO_TOKEN, buyer_advice
 from orders.api.protocols.calls import Call
-from orders.api.protocols.pay import MANDATE_REQUIRED
+from orders.api.protocols.pay import MANDATE_REQUIRED, REPEAT_ADVICE
 from orders.checkouts.offers import PriceChanged
 from orders.errors import Refusal
 
@@ -64,6 +64,8 @@ def error_response(error: Exception, request: HttpRequest, body: Any = None) -> 
     message, fields = problem["detail"], {}
     if code == "mandate_required":
         message = MANDATE_REQUIRED
+    elif code == "repeated_purchase":
+        message = f"{message} {REPEAT_ADVICE.format_map(problem)}"
     elif isinstance(error, PriceChanged):
         message = PRICE_CHANGED
     elif code == "invalid_request" and problem.get("errors"):

@@ -33,6 +33,11 @@ MANDATE_REQUIRED = (
     f"This API key requires a mandate. Send the mandate's id in the {MANDATE_HEADER} header."
     " Nothing was charged."
 )
+# UCP and ACP have no field for `repeat_of`.
+REPEAT_ADVICE = (
+    "Only if the buyer has asked for a second order, complete again with the header"
+    " `Sarvex-Repeat-Of: {repeat_of}`."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,7 +92,7 @@ def pay(
         mandate_id="" if from_page else mandate_of(request, fields),
         buyer=fields.get("buyer"),
         purchaser=Purchaser(
-            repeat_of=fields.get("repeat_of", ""),
+            repeat_of=fields.get("repeat_of") or request.META.get("HTTP_SARVEX_REPEAT_OF", ""),
             is_on_page=from_page is not None,
             account_id=from_page.account_id if from_page else "",
         ),

@@ -77,7 +77,7 @@ def verify_request(
     """Return the key id of the request's first valid signature.
 
     It must cover the method, authority and path and, where the request has them, the query, the
-    body's digest, Idempotency-Key, Sarvex-Mandate and each of `signed_headers` (lower case). With
+    body's digest, Idempotency-Key, Sarvex's own headers and `signed_headers` (lower case). With
     `host_only`, the authority must be the request's Host, and cannot be that of SARVEX_URL.
 
     Raises:
@@ -92,7 +92,7 @@ def verify_request(
         required.append("content-digest")
     required += [
         name
-        for name in ("idempotency-key", "sarvex-mandate", *signed_headers)
+        for name in ("idempotency-key", "sarvex-mandate", "sarvex-repeat-of", *signed_headers)
         if request.headers.get(name) and name not in required
     ]
     if not is_signed(request):

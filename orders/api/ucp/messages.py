@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 from orders.api.protocols.buyer_advice import decline_message
-from orders.api.protocols.pay import MANDATE_REQUIRED
+from orders.api.protocols.pay import MANDATE_REQUIRED, REPEAT_ADVICE
 from orders.api.protocols.sessions import LATE_PAYMENT, Session, Status
 from orders.api.protocols.shops import Shop
 from orders.api.ucp.addresses import NATIVE_NAMES
@@ -109,7 +109,8 @@ def refusal_messages(refusal: Refusal, session: Session | None = None) -> list[d
     if code == "payment_failed" or any(field.startswith("payment") for field in by_field):
         return [error(code, refusal.detail, INSTRUMENTS)]
     if code == "repeated_purchase":
-        return [error(code, refusal.detail, severity=REVIEW)]
+        advice = REPEAT_ADVICE.format_map(refusal.members)
+        return [error(code, f"{refusal.detail} {advice}", severity=REVIEW)]
     if not by_field:
         return [error(code, CONTENTS.get(code, refusal.detail))]
     shipping = shipping_of(session.checkout) if session else Shipping()

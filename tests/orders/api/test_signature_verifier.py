@@ -108,11 +108,12 @@ def outcome(headers, *, method="POST", path=PATH, body=BODY):
     return "valid"
 
 
-def test_the_mandate_header_must_be_signed():
-    mandate = {"Sarvex-Mandate": "mnd_1"}
+@pytest.mark.parametrize("name", ["Sarvex-Mandate", "Sarvex-Repeat-Of"])
+def test_a_header_that_allows_a_payment_must_be_signed(name):
+    header = {name: "id_1"}
 
-    assert outcome(SIGNED | mandate).endswith(" sarvex-mandate")
-    assert outcome(SIGNER.sign("POST", URL, HEADERS | mandate, BODY)) == "valid"
+    assert outcome(SIGNED | header).endswith(f" {name.lower()}")
+    assert outcome(SIGNER.sign("POST", URL, HEADERS | header, BODY)) == "valid"
 
 
 def without(name):

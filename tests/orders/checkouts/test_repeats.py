@@ -57,6 +57,12 @@ def guest_tab(shop, buyer=None):
     return tab
 
 
+def buyers_cart(agent, protocol):
+    if protocol == "ucp":  # its completion has no buyer
+        return agent.client.open(ucp.cart(MUG=1) | {"buyer": BUYER})
+    return agent.open()
+
+
 def age_orders(shop, **age):
     Order.objects.filter(merchant=shop.id).update(created_at=F("created_at") - timedelta(**age))
 
@@ -213,6 +219,22 @@ def test_a_manager_chooses_whether_api_keys_are_refused(acme):
     assert [buy_after("manager", choice) for choice in ("refuse", "?", "warn")] == [409, 409, 200]
 
 
+@pytest.mark.parametrize("protocol", ["ucp", "acp"])
+def test_a_platform_can_reorder_at_a_shop_without_a_payment_page(acme, protocol):
+    add_product(acme, stock=None)
+    run("set_merchant", acme.id, "--repeats=refuse")
+    agent = ENTRY_POINTS[protocol](acme)
+    first, second, third = (buyers_cart(agent, protocol) for _ in range(3))
+    pay = partial(agent.complete, buyer=BUYER)
+    pay(first)
+
+    refused = pay(second, key="key").response.content.decode()
+    earlier = re.search(r"Sarvex-Repeat-Of: (\w+)", refused)[1]
+
+    assert [pay(second, key="key", repeats=earlier).code for _ in range(2)] == ["paid", "paid"]
+    assert (pay(third, repeats=earlier).code, charges(acme, 1500)) == (REPEAT, 2)
+
+
 class TestApiKeys:
     @pytest.fixture(autouse=True)
     def refusing(self, acme):
@@ -282,9 +304,7 @@ class TestApiKeys:
     @pytest.mark.parametrize("protocol", ENTRY_POINTS)
     def test_get_a_link_on_which_the_buyer_can_buy_again(self, acme, protocol):
         agent = ENTRY_POINTS[protocol](acme)
-        first, second = agent.open(), agent.open()
-        if protocol == "ucp":  # its completion has no buyer
-            first, second = (agent.client.open(ucp.cart(MUG=1) | {"buyer": BUYER}) for _ in "12")
+        first, second = buyers_cart(agent, protocol), buyers_cart(agent, protocol)
         assert agent.complete(first, buyer=BUYER).code == "paid"
 
         refused = agent.complete(second, buyer=BUYER)
