@@ -14,7 +14,7 @@ from idempotency.rows import write
 from orders.base.actor_names import connection_id_of
 from orders.buyers.automatic_pauses import ACTOR
 from orders.buyers.budgets import MONTHLY, claim_of, lock_connection, lock_owned
-from orders.buyers.inherited_limits import inherited_limits
+from orders.buyers.inherited_limits import inherited_limits, used_up_limits
 from orders.buyers.succession import KEEP_OTHERS, Succession
 from orders.core import mail_events
 from orders.core.audit_lines import noted
@@ -36,7 +36,7 @@ from orders.mandates.change_limits import apply_limits
 from orders.mandates.change_mandate import RESUME, REVOKE, SUSPEND, apply_change
 from orders.mandates.create_mandate import Terms, write_mandate
 from orders.models import CheckoutSession, Connection, Consent, Mandate, Merchant
-from orders.models.mandates import LIMITS, new_mandate_id
+from orders.models.mandates import new_mandate_id
 
 WORDING = (
     "Save this payment method, and let {assistant} charge it for orders from {merchant} without"
@@ -141,12 +141,10 @@ def _grant(
     claim = claim_of(buyer.merchant_id, buyer.actor)
     predecessors = succession.predecessors(replaced)
     paused = succession.paused_by_merchant(replaced)
-    taken_back = succession.taken_back(replaced)
-    added = inherited_limits([*succession.continued(replaced), *taken_back[:1]], mandate, now=now)
-    # A limit cannot be 0, so a pause stands in for one that is used up.
-    used_up = {name: 1 for name in LIMITS if added.get(name) == 0}
+    added = inherited_limits(succession, replaced, now=now)
+    used_up = dict.fromkeys(used_up_limits(added), 1)
     limits: dict[str, Any] = added | used_up | {MONTHLY: limit}
-    _stop_counting(taken_back, towards=succession.others)
+    _stop_counting(succession.taken_back(replaced), towards=succession.others)
     consent.replaces = replaced.id if replaced else KEEP_OTHERS
     if replaced:
         apply_change(replaced, REVOKE, claim, now=now)

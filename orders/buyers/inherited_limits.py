@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from datetime import datetime
 
 from orders.buyers.budgets import MONTHLY
+from orders.buyers.succession import Succession
 from orders.core.budget_pauses import MERCHANT, side_that_did
 from orders.core.mandate_usage import PURCHASES, TOTAL, read_usage
 from orders.mandates.change_limits import current_limits
 from orders.models import Mandate
+from orders.models.mandates import LIMITS
 
 
 def inherited_limits(
-    sources: Iterable[Mandate], current: Mandate | None, *, now: datetime
+    succession: Succession, replaced: Mandate | None, *, now: datetime
 ) -> dict[str, int]:
     """Return the lowest of each limit. Only the rest of a lifetime limit carries, which can be 0.
 
     A merchant cannot raise a budget's limits, so its own revocation ends them.
     """
+    current = succession.current
+    sources = [*succession.continued(replaced), *succession.taken_back(replaced)[:1]]
     lowest: dict[str, int] = {}
     own_use = _lifetime_use(current, now=now) if current else {}
     for source in filter(None, [current, *sources]):
@@ -32,6 +35,11 @@ def inherited_limits(
             limit = value if source is current else rest + own_use.get(name, 0)
             lowest[name] = min(limit, lowest.get(name, limit))
     return lowest
+
+
+def used_up_limits(inherited: dict[str, int]) -> list[str]:
+    """A limit cannot be 0, so the next budget starts paused instead."""
+    return [name for name in LIMITS if inherited.get(name) == 0]
 
 
 def _lifetime_use(budget: Mandate, *, now: datetime) -> dict[str, int]:

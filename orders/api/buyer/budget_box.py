@@ -16,6 +16,7 @@ from orders.api.buyer.open_purchases import OpenPurchase
 from orders.api.buyer.tickets import Ticket
 from orders.buyers.budgets import owned_by
 from orders.buyers.consents import wording_of
+from orders.buyers.inherited_limits import inherited_limits, used_up_limits
 from orders.buyers.succession import KEEP_OTHERS, Succession
 from orders.clock import database_now
 from orders.core.mandate_usage import used_this_month
@@ -95,12 +96,14 @@ def _choices(connection: Connection, checkout: CheckoutSession) -> dict[str, Any
     limit = source.max_per_month if source else None
     counted = succession.predecessors(None) + ([current.id] if current else [])
     time_zone = (current or checkout.merchant).time_zone
-    used = used_this_month(counted, time_zone, now=database_now())
+    now = database_now()
+    used = used_this_month(counted, time_zone, now=now)
+    used_up = used_up_limits(inherited_limits(succession, replaced, now=now))
     return {
         "limit": decimal_text(limit or _suggested(checkout.amount_total), currency),
         "current_limit": current and format_amount(current.max_per_month or 0, currency),
         "is_ticked": kept is not None,
-        "stays_paused": bool(succession.paused_by_merchant(replaced)),
+        "stays_paused": bool(used_up or succession.paused_by_merchant(replaced)),
         "already_used": used and format_amount(used, currency),
         "other_budgets": summaries_of(connection.buyer, succession.others),
         "replaces": replaced.id if replaced else KEEP_OTHERS,

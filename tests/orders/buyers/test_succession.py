@@ -167,8 +167,10 @@ class TestTheMerchantsLimits:
 
     def test_that_are_used_up_pause_the_next_budget(self, acme, first, budget):
         set_limits(acme, budget, max_purchases=1)
+        remove(first, budget)
 
-        assert read_mandate(acme, grant(remove(first, budget)))["status"] == "suspended"
+        assert "stays paused" in first.tab(first.cart()).text
+        assert read_mandate(acme, grant(first))["status"] == "suspended"
 
     def test_end_when_the_merchant_revokes(self, acme, first, budget):
         set_limits(acme, budget, max_per_purchase=2000)
