@@ -43,7 +43,7 @@ class BuyerLink:
 
 
 def buyer_url(checkout_id: str, *, actor: str, base_url: str) -> str:
-    return base_url.rstrip("/") + BuyerLink(checkout_id, _tag(actor)).path
+    return base_url.rstrip("/") + BuyerLink.of(checkout_id, actor).path
 
 
 def short_buyer_url(checkout_id: str, *, actor: str, base_url: str) -> str:

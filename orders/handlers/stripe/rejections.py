@@ -7,6 +7,7 @@ has moved money: if Stripe rewords a message, the error is reported as a misconf
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Any
 
 from orders.handlers.base import (
@@ -111,7 +112,7 @@ def saved_charge_rejection(error: dict[str, Any], facts: dict[str, Any]) -> Outc
     is_deleted = (error.get("code"), error.get("param")) == ("resource_missing", "customer")
     if is_deleted or outcome.code in (PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE):
         gone = {"code": PAYMENT_METHOD_UNUSABLE, "message": SAVED_CARD_GONE}
-        return declined(gone | {"advice_code": "do_not_try_again"}, facts)
+        return replace(declined(gone, facts), forbids_retry=True)
     return outcome
 
 
