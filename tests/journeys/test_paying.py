@@ -164,7 +164,7 @@ def test_only_a_challenge_pays_above_the_agents_mandate(buyer):
     buyer.page.goto(cart["buyer_url"])
 
     pay(buyer, "stripe", "4000000032200000")
-    buyer.see("The bank did not ask for confirmation")
+    buyer.see("The bank reported no confirmation")
     buyer.examine()
     pay(buyer, "stripe", CHALLENGED)
     buyer.press("Complete authentication")

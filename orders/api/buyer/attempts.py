@@ -103,14 +103,16 @@ def complete_attempt(
         approval = attempt.get(APPROVAL) or _approval(request, purchase, attempt, key=key)
         consent = Consent.objects.get(id=approval["consent"]) if approval["consent"] else None
         visit = purchase.visit(ticket, saves_method=consent is not None)
+        uses_mandate = falls_back_to_mandate(purchase, handler, now=timezone.now())
+        takes_any_card = consent is None and (approval["signed_in"] or uses_mandate)
+        checked = replace(visit, wants_challenge=False) if takes_any_card else visit
         connection.close()
         with (
             notifying_if_rejected(checkout.merchant_id, handler),
             slow_request(checkout.merchant_id),
         ):
-            form.check_token(fields["payment"]["token"], visit)
+            form.check_token(fields["payment"]["token"], checked)
         risk = attempt.get("risk", {})
-        uses_mandate = falls_back_to_mandate(purchase, handler, now=timezone.now())
         page = replace(
             page,
             browser=replace(page.browser, risk=risk, wants_challenge=visit.wants_challenge),

@@ -31,7 +31,7 @@ from orders.handlers.stripe.challenges import (
 CHARGE_IDS, REFUND_IDS = ("pi_",), ("re_", "pyr_")
 ANSWERED_ANOTHER = "Stripe's response is about a different payment."
 NOT_CHALLENGED = (
-    "The bank did not ask for confirmation, so the payment was cancelled. The assistant's spending"
+    "The bank reported no confirmation, so the payment was cancelled. The assistant's spending"
     " rules need it for this purchase. Try another card, or pay another way."
 )
 UNCONFIRMED = frozenset({"requires_payment_method", "requires_confirmation"})

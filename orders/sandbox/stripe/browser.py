@@ -24,6 +24,7 @@ CARDS = {
     "challenge": "pm_card_threeDSecure2Required",
     "frictionless": "pm_sandbox_frictionless",
     "attempted": "pm_sandbox_attempted",
+    "no_3ds": "pm_card_amex_threeDSecureNotSupported",
     "challenge_later": "pm_card_authenticationRequired",
     "decline_later": "pm_sandbox_decline_later",
 }

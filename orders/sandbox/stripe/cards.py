@@ -44,6 +44,10 @@ class Card:
     gets_fraud_warning: bool = False
 
     @property
+    def supports_three_d_secure(self) -> bool:
+        return not self.name.endswith("threeDSecureNotSupported")
+
+    @property
     def details(self) -> dict[str, Any]:
         """The fields that identify the card in a charge or a payment method."""
         wallet: dict[str, Any] | None = None

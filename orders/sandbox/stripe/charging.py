@@ -27,8 +27,7 @@ def attempt(
     Raises: Refused 402 for a decline.
     """
     card = _card_of(method, confirmation)
-    is_requested = card.needs_authentication or intent.requests_three_d_secure
-    if not (is_requested and card.authentication_flow):
+    if not (_uses_three_d_secure(intent, card) and card.authentication_flow):
         charge_card(call, intent, card, method)
     elif confirmation.off_session:
         raise _declined(
@@ -117,7 +116,7 @@ def charge_card(
     """Capture or authorise, without a challenge. Raises: Refused 402 for a decline."""
     method = method or PaymentMethod(card.name, call.now, card=card.name)
     charge = _new_charge(call, intent, method)
-    charge.authenticated = card.needs_authentication or intent.requests_three_d_secure
+    charge.authenticated = _uses_three_d_secure(intent, card)
     if card.decline is not None:
         raise _declined(call, intent, charge, method, card.decline)
     if intent.setup_future_usage and intent.customer:
@@ -189,3 +188,8 @@ def _fail(call: Call, intent: PaymentIntent, failure: Refused) -> None:
     intent.payment_method = intent.next_action = None
     call.save(intent)
     call.emit("payment_intent.payment_failed", intent)
+
+
+def _uses_three_d_secure(intent: PaymentIntent, card: Card) -> bool:
+    is_requested = card.needs_authentication or intent.requests_three_d_secure
+    return is_requested and card.supports_three_d_secure

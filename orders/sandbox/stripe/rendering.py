@@ -9,6 +9,7 @@ from typing import Any
 import orjson
 
 from . import method_details
+from .cards import stored_card
 from .connect import records as connect
 from .fields import nulls
 from .issuing import records as issuing
@@ -171,9 +172,7 @@ def _payment_method(method: PaymentMethod, document: Document) -> None:
         document["card"].update(
             generated_from=None,
             regulated_status="unregulated",
-            three_d_secure_usage={
-                "supported": not method.card.endswith("threeDSecureNotSupported")
-            },
+            three_d_secure_usage={"supported": stored_card(method.card).supports_three_d_secure},
         )
 
 

@@ -17,7 +17,7 @@ from tests.stores import open_cart
 pytestmark = pytest.mark.slow
 
 CREATE, CAPTURE, CANCEL = (f"/v1/payment_intents{end}" for end in ("", "/*/capture", "/*/cancel"))
-NOT_ASKED = "did not ask"
+NOT_ASKED = "reported no confirmation"
 PAID, RELEASED = ([("captured", 3000)], 1), ([("canceled", 0)], 0)
 
 
@@ -92,6 +92,16 @@ def test_within_the_mandate_the_first_attempt_pays(acme, behaviour, spent):
     assert spent_and_held(acme, mandate) == (spent, 0)
 
 
+@pytest.mark.parametrize(("limit", "expected"), [(5000, PAID), (100, ([], 0))])
+def test_a_card_without_3ds_pays_only_within_the_mandate(acme, limit, expected):
+    mandate = new_mandate(stocked(acme), max_total=limit, enforce=True)
+
+    pay_at_stripe(new_tab(acme), "no_3ds")
+
+    assert books(acme) == expected
+    assert spent_and_held(acme, mandate) == (3000 * len(acme.orders()), 0)
+
+
 def test_a_challenge_does_not_waive_the_mandate_for_an_agents_own_token(acme):
     mandate = new_mandate(acme, max_total=5000, enforce=True)
     payment = {"handler": "stripe", "token": "pm_card_authenticationRequired"}
@@ -117,12 +127,15 @@ def test_an_account_that_the_agent_could_have_made_proves_nothing(shop):
     assert books(shop) == RELEASED
 
 
-@pytest.mark.parametrize(("signed_in", "expected"), [(True, PAID), (False, RELEASED)])
-def test_the_assistants_own_buyer_needs_no_challenge(acme, signed_in, expected):
+@pytest.mark.parametrize(
+    ("signed_in", "card", "expected"),
+    [(True, "frictionless", PAID), (True, "no_3ds", PAID), (False, "frictionless", RELEASED)],
+)
+def test_the_assistants_own_buyer_needs_no_challenge(acme, signed_in, card, expected):
     assistant = Assistant.of(stocked(acme))
     Merchant.objects.filter(id=acme.id).update(enforced_agents=[assistant.connection.agent])
 
-    assistant.buyer_pays(assistant.cart(), "frictionless", signed_in=signed_in)
+    assistant.buyer_pays(assistant.cart(), card, signed_in=signed_in)
 
     assert books(acme) == expected
 
