@@ -259,6 +259,7 @@ class History:
         is_signed_in = "_secret_" in cart.id or self._chance(0.85)
         self.log.append(f"buyer opens {cart}, signed {'in' if is_signed_in else 'out'}")
         page = Page(self.shop, cart.link, self.buyer if is_signed_in else None)
+        self.oracle.check()  # the page ends a challenge that has expired
         if page.field("line1"):
             page.submit(email=EMAIL, **ADDRESSES[cart.errand.recipient])
         if not page.can_pay or ("Buy again" in page.text and not self._wants_repeat(cart.errand)):
