@@ -47,9 +47,7 @@ def record_copy(
         return
     is_current = order.event_sequence == lease.row.order.event_sequence
     if stored is not None and stored.status != StoredStatus.DELETED:
-        _take_number(order, stored)
-        _take_shipment(order, stored)
-        note_stored_address(order, stored.address, now=timezone.now())
+        _take_changes(order, stored)
     if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
         _end_holds(order)
     if stored is not None:
@@ -102,9 +100,7 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
     if order.payment_status == Order.Payment.REFUNDED:
         _end_holds(order)
     if is_own and stored is not None:
-        _take_number(order, stored)
-        _take_shipment(order, stored)
-        note_stored_address(order, stored.address, now=timezone.now())
+        _take_changes(order, stored)
     health.record_success(lease.row.store)
 
 
@@ -138,6 +134,12 @@ def _end_holds(order: Order) -> None:
 
 def _origin() -> Origin:
     return Origin(actor=ACTOR, request_id="", traceparent="", now=timezone.now())
+
+
+def _take_changes(order: Order, stored: StoredOrder) -> None:
+    _take_number(order, stored)
+    _take_shipment(order, stored)
+    note_stored_address(order, stored.address, now=timezone.now())
 
 
 def _take_number(order: Order, stored: StoredOrder) -> None:
