@@ -1,4 +1,4 @@
-"""A buyer's requests to cancel an order or to return its items."""
+"""A buyer's requests to cancel an order, to return its items or to change its address."""
 
 from __future__ import annotations
 
@@ -24,11 +24,16 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
     `returned_before`: the line's shipped units that refunds had taken by then. `reason` is the
     buyer's text, and `message` is the merchant's reply. `orders.core.rules.request_rules` says
     when a request is closed.
+
+    A return stays pending from `approved_at` until its items arrive. `received_items` has the units
+    that were accepted, if the merchant named them. `confirmed_at` is null until the buyer has
+    approved the requested `shipping_address`.
     """
 
     class Type(models.TextChoices):
         CANCEL = "cancel"
         RETURN = "return"
+        ADDRESS = "address"
 
     class Status(models.TextChoices):
         """pending → accepted or declined."""
@@ -53,13 +58,17 @@ class OrderRequest(ConcurrentTransitionMixin, models.Model):
     decided_by = models.CharField(max_length=255, blank=True, default="")
     decided_at = models.DateTimeField(null=True)
     message = models.CharField(max_length=500, blank=True, default="")
+    approved_at = models.DateTimeField(null=True)
+    received_items = models.JSONField(null=True)
+    shipping_address = models.JSONField(null=True)
+    confirmed_at = models.DateTimeField(null=True)
 
     class Meta:
         constraints = [
             models.UniqueConstraint(
-                fields=["order"],
+                fields=["order", "type"],
                 condition=Q(status="pending"),
-                name="one_pending_request_per_order",
+                name="one_pending_request_per_type",
             ),
         ]
         indexes = [

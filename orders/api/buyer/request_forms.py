@@ -75,7 +75,7 @@ def requests_context(order: Order, link: BuyerLink) -> dict[str, Any]:
         "order_path": link.path,
         "request_forms": [
             RequestForm(order, request_type, position=len(earlier))
-            for request_type in Type.values
+            for request_type in (Type.CANCEL, Type.RETURN)
             if not request_obstacle(order, request_type, earlier)
         ],
     }

@@ -44,7 +44,7 @@ def order_closure(order: Order, request_type: str) -> Closure | None:
         return Closure.REFUNDED
     if order.amount_disputed and not order.amount_refundable:
         return Closure.DISPUTED
-    is_too_late = request_type == Type.CANCEL and order.status == Order.Status.SHIPPED
+    is_too_late = request_type != Type.RETURN and order.status == Order.Status.SHIPPED
     return Closure.SHIPPED if is_too_late else None
 
 
@@ -59,7 +59,7 @@ def closure_of(request: OrderRequest) -> Closure | None:
         return Closure.ITEMS_REFUNDED
     if closure:
         return closure
-    if request.type == Type.CANCEL or units_to_return(request):
+    if request.type != Type.RETURN or units_to_return(request):
         return None
     lines = units_of(request.order)
     is_undecided = any(lines[item["index"]].pending for item in request.line_items)
