@@ -7,6 +7,7 @@ from typing import Final, Literal, NotRequired, TypedDict
 PENDING: Final = "pending"
 SUCCEEDED: Final = "succeeded"
 BOUNCED: Final = "bounced"
+RELEASED: Final = "released"  # never captured
 
 
 class ItemQuantity(TypedDict):
@@ -28,6 +29,8 @@ class Parcel(TypedDict):
     delivered_at: str | None
     # Only on a parcel that the merchant's store reported. The API does not show it.
     source: NotRequired[Literal["store"]]
+    # The id of the parcel that this one sends again. Its units are not counted twice.
+    replaces: NotRequired[str]
 
 
 class RefundedLine(ItemQuantity):
@@ -57,6 +60,14 @@ class ItemRefund(TypedDict):
     restock: bool
     # The `id` of the failed refund that these items were first chosen for.
     replaces: NotRequired[str]
+    # The amount of the entry's own refund; 0 if it has none. 0.4.0 did not store it.
+    paid: NotRequired[int]
+    # Other money that was assigned to the entry, by reference. Any beyond its price is goodwill.
+    covers: NotRequired[dict[str, int]]
+
+
+def price_of(refund: ItemRefund) -> int:
+    return refund["shipping_amount"] + sum(line["amount"] for line in refund["lines"])
 
 
 def restocked(refund: ItemRefund) -> dict[int, int]:

@@ -1,26 +1,30 @@
-"""Count the units of an order's lines: shipped, refunded and still to ship. Makes no query."""
+"""The unit counts of an order's account (`order_account.py`). Makes no query."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-from orders.base.order_items import BOUNCED, PENDING, SUCCEEDED, Parcel
+from orders.base.order_items import BOUNCED, PENDING, RELEASED, SUCCEEDED, Parcel
 from orders.models import Order
-from orders.models.orders import all_money_is_back
+from orders.models.orders import all_money_is_back, is_captured
 
 
 @dataclass(slots=True)
 class Units:
     """The units of the line at `index`.
 
-    `pending` units are held by unresolved refunds. `bounced` units were refunded, the bank returned
-    the money, and they have not been refunded again. `removed` units were refunded before they
-    shipped, and `removing` ones will be if their refund succeeds.
+    `paid` units were captured, and `released` ones never will be. `pending` units are held by
+    unresolved refunds. `bounced` units were refunded, the bank returned the money, and they have
+    not been refunded again. `returned` units were taken off the order after they shipped, `removed`
+    ones before, and `removing` ones will be if their refund succeeds.
     """
 
     index: int
     ordered: int
+    paid: int = 0
+    released: int = 0
     shipped: int = 0
+    returned: int = 0
     refunded: int = 0
     pending: int = 0
     bounced: int = 0
@@ -45,7 +49,7 @@ class Units:
 
     @property
     def refundable(self) -> int:
-        return max(self.ordered - self.refunded - self.pending, 0)
+        return max(self.ordered - self.released - self.refunded - self.pending, 0)
 
     @property
     def returnable(self) -> int:
@@ -61,20 +65,26 @@ def units_of(order: Order) -> list[Units]:
         for index, item in enumerate(order.line_items)
     ]
     for parcel in parcels_of(order):
-        for item in parcel["line_items"]:
+        for item in () if parcel.get("replaces") else parcel["line_items"]:
             lines[item["index"]].shipped += item["quantity"]
     for refund in order.item_refunds or ():
         status = refund["status"]
         for refunded in refund["lines"]:
             line, quantity = lines[refunded["index"]], refunded["quantity"]
             line.refunded += quantity * (status == SUCCEEDED)
+            line.released += quantity * (status == RELEASED)
+            returned = quantity - refunded["unshipped"] - refunded["repeated"]
+            line.returned += returned * (status != PENDING)
             line.pending += quantity * (status == PENDING)
             line.bounced += quantity * (status == BOUNCED) - refunded["repeated"]
             line.removed += refunded["unshipped"] * (status != PENDING)
             line.removing += refunded["unshipped"] * (status == PENDING)
-    if all_money_is_back(order):
-        for line in lines:
-            line.refunded, line.pending, line.bounced = line.ordered, 0, 0
+    for line in lines:
+        if order.status == Order.Status.CANCELLED:
+            line.released = line.ordered
+        line.paid = (line.ordered - line.released) * is_captured(order)
+        if all_money_is_back(order):
+            line.refunded, line.pending, line.bounced = line.paid, 0, 0
     return lines
 
 

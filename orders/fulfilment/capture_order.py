@@ -3,21 +3,28 @@
 from __future__ import annotations
 
 from datetime import datetime
-from functools import partial
 
 from idempotency.responses import Answer, Claim
-from orders.core.rules.order_rules import all_reserved
-from orders.models import Operation
+from idempotency.rows import Rows
+from orders.core.rules.item_rules import ItemChoice, amount_to_capture
+from orders.core.rules.order_rules import all_reserved, refuse_unless_allowed
+from orders.models import Operation, Order
 from orders.payments.accept import move_money
 from orders.payments.modify import Modification
 
 
 def capture_order(
-    *, claim: Claim, amount: int | None = None, respond_async: bool = False, now: datetime
+    *,
+    claim: Claim,
+    amount: int | None = None,
+    items: ItemChoice | None = None,
+    respond_async: bool = False,
+    now: datetime,
 ) -> Answer:
     """Capture the payment of the claim's order, and confirm it; 200 with the operation.
 
     `amount` is in minor units, and the provider releases the rest; None captures everything.
+    With `items`, it defaults to their price, and the other units are released.
     An authorisation that the provider has given up meanwhile is a 402, and the order cancelled.
 
     Raises:
@@ -26,9 +33,16 @@ def capture_order(
         Invalid: `amount` exceeds the authorisation, or is not valid in the order's currency.
         NotFound, KeyReused, RequestInProgress
     """
+
+    def hold(order: Order, earlier: Operation | None) -> tuple[int, Rows]:
+        refuse_unless_allowed(order, "capture")
+        total = amount_to_capture(order, items, amount) if items else amount
+        return all_reserved(order, earlier, verb="capture", amount=total)
+
     capture = Modification(
         type=Operation.Type.CAPTURE,
-        hold=partial(all_reserved, verb="capture", amount=amount),
+        hold=hold,
+        request={"captured_items": items.dump()} if items else {},
         now=now,
     )
     return move_money(capture, claim, respond_async=respond_async, now=now)

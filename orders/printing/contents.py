@@ -9,7 +9,8 @@ from zoneinfo import ZoneInfo
 from orders.base.order_items import Parcel
 from orders.core.line_items import line_name
 from orders.core.operation_messages import payment_method_name
-from orders.core.refund_parts import SplitRefund, refunds_of
+from orders.core.order_account import SplitRefund
+from orders.core.refund_records import read_account
 from orders.core.shipments import item_names, shipments_of
 from orders.currencies import format_amount
 from orders.models import Operation, Order
@@ -83,8 +84,7 @@ def refund_rows(order: Order, dates: Dates) -> list[RefundRow]:
             tax=format_amount(refund.tax, order.currency),
             amount=refund.amount,
         )
-        for refund in refunds_of(order)
-        if not refund.reference.startswith("uncaptured_")
+        for refund in read_account(order).refunds
     ]
 
 

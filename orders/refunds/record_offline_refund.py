@@ -53,8 +53,8 @@ def record_offline_refund(
             # It must sort after the failures that it covers, which either clock may have dated.
             created_at=max(now, database_now()),
         )
-        refunded_items.paid_another_way(amount, order)
         order.amount_refunded_offline += amount
+        refunded_items.paid_another_way(amount, order)
         order.updated_at = now
         facts = {"amount": amount, "currency": order.currency}
         entry = audit_lines.decided(

@@ -7,6 +7,7 @@ from functools import partial
 
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.core.order_account import UNCAPTURED, SplitRefund
 from orders.core.rules.item_rules import ItemChoice, amount_for_items, plan_item_refund
 from orders.core.rules.order_rules import (
     InvalidTransition,
@@ -14,6 +15,7 @@ from orders.core.rules.order_rules import (
     refuse_other_refunded,
     refuse_other_refunded_offline,
 )
+from orders.core.rules.unassigned_rules import IsKnown, refuse_if_perhaps_paid
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order
 from orders.payments.accept import move_money
@@ -48,7 +50,7 @@ def refund_order(
     `items`, their units are held too, and `amount` defaults to what the buyer paid for them.
 
     Raises:
-        InvalidTransition: nothing was captured.
+        InvalidTransition: nothing was captured, or unassigned money may have been for the items.
         RefundExceedsCaptured: more than is left.
         AmountRefundedChanged: another amount is refunded, or held, than the caller expects.
         OperationInProgress: all that is left is held by a refund that is under way.
@@ -57,6 +59,11 @@ def refund_order(
     expected_offline = expected_amount_refunded_offline
     if expected_amount_refunded is not None or expected_amount_refund_pending is not None:
         expected_offline = expected_offline or 0
+
+    def is_known(earlier: SplitRefund) -> bool:
+        is_own = earlier.actor == claim.actor or earlier.id == UNCAPTURED
+        return is_own or expected_amount_refunded is not None
+
     refund = Refund(
         hold=partial(
             hold_refund,
@@ -65,6 +72,7 @@ def refund_order(
             expected_pending=expected_amount_refund_pending,
             expected_offline=expected_offline,
             items=items,
+            is_known=is_known,
             now=now,
         ),
         request={"reason": reason} if reason else {},
@@ -83,6 +91,7 @@ def hold_refund(
     expected_pending: int | None = None,
     expected_offline: int | None = None,
     items: ItemChoice | None = None,
+    is_known: IsKnown | None = None,
     now: datetime,
 ) -> tuple[int, Rows]:
     """Hold what is to be sent back of the locked order; return it, and what else is to be written.
@@ -113,10 +122,14 @@ def hold_refund(
             amount = amount_for_items(order, items, amount)
         # The same request to the provider on every try: "all that is left" is what it first was.
         held_amount = amount_to_refund(order, earlier.amount if earlier else amount)
-    if items:
-        refunded_items.hold(order, refunded_items.as_replacement(items, order))
-    elif choice := refunded_items.replaced_by(held_amount, order, earlier):
-        refunded_items.hold(order, choice)
+        if items:
+            refuse_if_perhaps_paid(order, items, is_known=is_known)
+    # A manager may have assigned a recovered refund while it counted as external.
+    if not (earlier and refunded_items.assigned_to(order, earlier.root_id)):
+        if items:
+            refunded_items.hold(order, refunded_items.as_replacement(items, order), held_amount)
+        elif choice := refunded_items.replaced_by(held_amount, order, earlier):
+            refunded_items.hold(order, choice, held_amount)
     order.amount_refund_pending += held_amount
     order.updated_at = now
     return held_amount, rows

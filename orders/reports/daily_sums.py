@@ -13,8 +13,8 @@ from django.db.models import Count, F, Max, Q, QuerySet, Sum, Value
 from django.db.models.functions import TruncDate
 
 from orders.core.mode_filters import counted_for
+from orders.core.refund_records import read_accounts
 from orders.models import Merchant, Order
-from orders.reports.refund_taxes import taxes_of
 
 
 class Entry(NamedTuple):
@@ -100,8 +100,8 @@ def _with_tax(sums: QuerySet[Any, Any], *, sign: int) -> list[Entry]:
         )
     )
     taxes: dict[str, int] = {}
-    for order_id, split in taxes_of({pk for group in groups for pk in group[-1]}).items():
-        taxes |= {order_id: split.captured, **{each.id: each.tax for each in split.refunds}}
+    for order_id, account in read_accounts({pk for group in groups for pk in group[-1]}).items():
+        taxes |= {order_id: account.tax_captured, **{each.id: each.tax for each in account.history}}
     return [
         # A refund in another currency than its order's is not split, and returns no tax.
         Entry(*row)._replace(tax=sign * (whole + sum(taxes.get(str(pk), 0) for pk in split_rows)))

@@ -7,8 +7,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from orders.base.inline import Inline
 from orders.base.shares import portion
+from orders.core.order_account import Account, SplitRefund
+from orders.core.refund_records import read_accounts
 from orders.models import BalanceTransaction, Order
-from orders.reports.refund_taxes import OrderTax, TaxedRefund, taxes_of
 
 Kind = BalanceTransaction.Kind
 TAXED = (Kind.CHARGE, Kind.REFUND, Kind.DISPUTE)
@@ -48,16 +49,15 @@ def tax_by_transaction(
     for row in rows.order_by("made_at", "id"):
         if (row.merchant_id, row.payment) in orders:
             histories[row.merchant_id, row.payment].append(row)
-    split = taxes_of(
+    accounts = read_accounts(
         [orders[key].id for key in histories if _needs_split(orders[key], histories[key])]
     )
     taxes: dict[int, int] = {}
     for key, history in histories.items():
         order = orders[key]
-        whole = OrderTax(captured=order.checkout.tax_amount, refunds=[])
         # The provider's times are whole seconds, so a refund can tie with its payment.
         history.sort(key=lambda row: not _is_payment(row))
-        for row, amount, tax in _in_sale_currency(order, history, split.get(order.id, whole)):
+        for row, amount, tax in _in_sale_currency(order, history, accounts.get(order.id)):
             converted = portion(abs(tax), abs(row.gross), abs(amount)) * (-1 if tax < 0 else 1)
             taxes[row.id] = tax if in_sale_currency or row.currency == order.currency else converted
     return taxes
@@ -70,18 +70,20 @@ def _needs_split(order: Order, history: list[BalanceTransaction]) -> bool:
 
 
 def _in_sale_currency(
-    order: Order, history: list[BalanceTransaction], split: OrderTax
+    order: Order, history: list[BalanceTransaction], account: Account | None
 ) -> Iterator[tuple[BalanceTransaction, int, int]]:
     """Yield each row with its signed amount and tax.
 
     A refund that Sarvex knows has its own tax. Any other row has its share of what is left.
     """
-    total, tax = order.amount_captured or order.amount_total, split.captured
+    total = order.amount_captured or order.amount_total
+    tax = account.tax_captured if account else order.checkout.tax_amount
+    refunds = account.history if account else []
     kept, kept_tax = (0, 0) if _is_payment(history[0]) else (total, tax)
     charges = [row.gross for row in history if row.kind == Kind.CHARGE]
     captured, settled = total, sum(charges) or max(charges, default=0)
     # A refund has one row, and a second of the opposite sign if it bounces.
-    unmatched = {-1: list(split.refunds), 1: list(split.refunds)}
+    unmatched = {-1: list(refunds), 1: list(refunds)}
     named = {row.source for row in history}
     for row in history:
         sign, amount = (-1 if row.gross < 0 else 1), row.gross
@@ -100,11 +102,11 @@ def _in_sale_currency(
 
 
 def _match(
-    row: BalanceTransaction, amount: int, refunds: list[TaxedRefund], named: set[str]
-) -> TaxedRefund | None:
+    row: BalanceTransaction, amount: int, refunds: list[SplitRefund], named: set[str]
+) -> SplitRefund | None:
     """Find a row's refund by its id, or else by amount among those that no row names."""
-    by_id = (each for each in refunds if row.source and each.reference == row.source)
-    unnamed = (each for each in refunds if not each.reference or each.reference not in named)
+    by_id = (each for each in refunds if row.source and each.provider_id == row.source)
+    unnamed = (each for each in refunds if not each.provider_id or each.provider_id not in named)
     return next(by_id, None) or next((each for each in unnamed if each.amount == abs(amount)), None)
 
 

@@ -8,7 +8,7 @@ from enum import StrEnum
 from typing import Any
 
 from orders.base.order_items import Parcel
-from orders.core.refund_parts import RefundPart
+from orders.core.order_account import RefundPart
 from orders.stores.quotes import Quote
 
 # Stores have their own codes for states and territories, so those are not compared.

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from orders.base.erased import ERASED
 from orders.core.order_units import parcels_of
-from orders.core.refund_parts import refunds_of
+from orders.core.refund_records import read_account
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
 from orders.stores.quotes import Quote
@@ -22,6 +22,7 @@ def snapshot_of(order: Order, *, shipping: ShippingUpdate | None = None) -> Orde
     """
     checkout, captured = order.checkout, order.amount_captured
     uncaptured = max(order.amount_total - captured, 0) if captured else 0
+    account = read_account(order)
     return OrderSnapshot(
         order_id=order.id,
         currency=order.currency,
@@ -41,7 +42,7 @@ def snapshot_of(order: Order, *, shipping: ShippingUpdate | None = None) -> Orde
         is_cancelled=order.status == Order.Status.CANCELLED,
         refunds=tuple(
             Refund(reference=r.reference, amount=r.amount, reason=r.reason, parts=r.parts)
-            for r in refunds_of(order)
+            for r in filter(None, [account.uncaptured, *account.refunds])
         ),
         kept=captured - order.amount_refunded,
         refunded=order.amount_refunded + uncaptured,

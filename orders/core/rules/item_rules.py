@@ -1,4 +1,4 @@
-"""Which units of an order can be refunded, and for how much. Makes no query."""
+"""Which units of an order can be refunded or captured, and for how much. Makes no query."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ from typing import Any
 from django.utils.text import get_text_list
 
 from orders import currencies
-from orders.base.order_items import BOUNCED, PENDING, ItemRefund, RefundedLine
+from orders.base.order_items import PENDING, ItemRefund, RefundedLine, price_of
 from orders.base.shares import portion
 from orders.core.line_items import line_name
+from orders.core.order_account import account_of
 from orders.core.order_units import Units, parcels_of, units_of
 from orders.core.paid_amounts import Paid, paid_amounts
 from orders.core.rules.order_rules import InvalidTransition, RefundExceedsCaptured
@@ -32,6 +33,9 @@ class ItemChoice:
     `quantities` maps a line's index to its units. Unshipped units are taken first, except for
     those in `returned`. `shipping` includes its tax, unless `adds_shipping_tax`. A refund is
     rejected once its `unshipped` units have shipped, or anything has if it `cancels` the order.
+
+    `covers` is unassigned money that counts towards the items. A choice that `is_goodwill` can be
+    empty. `despite_unassigned` confirms that other unassigned money was not for the items.
     """
 
     quantities: Mapping[int, int] = field(default_factory=dict)
@@ -41,11 +45,14 @@ class ItemChoice:
     adds_shipping_tax: bool = False
     restock: bool = False
     cancels: bool = False
+    covers: Mapping[str, int] = field(default_factory=dict)
+    is_goodwill: bool = False
+    despite_unassigned: bool = False
     replaces: str = ""  # see `ItemRefund`; it is not dumped
 
     @property
     def is_everything(self) -> bool:
-        return not (self.quantities or self.shipping)
+        return not (self.quantities or self.shipping or self.is_goodwill)
 
     @classmethod
     def of(cls, refund: ItemRefund) -> ItemChoice:
@@ -56,6 +63,7 @@ class ItemChoice:
             returned={line["index"]: line["quantity"] - line["unshipped"] for line in lines},
             shipping=refund["shipping_amount"],
             restock=refund["restock"],
+            covers=refund.get("covers", {}),
             replaces=refund.get("replaces", refund["id"]),
         )
 
@@ -67,10 +75,12 @@ class ItemChoice:
             f"{quantity} × {line_name(order.line_items[index])}"
             for index, quantity in sorted(self.quantities.items())
         ]
-        return str(get_text_list([*names, *(["shipping"] if self.shipping else [])], "and"))
+        names += ["shipping"] * bool(self.shipping) + ["goodwill"] * self.is_goodwill
+        return str(get_text_list([*names], "and"))
 
     def dump(self) -> dict[str, Any]:
-        """Return the choice as JSON, for `load`."""
+        """Return the choice as JSON, for `load`. 0.4.0 can load it unless it uses newer fields."""
+        newer = ("covers", "is_goodwill", "despite_unassigned")
         return {
             "quantities": sorted(map(list, self.quantities.items())),
             "returned": sorted(map(list, self.returned.items())),
@@ -79,6 +89,7 @@ class ItemChoice:
             "adds_shipping_tax": self.adds_shipping_tax,
             "restock": self.restock,
             "cancels": self.cancels,
+            **{name: value for name in newer if (value := getattr(self, name))},
         }
 
     @classmethod
@@ -141,13 +152,45 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
 
 def amounts_left(order: Order) -> list[int]:
     """Return what no refund by item covers: of each line, and then of the shipping."""
-    left = [part.total for part in paid_amounts(order.checkout).parts]
-    for refund in order.item_refunds or ():
-        if refund["status"] != BOUNCED:
-            left[-1] -= refund["shipping_amount"]
-            for line in refund["lines"]:
-                left[line["index"]] -= line["amount"]
-    return left
+    return account_of(order).left
+
+
+def are_free(order: Order, choice: ItemChoice) -> bool:
+    """Whether the choice has only units that cost nothing. This never changes for an order."""
+    free = {
+        index for index, paid in enumerate(paid_amounts(order.checkout).lines) if not paid.total
+    }
+    return bool(choice.quantities) and not choice.shipping and choice.quantities.keys() <= free
+
+
+def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
+    """Return what a capture of these items leaves out. Raises `Invalid` if the order lacks them."""
+    require_lines(order, captured.quantities)
+    rest = {}
+    for index, item in enumerate(order.line_items):
+        wanted = captured.quantities.get(index, 0)
+        if wanted > item["quantity"]:
+            message = f"{item['quantity']} of {line_name(item)} can be captured, not {wanted}."
+            raise Invalid(message, errors={"line_items": [message]})
+        if wanted < item["quantity"]:
+            rest[index] = item["quantity"] - wanted
+    paid, step = paid_amounts(order.checkout).shipping, currencies.row_of(order.currency).step
+    shipping = paid.total - _shipping(captured, paid, paid.total, step)
+    return ItemChoice(
+        quantities=rest, shipping=shipping, restock=captured.restock, is_goodwill=True
+    )
+
+
+def amount_to_capture(order: Order, items: ItemChoice, amount: int | None) -> int:
+    """Return the price of the items, or a lower `amount`. Raises `Invalid`."""
+    price = order.amount_total - value_of(order, plan_item_refund(order, released_by(order, items)))
+    if not price:
+        message = "These items cost nothing, so there is nothing to capture."
+        raise Invalid(message, errors={"line_items": [message]})
+    if amount is not None and amount > price:
+        message = f"The amount must be at most the items' {format_amount(price, order.currency)}."
+        raise Invalid(message, errors={"amount": [message]})
+    return amount or price
 
 
 def value_of(order: Order, refund: ItemRefund) -> int:
@@ -157,8 +200,7 @@ def value_of(order: Order, refund: ItemRefund) -> int:
     """
     step = amounts_of(order.payment_handler).step(order.currency)
     before = order.amount_total - sum(amounts_left(order))
-    value = refund["shipping_amount"] + sum(line["amount"] for line in refund["lines"])
-    return portion(before + value, 1, 1, step) - portion(before, 1, 1, step)
+    return portion(before + price_of(refund), 1, 1, step) - portion(before, 1, 1, step)
 
 
 def amount_for_items(order: Order, choice: ItemChoice, amount: int | None) -> int | None:

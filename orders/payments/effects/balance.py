@@ -7,6 +7,7 @@ events. The caller's transaction must hold the order's lock.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 from functools import partial
 
 from django.db.models import Q
@@ -18,7 +19,9 @@ from orders.base.order_items import Parcel
 from orders.core import audit_lines, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
+from orders.core.order_account import uncaptured_reference
 from orders.core.order_units import is_fully_shipped, parcel_id, units_of
+from orders.core.rules.item_rules import ItemChoice, released_by
 from orders.core.rules.transitions import ends_refunded, preconditions, step
 from orders.models import (
     CheckoutSession,
@@ -29,13 +32,15 @@ from orders.models import (
     OrphanCharge,
 )
 from orders.models.orders import all_money_is_back, is_in_stock
-from orders.payments.effects import stock
+from orders.payments.effects import refunded_items, stock
 from orders.payments.effects.reservations import follow_order
 from orders.search.searchable_fields import shipping_search
 
 
-def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Rows:
-    """Record a capture. With `confirm`, also confirm the order if it is in stock.
+def captured(
+    order: Order, amount: int, *, confirm: bool, items: ItemChoice | None = None, origin: Origin
+) -> Rows:
+    """Record a capture, of `items` if named. With `confirm`, confirm the order if it is in stock.
 
     Does nothing if a capture is already recorded. The payment may have been fully refunded in the
     provider's dashboard by now, and the order is then not confirmed.
@@ -44,6 +49,11 @@ def captured(order: Order, amount: int, *, confirm: bool, origin: Origin) -> Row
         return []
     order.amount_captured, order.captured_at = amount, origin.now
     order.tell_payment_status()
+    if items:
+        released, rest = released_by(order, items), order.amount_total - amount
+        if rest or released.quantities:
+            covers = {uncaptured_reference(order): rest}
+            refunded_items.without_refund(order, replace(released, covers=covers))
     steps: Rows = []
     confirm = confirm and not order.is_excluded
     if confirm and is_in_stock(order) and not all_money_is_back(order):
@@ -62,6 +72,8 @@ def may_take_over(order: Order, amount: int) -> bool:
 
 def captured_amount_corrected(order: Order, amount: int, *, origin: Origin) -> Rows:
     """Correct the captured amount, after a further capture or a wrong manual resolution."""
+    if amount > order.amount_captured:
+        refunded_items.captured_more(order)
     order.amount_captured = amount
     source = DailyRollup.Source.CAPTURES if order.captured_at else DailyRollup.Source.PAYMENTS
     DailyRollup.invalidate(order.merchant_id, source, since=order.captured_at or order.created_at)

@@ -7,16 +7,25 @@ from dataclasses import replace
 
 from django.db.models import Q
 
-from orders.base.order_items import BOUNCED, PENDING, SUCCEEDED, ItemRefund, restocked
+from orders.base.order_items import BOUNCED, PENDING, RELEASED, SUCCEEDED, ItemRefund, restocked
+from orders.core.order_account import OFFLINE, uncaptured_reference
+from orders.core.refund_records import read_account
 from orders.core.refunds_owed import UncoveredRefunds
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
-from orders.models import ExternalMovement, Operation, Order
+from orders.models import DailyRollup, ExternalMovement, Operation, Order
 from orders.payments.effects import stock
 
 
-def hold(order: Order, choice: ItemChoice) -> ItemRefund:
-    """Hold what is left of the chosen items for a new refund."""
+def hold(order: Order, choice: ItemChoice, paid: int) -> ItemRefund:
+    """Hold what is left of the chosen items for a new refund of the amount `paid`."""
     items = plan_item_refund(order, choice, is_made=True)
+    items["paid"] = paid
+    if choice.covers:  # some of it may have failed, or been assigned, since the choice was made
+        items["covers"] = {
+            refund.reference: min(choice.covers[refund.reference], refund.unassigned)
+            for refund in read_account(order).unassigned
+            if choice.covers.get(refund.reference)
+        }
     if choice.replaces:
         items["replaces"] = choice.replaces
     order.item_refunds = [*(order.item_refunds or ()), items]
@@ -73,9 +82,16 @@ def follow_external(
     """
     name = f"external_{movement.id}"
     if replaced:
-        hold(order, replaced).update({"id": name, "refund": movement.reference})
+        hold(order, replaced, movement.amount).update({"id": name, "refund": movement.reference})
     items = next((entry for entry in order.item_refunds or () if entry["id"] == name), None)
-    if items is None or items["status"] == BOUNCED:
+    if items is None:
+        is_settled = movement.operation_id is None and movement.status != movement.Status.PENDING
+        reference = movement.operation_name or movement.reference
+        is_refund = movement.kind == ExternalMovement.Kind.REFUND
+        return (
+            is_refund and is_settled and _follow_assigned(order, reference, is_paid=movement.counts)
+        )
+    if items["status"] == BOUNCED:
         return False
     is_held = items["status"] == PENDING
     if not movement.counts and is_held:
@@ -93,45 +109,101 @@ def succeeded(operation: Operation, order: Order) -> None:
     """Count the refund's units as refunded, and restock them if that was requested."""
     if items := _entry(operation, order, PENDING):
         _complete(order, items, {**items, "refund": operation.root_id})
+    _follow_assigned(order, operation.root_id, is_paid=True)
 
 
 def made_late(operation: Operation, order: Order, *, reference: str) -> None:
     """Count the items of a refund that was recorded as failed, but exists at the provider."""
     if first := operation.handler_request.get("items"):
-        items = hold(order, ItemChoice.of(first))
+        items = hold(order, ItemChoice.of(first), operation.amount)
         _complete(order, items, {**items, "id": first["id"], "refund": reference})
 
 
 def paid_another_way(amount: int, order: Order) -> None:
-    """Count the items of the failed refund that this payment replaces."""
+    """Count the items of the failed refund that this payment, already on the order, replaces."""
     if choice := replaced_by(amount, order):
-        without_refund(order, choice)
+        without_refund(order, replace(choice, covers={**choice.covers, OFFLINE: amount}))
 
 
 def without_refund(order: Order, choice: ItemChoice) -> None:
-    """Count items as refunded that were free, or whose price has gone back another way."""
-    items = hold(order, choice)
-    _complete(order, items, items)
+    """Take off items that were free, or whose price the choice `covers`.
+
+    They are only held while a refund that covers them is pending.
+    """
+    items = hold(order, choice, 0)
+    covers = items.get("covers", {})
+    if not any(one.is_pending and one.reference in covers for one in read_account(order).history):
+        _complete(order, items, items)
+
+
+def captured_more(order: Order) -> None:
+    """Undo what was released: the buyer may now have paid for it."""
+    for items in order.item_refunds or ():
+        if items["status"] == RELEASED:
+            _release(order, items)
+            _restock(order, items, sign=-1)
+    _follow_assigned(order, uncaptured_reference(order), is_paid=False)
 
 
 def failed(operation: Operation, order: Order) -> None:
     """Release the units that the refund held."""
     if items := _entry(operation, order, PENDING):
         _release(order, items)
+    _follow_assigned(order, operation.root_id, is_paid=False)
 
 
 def bounced(operation: Operation, order: Order) -> None:
     """Let the units be refunded again. They stay in stock, and do not have to ship."""
     if items := _entry(operation, order, SUCCEEDED):
         _replace(order, items, {**items, "status": BOUNCED})
+    if operation.reversed_at:
+        _follow_assigned(order, operation.root_id, is_paid=False)
+
+
+def assigned_to(order: Order, reference: str) -> list[ItemRefund]:
+    """Return the entries that a refund by amount was assigned to."""
+    entries = (entry for entry in order.item_refunds or () if entry["status"] != BOUNCED)
+    return [entry for entry in entries if reference in entry.get("covers", {})]
+
+
+def rename_refund(order: Order, old: str, new: str) -> None:
+    """Keep the assignments of an external refund that has turned out to be Sarvex's own."""
+    for items in assigned_to(order, old):
+        covers = {new if name == old else name: n for name, n in items["covers"].items()}
+        _replace(order, items, {**items, "covers": covers})
+
+
+def _follow_assigned(order: Order, reference: str, *, is_paid: bool) -> bool:
+    """Apply a refund's outcome to the items that it was assigned to. Return whether any changed."""
+    before = order.item_refunds
+    for items in assigned_to(order, reference):
+        is_held = items["status"] == PENDING
+        others = {name: n for name, n in items["covers"].items() if name != reference}
+        if is_paid:
+            if is_held and not items["paid"]:
+                _complete(order, items, items)
+        elif items["paid"]:  # its own refund stands, and the rest is owed by amount
+            _replace(order, items, {**items, "covers": others})
+        elif is_held:
+            _release(order, items)
+        else:
+            _replace(order, items, {**items, "status": BOUNCED})
+    return order.item_refunds is not before
 
 
 def _complete(order: Order, held: ItemRefund, items: ItemRefund) -> None:
-    _replace(order, held, {**items, "status": SUCCEEDED})
+    is_uncaptured = not items.get("paid") and [*items.get("covers", ())] == [
+        uncaptured_reference(order)
+    ]
+    _replace(order, held, {**items, "status": RELEASED if is_uncaptured else SUCCEEDED})
+    _restock(order, items)
+
+
+def _restock(order: Order, items: ItemRefund, *, sign: int = 1) -> None:
     if order.checkout.pricing is not None and not order.is_excluded:
         counts: Counter[str] = Counter()
         for index, quantity in restocked(items).items():
-            counts[order.line_items[index]["sku"]] += quantity
+            counts[order.line_items[index]["sku"]] += sign * quantity
         stock.restock(order.checkout, counts, is_test=order.livemode is False)
 
 
@@ -147,3 +219,10 @@ def _release(order: Order, items: ItemRefund) -> None:
 
 def _replace(order: Order, old: ItemRefund, new: ItemRefund) -> None:
     order.item_refunds = [new if entry is old else entry for entry in order.item_refunds or ()]
+    if old.get("covers") and order.checkout.tax_amount:  # earlier amounts now have another tax
+        sources = DailyRollup.Source
+        for source in (
+            sources.CAPTURES if order.captured_at else sources.PAYMENTS,
+            sources.REFUNDS,
+        ):
+            DailyRollup.invalidate(order.merchant_id, source, order.captured_at or order.created_at)

@@ -7,6 +7,7 @@ from datetime import datetime, timedelta
 from idempotency.rows import Rows
 from orders.core import events
 from orders.core.api_objects.documents import operation_and_order_document
+from orders.core.rules.item_rules import ItemChoice
 from orders.handlers.base import AUTHORIZATION_GONE, Handler, Outcome
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import Operation
@@ -45,7 +46,12 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
     order = locked_order(operation)
     from_status = order.status
     origin = origin_of(operation, now=now)
-    rows = balance.captured(order, outcome.captured_amount, confirm=True, origin=origin)
+    stored = operation.handler_request.get("captured_items")
+    is_as_asked = outcome.captured_amount == operation.amount
+    items = ItemChoice.load(stored) if stored and is_as_asked else None
+    rows = balance.captured(
+        order, outcome.captured_amount, confirm=True, items=items, origin=origin
+    )
     rows = rows or [events.operation_updated(operation)]
     return Effect(
         rows=[*rows, *follow_money(order.checkout, order)],

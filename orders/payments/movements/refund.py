@@ -115,4 +115,5 @@ def no_longer_external(
     movement.operation, movement.updated_at = operation, origin.now
     movement.save(update_fields=["operation", "updated_at"])
     refunded_items.follow_external(movement, order)
+    refunded_items.rename_refund(order, movement.reference, operation.root_id)
     return balance.count_external(order, origin=origin)

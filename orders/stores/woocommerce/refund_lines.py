@@ -12,7 +12,7 @@ from decimal import Decimal
 from typing import Any
 
 from orders.base.shares import portion, spread
-from orders.core.refund_parts import RefundPart
+from orders.core.order_account import RefundPart
 from orders.currencies import row_of
 from orders.stores.records import OrderSnapshot, Refund
 from orders.stores.woocommerce import copies

@@ -6,9 +6,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from orders.base.order_items import SUCCEEDED
+from orders.core.order_account import SplitRefund, account_of
 from orders.core.order_units import units_of
 from orders.core.paid_amounts import paid_amounts
-from orders.core.refund_parts import SplitRefund, split_refunds
 from orders.core.rules.item_rules import ItemChoice, amount_for_items, amounts_left
 from orders.core.rules.order_rules import amount_to_refund
 from orders.errors import Invalid
@@ -67,7 +67,7 @@ def refund(order, done, choice, amount=None):
     """Make a refund as the payment flow does, without its database and provider."""
     amount = amount_to_refund(order, amount_for_items(order, choice, amount) if choice else amount)
     if choice:
-        refunded_items.hold(order, choice).update(status=SUCCEEDED, refund=str(len(done)))
+        refunded_items.hold(order, choice, amount).update(status=SUCCEEDED, refund=str(len(done)))
     order.amount_refunded += amount
     done.append(SplitRefund(reference=str(len(done)), amount=amount, at=AT))
 
@@ -101,7 +101,7 @@ def test_every_line_its_tax_and_its_units_are_refunded_exactly_once(order, data)
     if order.amount_refundable:
         refund(order, done, ItemChoice(restock=True))
 
-    refunds = split_refunds(order, done)
+    refunds = account_of(order, done).refunds
 
     assert sum(split.amount for split in refunds) == order.amount_total
     assert all(sum(part.amount for part in split.parts) == split.amount for split in refunds)
@@ -123,12 +123,15 @@ def test_a_line_that_is_all_tax_keeps_none_of_it_after_a_share_below_the_step():
     fields = {"currency": "isk", "line_items": items, "amount_total": 2100}
     order = Order(checkout=CheckoutSession(tax_amount=150, pricing=pricing, **fields), **fields)
     order.item_refunds = [
-        {"refund": "a", "lines": [{"index": 0, "quantity": 0, "amount": 4, "repeated": 0}]}
-        | {"shipping_amount": 0, "restock": False}
+        {
+            "refund": "a",
+            "lines": [{"index": 0, "quantity": 0, "amount": 4, "repeated": 0, "unshipped": 0}],
+        }
+        | {"shipping_amount": 0, "restock": False, "status": SUCCEEDED}
     ]
     refunds = [SplitRefund(reference=name, amount=n, at=AT) for name, n in (("a", 4), ("b", 2096))]
 
-    assert [split.parts[0].tax for split in split_refunds(order, refunds)] == [4, 96]
+    assert [split.parts[0].tax for split in account_of(order, refunds).refunds] == [4, 96]
 
 
 @settings(max_examples=100, deadline=None)
@@ -148,6 +151,6 @@ def test_units_refunded_one_by_one_and_the_shipping_come_to_the_total(order, ran
             if order.amount_refundable:
                 refund(order, [], choice)
         except Invalid:  # worth less than the smallest amount, so it goes with the next refund
-            refunded_items.hold(order, choice)
+            refunded_items.hold(order, choice, 0)
 
     assert order.amount_refunded == order.amount_total

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from django.utils import timezone
 
-from orders.core.refund_parts import refunds_of
+from orders.core.refund_records import read_account
 from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import AmountRefundedChanged, InvalidTransition
@@ -111,7 +111,9 @@ class TestAFailedRefund:
 
         assert owed(order_id) == 1000
         refund(acme, order_id, 100)
-        assert [split.amount for split in refunds_of(Order.objects.get(id=order_id))] == [100]
+        assert [split.amount for split in read_account(Order.objects.get(id=order_id)).refunds] == [
+            100
+        ]
         Order.objects.filter(id=order_id).update(amount_disputed=3200)
         assert owed(order_id) == 200
 

@@ -10,7 +10,7 @@ from decimal import Decimal
 import pytest
 from django.utils import timezone
 
-from orders.core.refund_parts import refunds_of
+from orders.core.refund_records import read_account
 from orders.handlers.balance import BalanceCoverage
 from orders.handlers.stripe import StripeHandler
 from orders.models import BalanceReading, DailyRollup, Merchant, Order, Product
@@ -190,7 +190,7 @@ def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):
     acme.refund_at_the_desk(stripe, order_id, 1000)
     acme.hear_all(stripe)
     order = Order.objects.get(id=order_id)
-    taxes = [Decimal(each.tax) / 100 for each in refunds_of(order)]
+    taxes = [Decimal(each.tax) / 100 for each in read_account(order).refunds]
 
     stripe_row, total = downloaded(acme)
     movements = lines(taken("viewer", acme, file="money-movements", **ALL_TIME))

@@ -8,7 +8,7 @@ from dataclasses import replace
 
 import pytest
 
-from orders.core.refund_parts import RefundPart
+from orders.core.order_account import RefundPart
 from orders.stores.http.example_store import ACTIONS
 from orders.stores.quotes import CartItem
 from orders.stores.records import AddressCorrection, Refund, ShippingUpdate

@@ -1,0 +1,91 @@
+"""Stop a refund by item when money that names no units may already have been for them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from datetime import datetime
+
+from django.db.models import Q
+
+from orders.base.order_items import ItemRefund, price_of
+from orders.core.order_account import OFFLINE, UNCAPTURED, Account, SplitRefund, account_of
+from orders.core.refund_records import read_account
+from orders.core.rules.item_rules import ItemChoice, plan_item_refund
+from orders.core.rules.order_rules import InvalidTransition
+from orders.currencies import format_amount
+from orders.models import Operation, Order
+
+# Whether the caller can be taken to know what a refund was for.
+IsKnown = Callable[[SplitRefund], bool]
+
+
+def describe_unassigned(refund: SplitRefund, currency: str) -> str:
+    """Return text such as "18.00 USD was not captured"."""
+    verbs = {UNCAPTURED: "was not captured", OFFLINE: "was paid another way"}
+    verb = verbs.get(refund.id, "is being refunded" if refund.is_pending else "was refunded")
+    return f"{format_amount(refund.unassigned, currency)} {verb}"
+
+
+def refuse_if_perhaps_paid(
+    order: Order, choice: ItemChoice, *, is_known: IsKnown | None = None
+) -> None:
+    """Raise `InvalidTransition` if the refund needs a confirmation that it lacks."""
+    if not choice.despite_unassigned and (doubt := doubt_about(order, choice, is_known=is_known)):
+        raise InvalidTransition(
+            f"{doubt} Nothing was refunded. Assign that money first, or confirm this refund with"
+            " despite_unassigned.",
+            order=order,
+            preconditions=[{"name": "nothing_unassigned", "passed": False}],
+            violations=[doubt],
+        )
+
+
+def doubt_about(order: Order, choice: ItemChoice, *, is_known: IsKnown | None = None) -> str:
+    """Return why the buyer may already have the price of these items, or ""."""
+    if not account_of(order).amount_unassigned:
+        return ""
+    account, items = read_account(order), plan_item_refund(order, choice)
+    if price_of(items) >= sum(account.left):  # the refundable amount limits the last items
+        return ""
+    prices = [account.unit_price(line["index"]) for line in items["lines"]]
+    cheapest = min(filter(None, [*prices, items["shipping_amount"]]), default=0)
+    failed_since = _first_failure(order, items)
+    is_unshipped = any(line["unshipped"] for line in items["lines"])
+    certain, possible, total = [], [], 0
+    for refund in account.unassigned:
+        amount = refund.unassigned - choice.covers.get(refund.reference, 0)
+        if refund.id == UNCAPTURED and not is_unshipped:
+            amount -= _price_of_unpacked(account)
+        if amount <= 0:
+            continue
+        if refund.is_lost or (failed_since and refund.at >= failed_since):
+            certain.append(refund)
+        elif (refund.id == UNCAPTURED and is_unshipped) or not (is_known and is_known(refund)):
+            possible.append(refund)
+            total += amount
+    doubtful = certain + (possible if total >= cheapest else [])
+    if not (doubtful and cheapest):
+        return ""
+    money = ", and ".join(describe_unassigned(refund, order.currency) for refund in doubtful)
+    return f"{money}. That money names no items, so it may have been for these."
+
+
+def _price_of_unpacked(account: Account) -> int:
+    return sum(account.unit_price(line.index) * line.unpacked for line in account.lines)
+
+
+def _first_failure(order: Order, items: ItemRefund) -> datetime | None:
+    """Return when the first failed refund of any of these lines was requested."""
+    indexes = {line["index"] for line in items["lines"]}
+    failures = order.operations.filter(
+        Q(status=Operation.Status.FAILED) | Q(reversed_at__isnull=False),
+        type=Operation.Type.REFUND,
+        handler_request__has_key="items",
+    )
+    for refund in failures.order_by("created_at"):
+        failed = refund.handler_request["items"]
+        is_shipping = failed["shipping_amount"] and items["shipping_amount"]
+        if is_shipping or indexes & {line["index"] for line in failed["lines"]}:
+            return refund.created_at
+    # A refund that was assigned to them has no operation with their items.
+    return order.created_at if any(line["repeated"] for line in items["lines"]) else None

@@ -1,0 +1,126 @@
+"""Take units off an order without moving money: assign an amount to them, or remove free ones."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from datetime import datetime
+
+from idempotency.claims import ClaimedKey
+from idempotency.responses import Answer, Claim
+from orders.core import audit_lines
+from orders.core.api_objects.documents import order_document
+from orders.core.order_account import SplitRefund
+from orders.core.refund_records import read_account
+from orders.core.responses import done
+from orders.core.rules.item_rules import ItemChoice, are_free, plan_item_refund, value_of
+from orders.core.rules.order_rules import InvalidTransition, refuse_unless_allowed
+from orders.core.rules.unassigned_rules import describe_unassigned
+from orders.currencies import format_amount
+from orders.errors import Invalid, Refusal
+from orders.models import Order
+from orders.models.orders import is_captured
+from orders.payments.effects import balance, refunded_items
+from orders.payments.modify import order_of
+from orders.payments.retries import keys
+from orders.payments.retries.keys import Change
+
+NOTHING_UNASSIGNED = "The order has no unassigned money."
+CHANGED = "The order's unassigned amount has changed. Check the order, and assign it again."
+
+
+def assign_amount(
+    *,
+    claim: Claim,
+    refund: str,
+    items: ItemChoice,
+    expected_unassigned: int | None = None,
+    now: datetime,
+) -> Answer:
+    """Record what an unassigned amount was for; 200 with the order. See `plan_assignment`."""
+
+    def choose(order: Order) -> ItemChoice:
+        if expected_unassigned not in (None, read_account(order).amount_unassigned):
+            raise _conflict(order, CHANGED)
+        return plan_assignment(order, refund, items)
+
+    return _take_off(claim, "assign_amount", choose, now=now)
+
+
+def plan_assignment(order: Order, refund: str, items: ItemChoice) -> ItemChoice:
+    """Return the items with the money that covers them. `refund` can be "" if there is only one.
+
+    Money beyond their price stays unassigned, unless the choice `is_goodwill`.
+
+    Raises:
+        InvalidTransition: nothing is unassigned.
+        Invalid: `refund` names no unassigned amount, or the items do not fit it.
+        What `plan_item_refund` raises.
+    """
+    if items.is_everything:
+        raise _invalid("line_items", "Name the items or shipping, or call the amount goodwill.")
+    account = read_account(order)
+    source = _source(order, account.unassigned, refund)
+    price = value_of(order, plan_item_refund(order, items))
+    cheapest = min(filter(None, map(account.unit_price, items.quantities)), default=0)
+    if cheapest and price - cheapest >= source.unassigned:
+        paid, money = (format_amount(n, order.currency) for n in (price, source.unassigned))
+        raise _invalid("line_items", f"These items cost {paid}. Choose fewer for {money}.")
+    amount = source.unassigned if items.is_goodwill else min(price, source.unassigned)
+    return replace(items, covers={source.reference: amount})
+
+
+def remove_free_items(*, claim: Claim, items: ItemChoice, now: datetime) -> Answer:
+    """Take off units that cost nothing; 200 with the order. Raises what a refund of them does."""
+
+    def choose(order: Order) -> ItemChoice:
+        assert are_free(order, items)
+        if not is_captured(order):
+            refuse_unless_allowed(order, "refund")
+        plan_item_refund(order, items)
+        return items
+
+    return _take_off(claim, "remove_items", choose, now=now)
+
+
+def _source(order: Order, unassigned: list[SplitRefund], name: str) -> SplitRefund:
+    if not unassigned:
+        raise _conflict(order, NOTHING_UNASSIGNED)
+    named = [one for one in unassigned if name in ("", one.id, one.reference, one.provider_id)]
+    if len(named) == 1:
+        return named[0]
+    choices = ", ".join(
+        f"{one.provider_id or one.id} ({describe_unassigned(one, order.currency)})"
+        for one in unassigned
+    )
+    raise _invalid("refund", f"Name one of the unassigned amounts: {choices}.")
+
+
+def _take_off(
+    claim: Claim, action: str, choose: Callable[[Order], ItemChoice], *, now: datetime
+) -> Answer:
+    def change(key: ClaimedKey | None) -> Change:
+        order, origin = order_of(claim), keys.origin(claim, key, now=now)
+        items = choose(order)
+        refunded_items.without_refund(order, items)
+        entry = audit_lines.of_order(order, action, origin=origin, handler_response=items.dump())
+        rows = [entry, *balance.items_changed(order, origin=origin)]
+        return Change(rows=rows, answer=done(order_document(order)), result_id=order.id)
+
+    try:
+        answer = keys.change_once(claim, change, now=now)
+    except Refusal as refusal:
+        keys.note_refusal(claim, refusal, None, now=now)
+        raise
+    return keys.finish(claim, answer, now=now)
+
+
+def _invalid(field: str, message: str) -> Invalid:
+    return Invalid(message, errors={field: [message]})
+
+
+def _conflict(order: Order, violation: str) -> InvalidTransition:
+    preconditions = [{"name": "amount_is_unassigned", "passed": False}]
+    return InvalidTransition(
+        violation, order=order, preconditions=preconditions, violations=[violation]
+    )
