@@ -44,7 +44,7 @@ def with_guest_limit(offer: Offer, checkout: CheckoutSession, payment: Payment) 
     for line in quote.lines:
         if line.held_as in offer.available:
             wanted[line.held_as] += line.quantity
-            names[line.held_as] = line.name or line.sku
+            names[line.held_as] = line.title
     uses = {}
     for discount in quote.discounts:
         if discount.uses_left is not None:

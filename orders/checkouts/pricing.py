@@ -117,11 +117,13 @@ def _items(line_items: Sequence[Mapping[str, Any]]) -> tuple[CartItem, ...]:
 
 
 def _line_item(line: QuotedLine) -> dict[str, Any]:
-    item = {
+    item: dict[str, Any] = {
         "sku": line.sku,
         "name": line.name[:200] or line.sku,
         "quantity": line.quantity,
         "unit_amount": line.unit_amount,
     }
+    if line.options:
+        item["options"] = line.options
     is_rounded = line.subtotal != line.quantity * line.unit_amount
     return item | {"amount_subtotal": line.subtotal} if is_rounded else item

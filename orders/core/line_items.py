@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
+
+# Hyphens, dots and apostrophes stay inside a word: "X-Large" is not "Large", nor "Men's" an "S".
+_WORD = re.compile(r"[^\s,;:/|()\[\]]+")
 
 
 def line_subtotal(item: Mapping[str, Any]) -> int:
@@ -15,5 +19,23 @@ def line_subtotal(item: Mapping[str, Any]) -> int:
 
 
 def line_name(item: Mapping[str, Any]) -> str:
-    """Return the line's name for people. A merchant's own line may have none."""
-    return str(item.get("name") or item.get("sku") or "item")
+    """Return the line's name for people, with its options. A merchant's line may have no name."""
+    return with_options(str(item.get("name") or item.get("sku") or "item"), item.get("options"))
+
+
+def with_options(name: str, options: Mapping[str, str] | None) -> str:
+    """Return "Tee (Size: Large)", leaving out the options whose values are in the name."""
+    if not options:
+        return name
+    rest, missing = _words(name), []
+    # Each word of the name stands for one option at most, and "Navy Blue" goes before "Blue".
+    for label, value in sorted(options.items(), key=lambda option: (-len(option[1]), option)):
+        if (words := _words(value)) in rest:
+            rest = rest.replace(words, " | ", 1)
+        else:
+            missing.append(f"{label}: {value}")
+    return f"{name} ({', '.join(sorted(missing))})" if missing else name
+
+
+def _words(text: str) -> str:
+    return f" {' '.join(_WORD.findall(text.casefold()))} "

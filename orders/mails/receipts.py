@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from orders.core.line_items import line_subtotal
+from orders.core.line_items import line_name, line_subtotal
 from orders.core.money import money_position
 from orders.core.operation_messages import (
     payment_method_name,
@@ -63,7 +63,7 @@ def basket_lines(checkout: CheckoutSession, order: Order | None = None) -> dict[
     return {
         "items": [
             {
-                "name": item_name(item),
+                "name": line_name(item),
                 "quantity": item["quantity"],
                 "amount": format_amount(line_subtotal(item), currency),
             }
@@ -74,8 +74,7 @@ def basket_lines(checkout: CheckoutSession, order: Order | None = None) -> dict[
     }
 
 
-def item_name(item: dict[str, Any]) -> str:
-    return str(item.get("name") or item.get("sku") or "Item")
+item_name = line_name  # the released name
 
 
 def _card_of(order: Order) -> str:

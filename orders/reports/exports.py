@@ -26,6 +26,7 @@ from django.db import connection, transaction
 from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
+from orders.core.line_items import line_name
 from orders.core.paging import place_of, rows_after
 from orders.core.purchase_status.states import UTC
 from orders.currencies import decimal_text
@@ -172,7 +173,7 @@ def _without_order(purchase: ListedPurchase) -> SimpleNamespace:
 
 
 def _items(line_items: list[dict[str, Any]]) -> dict[str, str]:
-    names = (f"{item['quantity']} x {item.get('name') or item.get('sku')}" for item in line_items)
+    names = (f"{item['quantity']} x {line_name(item)}" for item in line_items)
     return {
         "items": "; ".join(names),
         "item_skus": "; ".join(item.get("sku") or "" for item in line_items),

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import zip_longest
 from typing import Any
 
 import orjson
+
+from orders.core.line_items import with_options
 
 # Fields that release 0.3.0 cannot load. They are stored inside `reference`, which it passes on.
 _ADDED_FIELDS = {
@@ -60,6 +62,12 @@ class QuotedLine:
     stock_sku: str = ""
     requires_shipping: bool = True
     subtotal_with_tax: int | None = None
+    options: dict[str, str] = field(default_factory=dict, hash=False)
+
+    @property
+    def title(self) -> str:
+        """The name for people, with the product's options."""
+        return with_options(self.name or self.sku, self.options)
 
     @property
     def held_as(self) -> str:
@@ -195,6 +203,9 @@ class Quote:
             name: [{key: values.pop(key) for key in keys} for values in stored[name]]
             for name, keys in _ADDED_FIELDS.items()
         } | {name: stored.pop(name) for name in ("prices_include_tax", "tax_lines")}
+        # Earlier releases reject an unknown field of a line, but ignore one beside the lines.
+        if any(options := [line.pop("options") for line in stored["lines"]]):
+            stored["reference"][_ADDED]["line_options"] = options
         return stored
 
     @classmethod
@@ -215,6 +226,9 @@ class Quote:
                 ("messages", Message),
             )
         }
+        if options := added.get("line_options"):
+            pairs = zip(nested["lines"], options, strict=True)
+            nested["lines"] = tuple(replace(line, options=chosen) for line, chosen in pairs)
         taxes = stored | added
         nested["prices_include_tax"] = taxes.get("prices_include_tax")
         nested["tax_lines"] = tuple(TaxLine(**values) for values in taxes.get("tax_lines", ()))

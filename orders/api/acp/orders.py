@@ -59,7 +59,7 @@ def _line(placed: PlacedOrder, index: int, line: QuotedLine) -> dict[str, Any]:
     line_id, units = _line_id(index), placed.lines[index]
     return {
         "id": line_id,
-        "title": line.name or line.sku or line_id,
+        "title": line.title or line_id,
         **({"product_id": line.sku} if line.sku else {}),
         "quantity": {
             "ordered": line.quantity,

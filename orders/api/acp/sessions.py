@@ -107,7 +107,7 @@ def _line_item(number: int, line: QuotedLine) -> Fields:
         "id": line_id,
         "item": {"id": line.sku or line_id},
         "quantity": line.quantity,
-        "name": line.name or line.sku,
+        "name": line.title,
         "unit_amount": line.unit_amount,
         "totals": [
             _total("items_base_amount", "Price", line.subtotal),

@@ -48,6 +48,7 @@ class Session:
             QuotedLine(
                 sku=item.get("sku", ""),
                 name=item.get("name", ""),
+                options=item.get("options", {}),
                 quantity=item["quantity"],
                 unit_amount=item["unit_amount"],
                 subtotal=item["quantity"] * item["unit_amount"],

@@ -34,7 +34,7 @@ def line_items(checkout: CheckoutSession, quote: Quote) -> list[dict[str, Any]]:
                 "id": line_id,
                 "item": {
                     "id": line.sku or line_id,
-                    "title": line.name or line.sku or "Item",
+                    "title": line.title or "Item",
                     "price": line.unit_amount,
                 },
                 "quantity": line.quantity,

@@ -153,17 +153,20 @@ class Currency(Text):
 class Metadata(Messages, serializers.Field[Any, Any, Any, Any]):
     """Up to 50 names of up to 40 characters with values of up to 500, as Stripe takes them."""
 
+    max_key_length = 40
+
     def to_internal_value(self, data: Any) -> dict[str, str]:
         """Return the metadata, or refuse what is not text by name."""
         if not isinstance(data, dict):
             raise serializers.ValidationError("Must be an object.")
         if len(data) > MOST_METADATA:
             raise serializers.ValidationError(f"Must have at most {MOST_METADATA} keys.")
+        most = self.max_key_length
         for name, value in data.items():
-            if not isinstance(value, str) or len(value) > 500 or not 1 <= len(name) <= 40:
+            if not isinstance(value, str) or len(value) > 500 or not 1 <= len(name) <= most:
                 raise serializers.ValidationError(
-                    f"{name[:40]!r}: keys must be 1 to 40 characters, and values must be strings"
-                    " of at most 500 characters."
+                    f"{name[:40]!r}: keys must be 1 to {most} characters, and values must be"
+                    " strings of at most 500 characters."
                 )
         return data
 
@@ -306,11 +309,18 @@ class Address(Members):
     phone = Text(required=False, most=40)
 
 
+class ItemOptions(Metadata):
+    """A line's options. Their names can be as long as a store's."""
+
+    max_key_length = 200
+
+
 class LineItem(Members):
     """An item being purchased. `unit_amount` is in the currency's minor unit."""
 
     sku = Text(required=False, most=100)
     name = Text(required=False, most=200)
+    options = ItemOptions(required=False, help_text="The product's options, such as its size.")
     quantity = Integer(least=1, most=1_000_000)
     unit_amount = Amount()
     amount_subtotal = Amount(

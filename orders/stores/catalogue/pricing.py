@@ -139,6 +139,7 @@ def _line(item: CartItem, product: Product, tax: _Tax, payable: int) -> QuotedLi
     return QuotedLine(
         sku=item.sku,
         name=product.name,
+        options=product.options,
         quantity=item.quantity,
         unit_amount=tax.net(product.unit_amount),
         subtotal=subtotal,

@@ -26,7 +26,7 @@ SNAPSHOT = """json_build_array(
     statement_timestamp(),
     ARRAY(
         SELECT to_json(product) FROM json_array_elements_text($1::json) AS wanted(sku), LATERAL (
-            SELECT sku, name, unit_amount, stock, requires_shipping, taxable,
+            SELECT sku, name, options, unit_amount, stock, requires_shipping, taxable,
                 CASE WHEN stock IS NOT NULL THEN (
                     SELECT sum(quantity) FROM orders_stockhold AS hold
                     WHERE hold.merchant_id = m.id AND hold.sku = wanted.sku

@@ -104,6 +104,7 @@ def _line(item: dict[str, Any], quoted: QuotedLine | None) -> dict[str, Any]:
     return {
         "sku": item.get("sku"),
         "name": item.get("name"),
+        **({"options": item["options"]} if item.get("options") else {}),
         "quantity": item["quantity"],
         "unit_amount": item["unit_amount"],
         "subtotal": line_subtotal(item),

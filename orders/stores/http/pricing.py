@@ -57,14 +57,19 @@ def _product(product: Fields) -> ListedProduct:
 
 def _details(product: Fields) -> dict[str, Any]:
     """Return the descriptive fields that the built-in catalogue would accept."""
-    options: dict[str, Any] = product.added("options", {})
-    values: dict[str, Any] = {name: product.added(name, "") for name in TEXT_DETAILS}
-    values["options"] = {name: text for name, text in options.items() if isinstance(text, str)}
-    details = {}
-    for name, value in values.items():
+    details: dict[str, Any] = {"options": _options(product)}
+    for name in TEXT_DETAILS:
         with suppress(ValueError):
-            details[name] = clean(name, value, currency="")
+            details[name] = clean(name, product.added(name, ""), currency="")
     return details
+
+
+def _options(item: Fields) -> dict[str, str]:
+    options: dict[str, Any] = item.added("options", {})
+    texts = {name: text for name, text in options.items() if isinstance(text, str)}
+    with suppress(ValueError):
+        return dict(clean("options", texts, currency=""))
+    return {}
 
 
 def _stock(item: Fields) -> int | None:
@@ -158,6 +163,7 @@ def _line(line: Fields) -> QuotedLine:
         discount=discount,
         tax=line.integer("tax", default=0),
         stock=_stock(line),
+        options=_options(line),
         requires_shipping=line.added("requires_shipping", True),
     )
 

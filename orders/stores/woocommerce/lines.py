@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from orders.core.line_items import line_subtotal
+from orders.core.line_items import line_name, line_subtotal
 from orders.currencies import row_of
 from orders.stores.quotes import Quote
 from orders.stores.records import OrderSnapshot
@@ -77,7 +77,7 @@ def _merchant_lines(order: OrderSnapshot) -> list[Line]:
     lines = [
         Line(
             kind=ITEMS,
-            name=item.get("name") or "",
+            name=line_name(item) if item.get("name") or item.get("options") else "",
             amount=subtotal - share,
             discount=share,
             sku=item.get("sku") or "",

@@ -10,7 +10,7 @@ from typing import Any
 from orders.stores.quotes import ListedProduct
 from orders.stores.woocommerce import skus
 from orders.stores.woocommerce.client import Client
-from orders.stores.woocommerce.products import FIELDS, Product, stock_sku
+from orders.stores.woocommerce.products import FIELDS, Product, stock_sku, variation_options
 from orders.stores.woocommerce.values import minor, plain_name, plain_text
 
 Record = dict[str, Any]
@@ -42,10 +42,8 @@ def listed_product(record: Record, currency: str) -> ListedProduct:
 def listed_variants(record: Record, parent: Record, currency: str) -> Iterator[ListedProduct]:
     """Describe a variation, once for each choice of the attributes that are set to "Any"."""
     shared = _listed(record, parent, currency)
-    fixed = [(entry["name"], entry["option"]) for entry in record.get("attributes") or ()]
     for sku, choices in islice(skus.variants(record, parent), MAX_VARIANTS):
-        chosen = [(choice.attribute["name"], choice.value) for choice in choices]
-        options = {plain_name(name): plain_name(value) for name, value in fixed + chosen if value}
+        options = variation_options(record, choices)
         values = ", ".join(options.values())
         yield replace(
             shared,

@@ -59,6 +59,7 @@ class Product:
     requires_shipping: bool = True
     is_taxable: bool = True
     selections: tuple[Selection, ...] = ()
+    options: tuple[tuple[str, str], ...] = ()
 
     @classmethod
     def of(cls, record: dict[str, Any]) -> Product:
@@ -75,6 +76,7 @@ class Product:
             is_on_backorder=record["stock_status"] == "onbackorder",
             requires_shipping=not record.get("virtual"),
             is_taxable=record.get("tax_status", "taxable") == "taxable",
+            options=tuple(variation_options(record).items()),
         )
 
     @property
@@ -83,6 +85,13 @@ class Product:
         if self.parent_id:
             return {"product_id": self.parent_id, "variation_id": self.id}
         return {"product_id": self.id}
+
+
+def variation_options(record: skus.Record, choices: Iterable[skus.Choice] = ()) -> dict[str, str]:
+    """Return a variation's own attributes, and the choices for those that are set to "Any"."""
+    fixed = [(entry["name"], entry.get("option")) for entry in record.get("attributes") or ()]
+    chosen = [(choice.attribute["name"], choice.value) for choice in choices]
+    return {plain_name(name): plain_name(value) for name, value in fixed + chosen if value}
 
 
 def by_sku(client: Client, skus: Iterable[str]) -> dict[str, Product]:
@@ -144,6 +153,7 @@ class _DerivedSkus:
             name=", ".join((product.name, *(plain_name(choice.value) for choice in choices))),
             stock_sku=stock_sku(record, parent),
             selections=tuple(map(self._selection, choices)),
+            options=tuple(variation_options(record, choices).items()),
         )
 
     def _selection(self, choice: skus.Choice) -> Selection:

@@ -164,6 +164,7 @@ def _line(
     return QuotedLine(
         sku=item.sku,
         name=product.name,
+        options=dict(product.options),
         quantity=item.quantity,
         unit_amount=int((Decimal(subtotal) / item.quantity).quantize(1, ROUND_HALF_UP)),
         subtotal=subtotal,

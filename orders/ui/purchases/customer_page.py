@@ -12,6 +12,7 @@ from typing import Any
 from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
+from orders.core.line_items import line_name
 from orders.core.money import money_position
 from orders.core.purchase_status.flags import IN_DOUBT
 from orders.core.purchase_status.labels import DECLINED
@@ -88,7 +89,7 @@ def rows_of(purchases: Iterable[Purchase], viewer: Viewer) -> list[dict[str, Any
             "purchase": purchase,
             "address": viewer.address("purchase", purchase_id=purchase.id),
             "at": viewer.clock.brief(purchase.checkout.created_at),
-            "goods": ", ".join(str(item.get("name", "")) for item in purchase.checkout.line_items),
+            "goods": ", ".join(map(line_name, purchase.checkout.line_items)),
             "money": format_amount(purchase.checkout.amount_total, purchase.checkout.currency),
         }
         for purchase in purchases

@@ -8,6 +8,7 @@ from datetime import datetime
 
 from django.utils.safestring import SafeString
 
+from orders.core.line_items import line_name
 from orders.core.purchase_status.flags import PurchaseFacts, Sign
 from orders.core.purchase_status.states import PurchaseState, state_of
 from orders.core.shipments import paid_option
@@ -57,7 +58,7 @@ def name_of(order: Order | None, checkout: CheckoutSession) -> str:
 def goods_of(line_items: list[dict[str, object]]) -> str:
     """Return what was bought, in a few words."""
     first, *others = line_items or [{}]
-    goods = str(first.get("name", ""))
+    goods = line_name(first) if first else ""
     return f"{goods} + {len(others)}" if others else goods
 
 

@@ -14,6 +14,7 @@ from django.views.decorators.http import require_safe
 
 from idempotency.models import IdempotencyRecord
 from orders.base.id_formats import LONGEST
+from orders.core.line_items import line_name
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.states import PurchaseState
 from orders.currencies import format_amount
@@ -94,7 +95,7 @@ def _rows(viewer: Viewer, checkouts: list[CheckoutSession]) -> list[Row]:
 def _row(viewer: Viewer, purchase: Purchase) -> Row:
     bought = purchase.order or purchase.checkout
     first, *further = bought.line_items or [{}]
-    goods = first.get("name") or first.get("sku") or ""
+    goods = line_name(first) if first else ""
     recipient = (bought.shipping_address or {}).get("name", "")
     return Row(
         number=name_of(purchase.order, purchase.checkout),

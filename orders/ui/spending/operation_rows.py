@@ -9,6 +9,7 @@ from datetime import datetime
 from django.db.models import QuerySet
 
 from orders.base.verbs import VERBS
+from orders.core.line_items import line_name
 from orders.core.operation_messages import pending_message, private_error, public_error
 from orders.currencies import format_amount
 from orders.models import Mandate, Operation, Reservation
@@ -119,7 +120,7 @@ def _title(operation: Operation) -> str:
     if operation.payout:
         return f"Payout to {operation.payout.beneficiary.name}: {operation.payout.reference}"
     if operation.checkout:
-        first, *others = [item.get("name") or "item" for item in operation.checkout.line_items]
+        first, *others = map(line_name, operation.checkout.line_items)
         return f"Purchase: {first} and {len(others)} more" if others else f"Purchase: {first}"
     title = VERBS[operation.type].entry
     return f"{title}: {card_name(operation.card)}" if operation.card else title

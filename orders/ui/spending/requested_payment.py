@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from orders.checkouts.delivery import destinations
+from orders.core.line_items import with_options
 from orders.core.payment_approvals import checkout_of
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
@@ -45,6 +46,7 @@ def _cart(checkout: CheckoutSession) -> Facts:
     facts: Facts = []
     for item in checkout.line_items:
         name = ", ".join(filter(None, [item.get("name"), item.get("sku")])) or "Unnamed item"
+        name = with_options(name, item.get("options"))
         subtotal = item.get("amount_subtotal", item["quantity"] * item["unit_amount"])
         price = format_amount(subtotal, checkout.currency)
         facts.append(("Item", f"{item['quantity']} \N{MULTIPLICATION SIGN} {name}: {price}"))

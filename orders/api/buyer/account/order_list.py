@@ -8,8 +8,8 @@ from zoneinfo import ZoneInfo
 from orders.core import paging
 from orders.core.access import orders_of_buyer
 from orders.core.buyer_links import buyer_url
+from orders.core.line_items import line_name
 from orders.currencies import format_amount
-from orders.mails.receipts import item_name
 from orders.models import Buyer, Merchant
 from orders.purchases.buyer_status import BuyerStatus, order_status
 from orders.purchases.purchase_facts import facts_of_orders
@@ -43,7 +43,7 @@ def order_page(buyer: Buyer, merchant: Merchant, cursor: str) -> tuple[list[Orde
     rows = [
         OrderRow(
             name=order.name,
-            items=", ".join(f"{item['quantity']} × {item_name(item)}" for item in order.line_items),
+            items=", ".join(f"{item['quantity']} × {line_name(item)}" for item in order.line_items),
             total=format_amount(order.amount_total, order.currency),
             placed_on=f"{order.created_at.astimezone(zone):%-d %B %Y}",
             assistant=names.get(order.actor, "Paid by link"),

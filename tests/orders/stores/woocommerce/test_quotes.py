@@ -243,3 +243,13 @@ class TestFailures:
 
         with pytest.raises(StoreUnavailable):
             store.quote(cart())
+
+
+def test_a_line_has_its_variations_fixed_and_chosen_options(woo, store):
+    parent = woo.add_product("TEE", "", name="Tee", options={"Size": ["Small", "Large"]})
+    woo.add_product("RED", "20.00", parent=parent, attributes={"Colour": "Red", "Size": ""})
+
+    tee, mug = store.quote(cart({"RED:large": 1, "MUG": 1}, address=ADDRESS)).lines
+
+    assert (tee.options, mug.options) == ({"Colour": "Red", "Size": "Large"}, {})
+    assert [tee.title.count(value) for value in ("Red", "Large")] == [1, 1]
