@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from orders.core.line_items import line_name
 from orders.core.order_units import units_of
+from orders.core.owed_units import is_only_owed, owed_units
 from orders.core.rules.item_rules import require_lines
 from orders.core.rules.order_rules import BeingRefunded, InvalidTransition, OrderRefusal
 from orders.errors import Invalid
@@ -13,17 +14,31 @@ from orders.models import Order
 
 NOTHING_LEFT = "Nothing is left to ship: every item is shipped or refunded."
 REST_IS_HELD = "The items that are left are being refunded."
+REST_IS_OWED = "The refund of the items that are left has failed, and is still owed."
 CHANGED = "The order changed after you opened the form or preview. Check what is left to ship."
 
 
-def left_to_ship(order: Order, *, despite_refund: bool = False) -> dict[int, int]:
-    """Return the units that can ship, by the index of their line."""
-    counts = (line.unshipped if despite_refund else line.to_ship for line in units_of(order))
+def left_to_ship(
+    order: Order, *, despite_refund: bool = False, with_owed: bool = False
+) -> dict[int, int]:
+    """Return the units that can ship, by the index of their line.
+
+    `with_owed` adds those whose refund has failed, and `despite_refund` also those being refunded.
+    """
+    owed = {} if with_owed else owed_units(order)
+    counts = (
+        line.unshipped if despite_refund else line.to_ship - owed.get(line.index, 0)
+        for line in units_of(order)
+    )
     return {index: count for index, count in enumerate(counts) if count}
 
 
 def parcel_contents(
-    order: Order, quantities: Mapping[int, int] | None, *, despite_refund: bool
+    order: Order,
+    quantities: Mapping[int, int] | None,
+    *,
+    despite_refund: bool,
+    with_owed: bool = False,
 ) -> dict[int, int]:
     """Return the `quantities` if they can ship, or for None all units that can.
 
@@ -38,9 +53,11 @@ def parcel_contents(
             raise Invalid(message, errors={"line_items": [message]})
         require_lines(order, quantities)
     unshipped = left_to_ship(order, despite_refund=True)
-    allowed = left_to_ship(order, despite_refund=despite_refund)
+    allowed = left_to_ship(order, despite_refund=despite_refund, with_owed=with_owed)
     if not unshipped:
         raise shipping_error(order, NOTHING_LEFT)
+    if not allowed and is_only_owed(order):
+        raise shipping_error(order, REST_IS_OWED)
     if not allowed:
         raise shipping_error(order, REST_IS_HELD, BeingRefunded)
     for index, wanted in (quantities or {}).items():

@@ -52,7 +52,8 @@ def _ship(line: ShipmentLine, claim: Claim, *, now: datetime) -> None:
             tracking_number=line.tracking_number or None,
             is_as_seen=partial(_is_as_previewed, line.batch),
             expected_amount_disputed=0,
-            despite_refund=False,
+            despite_holds=line.holds or (),
+            is_by_user=True,
             now=now,
         )
     except Refusal as refusal:

@@ -2,27 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
+from orders.anomalies.current_holds import holds_of
 from orders.base.tracking_links import carrier_link
 from orders.core.api_objects.documents import order_document
+from orders.core.owed_units import is_only_owed, owed_units
 from orders.core.responses import done
 from orders.core.rules.order_rules import (
-    refuse_if_capture_failed,
-    refuse_if_charged_back,
     refuse_other_disputed,
     refuse_unless_allowed,
-    refuse_while_refunded,
 )
-from orders.core.rules.request_rules import is_accepted_cancellation
 from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.shipping_holds import HOLDS, Code, Hold
 from orders.errors import Refusal
-from orders.fulfilment.parcel_contents import CHANGED, parcel_contents, shipping_error
+from orders.fulfilment.overrides import override_entries, refuse_if_held
+from orders.fulfilment.parcel_contents import CHANGED, left_to_ship, parcel_contents, shipping_error
 from orders.fulfilment.tracking_numbers import refuse_damaged
-from orders.models import Order, OrderRequest
+from orders.models import Order
 from orders.payments.effects import balance
 from orders.payments.modify import note_refusal, order_of
 from orders.payments.retries import keys
@@ -42,6 +42,8 @@ def ship_order(
     despite_dispute: bool = False,
     despite_failed_capture: bool = False,
     despite_cancellation: bool = False,
+    despite_holds: Collection[str] = (),
+    is_by_user: bool = False,
     now: datetime,
 ) -> Answer:
     """Add a parcel to the claim's confirmed order; 200 with the order.
@@ -52,16 +54,25 @@ def ship_order(
     `expected_amount_disputed` is what a person has seen disputed before deciding, in minor units,
     and None where the caller does not mind; `despite_refund` is whether the goods go although their
     money is going back. Either of these, or `despite_dispute`, also accepts a dispute.
+    `despite_holds` names the shipping holds to override; with `is_by_user`, all others refuse.
 
     Raises:
-        InvalidTransition: not confirmed, or past it; or the money is disputed or not captured;
-            or the units are shipped or refunded, or not as seen; or a cancellation was accepted.
+        InvalidTransition: not confirmed, or past it; or the order has a shipping hold;
+            or the units are shipped or refunded, or not as seen.
         AmountDisputedChanged: another amount is disputed than the person has seen.
         BeingRefunded: the order or the units are being refunded; not with `despite_refund`.
         ClosedAfterRestore: its money may have gone back before the database was restored.
         Invalid: a spreadsheet has damaged the tracking number, or `quantities` names no line.
         NotFound, KeyReused
     """
+    flags = {
+        Code.REFUND_PENDING: despite_refund,
+        Code.REFUND_FAILED: despite_refund or despite_cancellation,
+        Code.DISPUTED: despite_dispute or despite_refund or expected_amount_disputed,
+        Code.CAPTURE_FAILED: despite_failed_capture,
+        Code.CANCELLATION_ACCEPTED: despite_cancellation,
+    }
+    despite = {*despite_holds, *(code for code, is_set in flags.items() if is_set)}
 
     def ship(key: ClaimedKey | None) -> Change:
         order = order_of(claim)
@@ -69,22 +80,25 @@ def ship_order(
         refuse_after_restore(order.merchant)
         refuse_unless_allowed(order, "ship")
         refuse_other_disputed(order, expected_amount_disputed)
-        refuse_while_refunded(order, despite_refund=despite_refund)
-        if not (despite_dispute or despite_refund or expected_amount_disputed):
-            refuse_if_charged_back(order)
-        if not despite_failed_capture:
-            refuse_if_capture_failed(order)
-        if not despite_cancellation:
-            _refuse_if_cancelled(order)
+        holds = _holds(order, quantities)
+        refuse_if_held(order, holds, despite=despite, is_by_user=is_by_user)
         if is_as_seen and not is_as_seen(order):
             raise shipping_error(order, CHANGED)
-        rows = balance.ship(
+        contents = parcel_contents(
+            order,
+            quantities,
+            despite_refund=Code.REFUND_PENDING in despite,
+            with_owed=bool(quantities) or (Code.REFUND_FAILED in despite and is_only_owed(order)),
+        )
+        origin = keys.origin(claim, key, now=now)
+        rows = override_entries(order, holds, despite=despite, origin=origin)
+        rows += balance.ship(
             order,
             carrier,
             tracking_number,
-            quantities=parcel_contents(order, quantities, despite_refund=despite_refund),
+            quantities=contents,
             tracking_url=tracking_url or carrier_link(carrier, tracking_number),
-            origin=keys.origin(claim, key, now=now),
+            origin=origin,
         )
         return Change(rows=rows, answer=done(order_document(order)), result_id=order.id)
 
@@ -96,8 +110,8 @@ def ship_order(
     return keys.finish(claim, answer, now=now)
 
 
-def _refuse_if_cancelled(order: Order) -> None:
-    """An accepted cancellation stands, also if its refund has failed."""
-    if any(map(is_accepted_cancellation, OrderRequest.objects.filter(order=order))):
-        violation = "The buyer's cancellation was accepted."
-        raise shipping_error(order, violation, precondition="not_cancelled")
+def _holds(order: Order, quantities: Mapping[int, int] | None) -> list[Hold]:
+    """Return the order's holds, and one more if the parcel names units whose refund is owed."""
+    holds, left, failed = holds_of(order), left_to_ship(order), HOLDS[Code.REFUND_FAILED]
+    has_owed = any((quantities or {}).get(i, 0) > left.get(i, 0) for i in owed_units(order))
+    return [*holds, failed] if has_owed and failed not in holds else holds

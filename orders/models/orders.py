@@ -149,6 +149,10 @@ class Order(QuickTransitions, QuickInit):
     item_refunds: models.JSONField[list[ItemRefund] | None, list[ItemRefund] | None] = (
         models.JSONField(null=True)
     )
+    # One count for each line, after a refund by item has failed: see `orders.core.owed_units`.
+    units_to_refund = models.JSONField(null=True)
+    # The codes of the shipping holds that other tables give, as last announced. Null if none.
+    noted_holds = models.JSONField(null=True)
     # Those of the newest parcel.
     carrier = models.CharField(max_length=100, null=True)  # noqa: DJ001 (null in the API)
     tracking_number = models.CharField(max_length=200, null=True)  # noqa: DJ001 (null in the API)
@@ -346,6 +350,11 @@ class Order(QuickTransitions, QuickInit):
                 fields=["merchant"],
                 condition=~Q(fraud_warning="") & Q(status__in=["created", "confirmed"]),
                 name="orders_with_fraud_warnings",
+            ),
+            models.Index(
+                fields=["merchant"],
+                condition=Q(noted_holds__isnull=False, status__in=["created", "confirmed"]),
+                name="orders_with_noted_holds",
             ),
             # For `orders.reports.ledger`. A payment that is captured at once is in neither.
             models.Index(

@@ -57,6 +57,8 @@ class ShipmentLine(models.Model):
     status = models.CharField(max_length=10, choices=Status, default=Status.READY)
     detail = models.TextField(blank=True)
     warning = models.TextField(blank=True, default="", db_default="")
+    # The codes of the shipping holds that `warning` describes. Only these are overridden.
+    holds = models.JSONField(null=True)
 
     class Meta:
         constraints = [

@@ -6,9 +6,10 @@ from typing import Any
 
 from orders.checkouts.delivery import destinations
 from orders.core.line_items import line_name
-from orders.core.order_units import digital_lines, parcels_of, units_of
+from orders.core.order_units import digital_lines, parcels_of
 from orders.core.shipments import paid_option
 from orders.errors import NotFound
+from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order
 from orders.printing.contents import Dates, parcel_rows
 
@@ -24,8 +25,7 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
     positions = [str(position) for position in range(1, len(parcels) + 1)]
     if parcel and parcel not in positions:
         raise NotFound("No such parcel.")
-    left = {units.index: units.to_ship for units in units_of(order)}
-    left = _goods(left, order) if order.status in Order.UNSHIPPED else {}
+    left = _goods(left_to_ship(order), order) if order.status in Order.UNSHIPPED else {}
     position = int(parcel) if parcel else 0 if left else len(parcels)
     quantities = left
     if position:

@@ -18,6 +18,7 @@ from zoneinfo import ZoneInfo
 
 from django.db.models import BooleanField, Case, ExpressionWrapper, F, Q, Sum, When
 
+from orders.anomalies.current_holds import current_holds
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.inline import sql_of
 from orders.base.statements import fetch
@@ -38,6 +39,7 @@ from orders.core.purchase_status.states import UTC, PurchaseState, state_of
 from orders.core.purchase_status.warnings import duplicate_warning
 from orders.core.refund_failures import latest_failures
 from orders.core.refunds_owed import amounts_owed
+from orders.core.shipping_holds import Code
 from orders.core.wording import provider_name
 from orders.handlers.base import AMOUNT_MISMATCH
 from orders.models import (
@@ -94,14 +96,17 @@ def _first_true(sign: Sign, signs: Mapping[Sign, Q]) -> Q:
 def states_of_orders(orders: Iterable[Order], *, zone: ZoneInfo = UTC) -> dict[str, PurchaseState]:
     """Return the state of each order by its id."""
     return {
-        order_id: state_of(facts, zone=zone) for order_id, facts in facts_of_orders(orders).items()
+        order_id: state_of(facts, zone=zone) for order_id, facts in facts_with_holds(orders).items()
     }
 
 
 def full_state_of(order: Order, *, zone: ZoneInfo = UTC) -> PurchaseState:
-    """Return one order's state with the warning about likely duplicates, which lists omit."""
-    facts = facts_of_orders([order])[order.id]
-    if twins := unresolved_duplicates([order]).get(order.id):
+    """Return one order's state, with likely duplicates in its headline even once it has shipped."""
+    facts = facts_with_holds([order])[order.id]
+    if facts.is_unshipped:
+        details = {hold.code: hold.detail for hold in facts.holds}
+        facts = replace(facts, duplicate=details.get(Code.LIKELY_DUPLICATE, ""))
+    elif twins := unresolved_duplicates([order]).get(order.id):
         facts = replace(facts, duplicate=duplicate_warning(twins))
     return state_of(facts, zone=zone)
 
@@ -112,6 +117,16 @@ def states_of_checkouts(
     """Return the state of each checkout that has no order, by its id."""
     facts = facts_of_checkouts(checkouts)
     return {checkout_id: state_of(each, zone=zone) for checkout_id, each in facts.items()}
+
+
+def facts_with_holds(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
+    """Return each order's facts for its merchant, with the shipping holds."""
+    rows = list(orders)
+    holds = current_holds(rows)
+    return {
+        order_id: replace(facts, holds=tuple(holds[order_id])) if holds[order_id] else facts
+        for order_id, facts in facts_of_orders(rows).items()
+    }
 
 
 def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:

@@ -8,6 +8,7 @@ from enum import StrEnum
 
 from orders.core.error_charges import ErrorCharge
 from orders.core.purchase_status.progress import Progress
+from orders.core.shipping_holds import Hold
 
 
 class Sign(StrEnum):
@@ -124,5 +125,6 @@ class PurchaseFacts:
     has_refund_after_offline: bool = False  # a late or dashboard refund followed that payment
     release: Release = Release.VOIDED
     has_unconfirmed_refund: bool = False  # a user released one that may still complete
+    holds: tuple[Hold, ...] = ()  # only for merchants and staff
     is_test: bool = False
     is_excluded: bool = False  # a test purchase of a live merchant

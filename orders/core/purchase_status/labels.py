@@ -24,6 +24,7 @@ FREE_ORDER = "Free order: there is nothing to pay."
 DECLINED = "Declined"
 UNDER_REVIEW = "Under review"
 NO_RESPONSE_NEEDED = "You do not need to respond now. Wait for the decision."
+ON_HOLD = "On hold"
 DO_NOT_SHIP = "Do not ship the order."
 EXCLUDED = "Do not ship this test order. It is not included in your totals or work queues."
 
@@ -164,7 +165,9 @@ def differs(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     money = _money(facts.amount_refund_failed, facts)
-    shipping_advice = f" {DO_NOT_SHIP}" if facts.amount_disputed and facts.is_unshipped else ""
+    shipping_advice = f" {DO_NOT_SHIP}" if facts.holds else ""
+    if Sign.TO_SHIP in facts.signs and facts.progress.to_ship and not facts.holds:
+        shipping_advice = f" {to_ship(facts, zone).advice}"
     if facts.has_unconfirmed_refund:
         return Words(
             "Refund not confirmed",
@@ -298,8 +301,8 @@ def to_ship(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     progress = facts.progress
     returned = facts.amount_refunded + facts.amount_refund_pending + facts.amount_refunded_offline
     advice = "Ship the order."
-    if progress.to_ship < progress.ordered:
-        advice = f"Ship the remaining {count_items(progress.to_ship)}."
+    if (left := progress.to_ship - progress.owed) < progress.ordered:
+        advice = f"Ship the remaining {count_items(left)}."
     if 0 < facts.amount_captured < facts.amount_total:
         advice = "Ship the items that were paid for."
     if returned > progress.amount_itemised:

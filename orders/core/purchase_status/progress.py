@@ -8,6 +8,7 @@ from django.db.models import BooleanField, Func, Q
 
 from orders.base.order_items import BOUNCED
 from orders.core.order_units import parcels_of, units_of
+from orders.core.owed_units import owed_units
 from orders.models import Order
 
 
@@ -19,6 +20,7 @@ class Progress:
     shipped: int = 0
     delivered: int = 0
     to_ship: int = 0
+    owed: int = 0  # the part of `to_ship` whose refund has failed
     refunded: int = 0
     amount_itemised: int = 0
 
@@ -69,6 +71,7 @@ def progress_of(order: Order) -> Progress:
             for item in parcel["line_items"]
         ),
         to_ship=sum(line.to_ship for line in lines),
+        owed=sum(owed_units(order).values()),
         refunded=sum(line.refunded for line in lines),
         amount_itemised=sum(
             refund["shipping_amount"] + sum(line["amount"] for line in refund["lines"])

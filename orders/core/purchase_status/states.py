@@ -24,6 +24,7 @@ from orders.core.purchase_status import labels as words
 from orders.core.purchase_status.flags import NOTHING_TAKEN, PurchaseFacts, Sign
 from orders.core.purchase_status.labels import Words
 from orders.core.purchase_status.warnings import may_be_paid_twice, warnings_of
+from orders.core.shipping_holds import Code, Hold
 
 UTC = ZoneInfo("UTC")
 
@@ -45,6 +46,7 @@ class PurchaseState:
     advice: str
     is_nothing_taken: bool = False  # the buyer was definitely never charged
     is_likely_duplicate: bool = False
+    holds: tuple[Hold, ...] = ()
     is_test: bool = False
     is_excluded: bool = False  # a test purchase of a live merchant
 
@@ -108,6 +110,8 @@ DUPLICATE_ADVICE = {
     Sign.SHIPPED: CHECK_AFTERWARDS,
 }
 RESOLVE_DUPLICATE = "Then refund or void one order, or choose “Not a duplicate”."
+# A state's own text explains the hold with the same code, and these.
+EXPLAINS = {Sign.DISPUTE_LOST: Code.DISPUTED, Sign.DIFFERS_AT_PROVIDER: Code.CAPTURE_FAILED}
 
 
 def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
@@ -127,6 +131,10 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         text = text._replace(headline=f"{facts.duplicate} {text.headline}", advice=advice)
     elif facts.duplicate:
         text = text._replace(advice=f"{text.advice} {facts.duplicate}".strip())
+    if facts.holds and not facts.is_excluded:
+        text = _with_holds(text, flag, facts)
+        if flag in (Sign.TO_CONFIRM, Sign.TO_SHIP):
+            display = display._replace(tone="warn")
     if facts.is_excluded and facts.is_unshipped:
         # The second payment of an order that was charged twice may be real.
         kept = text.advice if flag == Sign.CHARGED_TWICE else ""
@@ -147,6 +155,22 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         advice=" ".join([*warnings_of(facts), text.advice]).strip(),
         is_nothing_taken=flag in NOTHING_TAKEN and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
+        holds=facts.holds,
         is_test=facts.is_test,
         is_excluded=facts.is_excluded,
     )
+
+
+def _with_holds(text: Words, flag: Sign, facts: PurchaseFacts) -> Words:
+    """Add the shipping holds that the text does not explain yet."""
+    if flag in (Sign.REFUNDED, Sign.ITEMS_REFUNDED):
+        return text
+    explained = {flag, EXPLAINS.get(flag), Code.FRAUD_WARNING}
+    if facts.duplicate:
+        explained.add(Code.LIKELY_DUPLICATE)
+    reasons = [str(hold) for hold in facts.holds if hold.code not in explained]
+    if flag == Sign.TO_SHIP:
+        text = Words(words.ON_HOLD, text.headline, text.advice if facts.duplicate else "")
+        if reasons:
+            text = text._replace(headline=f"{text.headline} The order is on hold.")
+    return text._replace(advice=" ".join([*reasons, text.advice]).strip())

@@ -10,20 +10,12 @@ from django.utils import timezone
 from django.utils.functional import cached_property
 
 from idempotency.responses import Answer, Claim
-from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.anomalies.current_holds import holds_of
 from orders.core.line_items import line_name
 from orders.core.order_units import Units, digital_lines, units_of
-from orders.core.purchase_status.warnings import duplicate_warning
-from orders.core.request_results import cancellation_warnings
-from orders.core.rules.order_rules import WAITING_DISPUTE, has_waiting_dispute
+from orders.core.owed_units import is_only_owed, owed_units
 from orders.core.shipments import paid_option
-from orders.core.wording import (
-    BEING_REFUNDED,
-    difference,
-    provider_name,
-    refund_that_waits,
-)
-from orders.currencies import format_amount
+from orders.core.shipping_holds import BINDING, HOLDS, Code, Hold
 from orders.fulfilment.parcel_contents import NOTHING_LEFT, left_to_ship
 from orders.fulfilment.ship_order import ship_order
 from orders.models import Order
@@ -33,6 +25,15 @@ from orders.ui.forms.parcel_form import ParcelForm, link_field
 
 QUANTITY = "quantity_{}"
 MAX_QUANTITY = 1_000_000
+# Each hold's checkbox. Some keep the names that released forms send.
+CHECKBOXES = {code: f"despite_{code}" for code in Code if code not in BINDING} | {
+    Code.DISPUTED: "despite_dispute",
+    Code.REFUND_PENDING: "despite_refund",
+    Code.CAPTURE_FAILED: "despite_failed_capture",
+    Code.CANCELLATION_REQUESTED: "despite_cancellation",
+    Code.LIKELY_DUPLICATE: "despite_duplicate",
+}
+FINGERPRINTED = (Code.DISPUTED, Code.REFUND_PENDING, Code.FRAUD_WARNING, Code.CAPTURE_FAILED)
 
 
 def units_version(order: Order) -> str:
@@ -43,7 +44,10 @@ def units_version(order: Order) -> str:
 
 def _quantity_field(order: Order, units: Units) -> forms.IntegerField:
     """Its limit is checked under the order's lock, so that a repeated form is still valid."""
-    notes = [f"{units.to_ship} of {units.ordered} left to ship."]
+    owed = owed_units(order).get(units.index, 0)
+    notes = [f"{units.to_ship - owed} of {units.ordered} left to ship."]
+    if owed:
+        notes.append(f"{owed} with a failed refund.")
     if held := units.unshipped - units.to_ship:
         notes.append(f"{held} being refunded.")
     if units.index in digital_lines(order):
@@ -57,6 +61,13 @@ def _quantity_field(order: Order, units: Units) -> forms.IntegerField:
     )
 
 
+def _checkbox(hold: Hold) -> forms.BooleanField:
+    error = f"Do not ship: {hold.message[0].lower()}{hold.message[1:]}"
+    return forms.BooleanField(
+        label=f"Ship despite the {hold.noun}", error_messages={"required": error}
+    )
+
+
 class ShipForm(ParcelForm):
     """The parcel, and a checkbox for each reason not to ship.
 
@@ -64,47 +75,24 @@ class ShipForm(ParcelForm):
     """
 
     tracking_url = link_field()
-    despite_dispute = forms.BooleanField(
-        label="Ship despite the dispute",
-        error_messages={"required": "Do not ship: the buyer's bank disputes this payment."},
-    )
-    despite_refund = forms.BooleanField(
-        label="Ship despite the pending refund",
-        error_messages={"required": "Do not ship: this order is being refunded."},
-    )
-    despite_failed_capture = forms.BooleanField(
-        label="Ship although the order is not paid",
-        error_messages={"required": "Do not ship: the capture failed, so the order is not paid."},
-    )
-    despite_fraud_warning = forms.BooleanField(
-        label="Ship despite the fraud warning",
-        error_messages={"required": "This payment has a fraud warning. Check it before you ship."},
-    )
-    despite_duplicate = forms.BooleanField(
-        label="Ship despite the possible duplicate",
-        error_messages={"required": "This order may be a duplicate. Check it before you ship."},
-    )
-    despite_cancellation = forms.BooleanField(
-        label="Ship despite the request to cancel",
-        error_messages={"required": "The buyer has asked to cancel this order."},
-    )
     seen_disputed = SeenAmount()
     seen_units = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
 
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
         order = self.step.row
-        is_disputed = order.must_not_ship or self.step.awaits_dispute
-        self.ask_only_if("despite_dispute", is_asked=is_disputed)
-        lines = units_of(order)
-        is_any_held = any(line.to_ship < line.unshipped for line in lines)
-        self.ask_only_if("despite_refund", is_asked=order.is_being_refunded or is_any_held)
-        self.fields["despite_refund"].required = order.is_being_refunded
-        self.ask_only_if("despite_failed_capture", is_asked=order.capture_failed)
-        is_held = bool(order.fraud_warning) and order.status in Order.UNSHIPPED
-        self.ask_only_if("despite_fraud_warning", is_asked=is_held)
-        self.ask_only_if("despite_duplicate", is_asked=bool(self.step.duplicate_notice))
-        self.ask_only_if("despite_cancellation", is_asked=bool(self.step.cancellation_notice))
+        lines, held = units_of(order), {hold.code for hold in self.step.holds}
+        # These concern some units only, and the others ship without an override.
+        optional = {
+            Code.REFUND_PENDING: any(line.to_ship < line.unshipped for line in lines),
+            Code.REFUND_FAILED: bool(owed_units(order)),
+        }
+        for code, name in CHECKBOXES.items():
+            if code in held or optional.get(code):
+                self.fields[name] = _checkbox(HOLDS[code])
+                self.fields[name].required = code in held
+            elif code in FINGERPRINTED:
+                self.fields[name] = forms.BooleanField(required=False, widget=forms.HiddenInput)
         self.fields["seen_disputed"].required = False
         names = [QUANTITY.format(line.index) for line in lines]
         if not self.is_bound or any(name in self.data for name in names):
@@ -117,7 +105,8 @@ class ShipForm(ParcelForm):
     def body(self) -> dict[str, Any]:
         """Keep the fingerprint of forms that were sent before these fields existed."""
         body = super().body()
-        del body["despite_duplicate"], body["despite_cancellation"]
+        for code in CHECKBOXES.keys() - FINGERPRINTED:
+            body.pop(CHECKBOXES[code], None)
         for name in ("despite_failed_capture", "tracking_url", "seen_units"):
             if not body[name]:
                 del body[name]
@@ -136,22 +125,8 @@ class Ship(OrderStep):
     form_class = ShipForm
 
     @cached_property
-    def awaits_dispute(self) -> bool:
-        """Whether an unshipped order has a dispute that only a webhook shows so far."""
-        return self.row.status in Order.UNSHIPPED and has_waiting_dispute(self.row)
-
-    @cached_property
-    def duplicate_notice(self) -> str:
-        """Name the likely duplicates of an order that has yet to ship."""
-        order = self.row
-        if order.status not in Order.UNSHIPPED:
-            return ""
-        others = unresolved_duplicates([order]).get(order.id)
-        return duplicate_warning(others) if others else ""
-
-    @cached_property
-    def cancellation_notice(self) -> str:
-        return cancellation_warnings([self.row]).get(self.row.id, "")
+    def holds(self) -> list[Hold]:
+        return holds_of(self.row)
 
     def facts(self) -> list[tuple[str, Any]]:
         facts = [*super().facts(), *self.shipping_facts()]
@@ -168,45 +143,22 @@ class Ship(OrderStep):
     def initial(self) -> dict[str, Any]:
         """Offer all that is left, and keep what was seen."""
         order = self.row
-        left = left_to_ship(order, despite_refund=order.is_being_refunded)
+        left = left_to_ship(
+            order, despite_refund=order.is_being_refunded, with_owed=is_only_owed(order)
+        )
         quantities = {QUANTITY.format(i): left.get(i, 0) for i in range(len(order.line_items))}
         seen = {"seen_disputed": order.amount_disputed, "seen_units": units_version(order)}
         return quantities | seen
 
-    def warning(self) -> str:
-        """Return why the goods had better not be sent."""
-        order = self.row
-        if order.capture_failed:
-            return (
-                f"Do not ship: {provider_name(order.payment_handler)} failed the capture after"
-                " reporting it as successful, so the order is not paid."
-            )
-        if order.must_not_ship:
-            money = format_amount(order.amount_disputed, order.currency)
-            return (
-                f"The buyer's bank disputes this payment and has withdrawn {money}. If you ship,"
-                " you may lose both the items and the payment."
-            )
-        if self.awaits_dispute:
-            return WAITING_DISPUTE
-        if order.is_being_refunded:
-            return BEING_REFUNDED
-        return difference(order) if order.provider_differs else refund_that_waits(order)
-
     def sentences(self) -> list[str]:
-        """Say what follows, or what speaks against it."""
-        if self.row.capture_failed:
-            return []
-        return [self.warning() or "You cannot undo this, but you can edit the tracking later."]
+        return ["You cannot undo this, but you can edit the tracking later."]
 
     def notice(self) -> str:
-        """Highlight a failed capture and likely duplicates as well."""
-        failed_capture = self.warning() if self.row.capture_failed else ""
-        notices = [super().notice(), self.duplicate_notice, self.cancellation_notice]
-        return " ".join(filter(None, [failed_capture, *notices]))
+        return " ".join(map(str, self.holds))
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         seen = form_data["seen_units"]
+        del self.holds  # a refusal shows the form again, with the holds as they are then
         return ship_order(
             claim=claim,
             carrier=form_data["carrier"] or None,
@@ -215,10 +167,8 @@ class Ship(OrderStep):
             quantities=self._quantities(form_data),
             is_as_seen=lambda order: seen in ("", units_version(order)),
             expected_amount_disputed=form_data["seen_disputed"],
-            despite_refund=form_data["despite_refund"],
-            despite_dispute=form_data["despite_dispute"],
-            despite_failed_capture=form_data["despite_failed_capture"],
-            despite_cancellation=form_data["despite_cancellation"],
+            despite_holds=[code for code, name in CHECKBOXES.items() if form_data.get(name)],
+            is_by_user=True,
             now=timezone.now(),
         )
 

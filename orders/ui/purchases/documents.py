@@ -6,11 +6,10 @@ from django.http import HttpRequest, HttpResponse
 from django.views.decorators.http import require_safe
 
 from orders.core.dashboards import dashboard_name
-from orders.core.purchase_status.states import state_of
 from orders.models import ExternalMovement, Order
 from orders.printing.packing_slip import packing_slip_context
 from orders.printing.receipt import receipt_context
-from orders.purchases.purchase_facts import facts_of_orders
+from orders.purchases.purchase_facts import states_of_orders
 from orders.ui.viewer import Viewer
 
 
@@ -19,7 +18,7 @@ def packing_slip(request: HttpRequest, viewer: Viewer, order_id: str) -> HttpRes
     order = viewer.order(order_id)
     context = packing_slip_context(order, parcel=request.GET.get("parcel", ""))
     context["back"] = viewer.address("purchase", purchase_id=order.id)
-    context["state"] = state_of(facts_of_orders([order])[order.id], zone=viewer.clock.zone)
+    context["state"] = states_of_orders([order], zone=viewer.clock.zone)[order.id]
     return viewer.page(request, "documents/packing_slip.html", context)
 
 

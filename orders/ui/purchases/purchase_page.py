@@ -37,7 +37,7 @@ from orders.ui.stores.sync_card import sync_context
 from orders.ui.viewer import Viewer
 
 # The states in which the next step brings the order to its buyer.
-LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP, Sign.INQUIRY}
+LEADS_ON = {Sign.AUTHORISED, Sign.OUT_OF_STOCK, Sign.TO_CONFIRM, Sign.TO_SHIP}
 MAX_ALIKE = 10
 MOST_OTHERS = 4  # purchases of the same buyer; the customer's page has them all
 
@@ -106,7 +106,7 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
     None of it stands out where the order's state asks for something else first.
     """
     offers = steps_for(viewer, order)
-    if state.code not in LEADS_ON or state.is_likely_duplicate or state.is_excluded:
+    if state.code not in LEADS_ON or state.is_likely_duplicate or state.holds:
         offers = [replace(offer, is_main=False) for offer in offers]
     if state.code == Sign.REFUND_FAILED and (closing := PaidAnotherWay(viewer, order)).is_offered():
         address = viewer.address(closing.verb, order_id=order.id)

@@ -7,17 +7,15 @@ from collections.abc import Collection
 
 from django.db import transaction
 
-from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.order_items import ItemQuantity
 from orders.base.spreadsheet_damage import damage
 from orders.core.order_units import parcels_of
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.states import PurchaseState
-from orders.core.purchase_status.warnings import duplicate_warning
-from orders.core.request_results import cancellation_warnings
 from orders.core.shipments import item_names, paid_option
-from orders.fulfilment.parcel_contents import NOTHING_LEFT, REST_IS_HELD, left_to_ship
+from orders.core.shipping_holds import Code
+from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.purchases.purchase_facts import states_of_orders
 from orders.search.named_orders import orders_by_name
@@ -29,7 +27,15 @@ from orders.ui.purchases.shipment_lines import (
 from orders.ui.viewer import Viewer
 
 Status = ShipmentLine.Status
-SHIPPABLE = (Sign.TO_SHIP,)
+# A batch offers to override these holds. The others need the order's own form.
+REVIEWABLE = {
+    Code.REFUND_FAILED,
+    Code.AMOUNT_UNASSIGNED,
+    Code.CANCELLATION_REQUESTED,
+    Code.ADDRESS_REQUESTED,
+    Code.ADDRESS_MISSING,
+    Code.LIKELY_DUPLICATE,
+}
 
 
 def find_orders(viewer: Viewer, names: set[str]) -> dict[str, list[Order]]:
@@ -43,7 +49,7 @@ def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> 
     """Store the rows with what each will do, as a new batch."""
     orders = find_orders(viewer, {line.order for line in written})
     matched = [found[0] for found in orders.values() if len(found) == 1]
-    states, by_order = states_of_orders(matched), _order_warnings(matched)
+    states = states_of_orders(matched)
     batch = ShipmentBatch.objects.create(id=uuid.uuid4(), actor=viewer.actor, source=source)
     first_rows: dict[str, int] = {}
     lines = []
@@ -53,8 +59,9 @@ def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> 
         problem, warning = _problem(line, found, states), ""
         if order and not problem and first_rows.setdefault(order.id, line.number) != line.number:
             problem = f"Row {first_rows[order.id]} already has this order."
+        holds = states[order.id].holds if order and not problem else ()
         if order and not problem:
-            warnings = [by_order.get(order.id), line.warning, _repeat_warning(order, line)]
+            warnings = [*map(str, holds), line.warning, _repeat_warning(order, line)]
             warning = " ".join(filter(None, warnings))
         lines.append(
             ShipmentLine(
@@ -67,6 +74,7 @@ def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> 
                 status=Status.LEFT_OUT if problem or warning else Status.READY,
                 detail=problem,
                 warning=warning,
+                holds=[hold.code for hold in holds],
             )
         )
     ShipmentLine.objects.bulk_create(lines)
@@ -85,12 +93,20 @@ def check_again(batch: ShipmentBatch) -> None:
     An order that was shipped without its row being marked passes. After a restore, rows wait.
     """
     lines = batch.lines.filter(status=Status.READY, order__status__in=Order.UNSHIPPED)
-    orders = {line.order_id: line.order for line in lines.select_related("order") if line.order}
-    for order_id, state in states_of_orders(orders.values()).items():
-        if state.is_excluded or state.code not in (*SHIPPABLE, Sign.RESTORING):
-            lines.filter(order=order_id).update(status=Status.REFUSED, detail=_reason(state))
-    for order_id, warning in _order_warnings(list(orders.values())).items():
-        lines.filter(order=order_id, warning="").update(status=Status.LEFT_OUT, warning=warning)
+    rows = [(line, line.order) for line in lines.select_related("order") if line.order]
+    states = states_of_orders(order for _, order in rows)
+    for line, order in rows:
+        state, row, seen = states[order.id], lines.filter(id=line.id), line.holds or []
+        if state.code == Sign.RESTORING and not state.is_excluded:
+            continue
+        if reason := _obstacle(order, state):
+            row.update(status=Status.REFUSED, detail=reason)
+        elif new := [hold for hold in state.holds if hold.code not in seen]:
+            row.update(
+                status=Status.LEFT_OUT,
+                warning=" ".join([*map(str, new), line.warning]).strip(),
+                holds=[*seen, *(hold.code for hold in new)],
+            )
 
 
 def packing_notes(line: ShipmentLine) -> list[str]:
@@ -113,13 +129,6 @@ def _repeat_warning(order: Order, line: WrittenLine) -> str:
     return "An earlier parcel has this tracking number." if line.tracking_number in numbers else ""
 
 
-def _order_warnings(orders: list[Order]) -> dict[str, str]:
-    warnings = cancellation_warnings(orders)
-    for order_id, others in unresolved_duplicates(orders).items():
-        warnings[order_id] = f"{warnings.get(order_id, '')} {duplicate_warning(others)}".strip()
-    return warnings
-
-
 def _problem(line: WrittenLine, found: list[Order], states: dict[str, PurchaseState]) -> str:
     if line.error:
         return f"Row {line.number}: {line.error}"
@@ -132,13 +141,12 @@ def _problem(line: WrittenLine, found: list[Order], states: dict[str, PurchaseSt
         return "Several orders have this number. Use the order ID."
     if found[0].status == Order.Status.SHIPPED:
         return "Already shipped. To change its tracking, open the order and choose Edit tracking."
-    state = states[found[0].id]
-    if state.code not in SHIPPABLE or state.is_excluded:
-        return _reason(state)
-    if left_to_ship(found[0]):
+    return _obstacle(found[0], states[found[0].id])
+
+
+def _obstacle(order: Order, state: PurchaseState) -> str:
+    """Return why a batch cannot ship the order, even after a review."""
+    is_reviewable = all(hold.code in REVIEWABLE for hold in state.holds)
+    if is_reviewable and order.status == Order.Status.CONFIRMED and left_to_ship(order):
         return ""
-    return REST_IS_HELD if left_to_ship(found[0], despite_refund=True) else NOTHING_LEFT
-
-
-def _reason(state: PurchaseState) -> str:
     return EXCLUDED if state.is_excluded else f"{state.word}. {state.advice}".strip()

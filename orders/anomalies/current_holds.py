@@ -1,0 +1,125 @@
+"""Read the shipping holds of orders as they are now, including those that other tables give."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+from typing import Any
+
+from django.db.models import Exists, F, OuterRef, Q, QuerySet, Value, prefetch_related_objects
+
+from orders.anomalies.likely_duplicates import unresolved_duplicates
+from orders.base.inline import Inline
+from orders.base.statements import ids_parameter, rows_of
+from orders.core.owed_units import may_be_for_goods
+from orders.core.pending import IS_UNKNOWN
+from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
+from orders.core.refunds_owed import amounts_owed
+from orders.core.rules.order_rules import WAITING_DISPUTE
+from orders.core.rules.request_rules import order_closure
+from orders.core.shipping_holds import REQUEST_HOLDS, Code, Hold, shipping_holds
+from orders.core.wording import provider_name
+from orders.currencies import format_amount
+from orders.models import (
+    ExternalMovement,
+    Operation,
+    Order,
+    OrderRequest,
+    ProviderEvent,
+    RefundRequest,
+)
+from orders.search.merchant_scope import IsAnyOf
+
+
+def current_holds(orders: Iterable[Order]) -> dict[str, list[Hold]]:
+    """Return each order's holds by its id. Orders that have shipped or ended cost no query."""
+    rows = list(orders)
+    found, holds = find_holds(rows), {}
+    for order in rows:
+        if order.status in Order.UNSHIPPED and order.merchant.restored_since:
+            found[order.id][Code.RESTORING] = ""
+        holds[order.id] = [
+            replace(hold, detail=hold.detail or _detail(hold.code, order))
+            for hold in shipping_holds(order, found[order.id])
+        ]
+    return holds
+
+
+def holds_of(order: Order) -> list[Hold]:
+    return current_holds([order])[order.id]
+
+
+def find_holds(orders: Sequence[Order]) -> dict[str, dict[str, str]]:
+    """Return the codes that other tables give for each order, with their details."""
+    found: dict[str, dict[str, str]] = defaultdict(dict)
+    by_id = {order.id: order for order in orders if order.status in Order.UNSHIPPED}
+    if not by_id:
+        return found
+    prefetch_related_objects(list(by_id.values()), "merchant", "checkout")
+    rows = rows_of(_sources_among, None, ids=list(by_id))
+    owed = amounts_owed([order_id for order_id, code in rows if code == Code.REFUND_FAILED])
+    for order_id, code in rows:
+        order = by_id[order_id]
+        if code == Code.REFUND_FAILED and not may_be_for_goods(order, owed[order_id]):
+            continue
+        is_request = code in (Code.CANCELLATION_REQUESTED, Code.ADDRESS_REQUESTED)
+        if not (is_request and order_closure(order, OrderRequest.Type.CANCEL)):
+            found[order_id][code] = WAITING_DISPUTE if code == Code.DISPUTED else ""
+    for order_id, twins in unresolved_duplicates(by_id.values()).items():
+        found[order_id][Code.LIKELY_DUPLICATE] = duplicate_warning(twins)
+    return found
+
+
+def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
+    """Return an order id and a code for each row of another table that may hold one of `orders`."""
+    refunds = Operation.objects.filter(type=Inline(Operation.Type.REFUND))
+    has_failed = Q(reversed_at__isnull=False) | Q(status=Inline(Operation.Status.FAILED))
+    movements, waiting = ExternalMovement.objects, Inline(RefundRequest.Status.WAITING)
+    sources: list[tuple[Code, QuerySet[Any]]] = [
+        (Code.BEING_CHECKED, refunds.filter(IS_UNKNOWN)),
+        (Code.REFUND_FAILED, refunds.filter(has_failed)),
+        (Code.REFUND_FAILED, movements.filter(status=Inline(ExternalMovement.Status.FAILED))),
+        (Code.INQUIRY, movements.filter(status=Inline(ExternalMovement.Status.INQUIRY))),
+        (Code.REFUND_TO_APPROVE, RefundRequest.objects.filter(status=waiting)),
+        *(
+            (code, OrderRequest.objects.filter(type=kind, status=Inline(status)))
+            for (kind, status), code in REQUEST_HOLDS.items()
+        ),
+    ]
+    # Verified events about an undecided or lost dispute that have yet to be applied.
+    reports = ProviderEvent.objects.filter(
+        merchant=OuterRef("merchant"),
+        handler=OuterRef("payment_handler"),
+        payment=OuterRef("payment_reference"),
+        processed_at=None,
+        # Braintree reports every new dispute as at least an inquiry.
+        pending__reversal_status__in=("inquiry", "open", "lost"),
+    ).exclude(payment="")
+    disputed = orders.filter(Exists(reports)).values_list("pk", Value(Code.DISPUTED.value))
+    return disputed.union(
+        *(
+            rows.filter(order__in=orders).values_list("order", Value(code.value))
+            for code, rows in sources
+        )
+    )
+
+
+def _sources_among(_merchants: None) -> QuerySet[Any, Any]:
+    return hold_sources(Order.objects.filter(IsAnyOf(F("pk"), ids_parameter("ids"))))
+
+
+def _detail(code: Code, order: Order) -> str:
+    if code == Code.FRAUD_WARNING:
+        return fraud_warning(order.fraud_warning, provider_name(order.payment_handler))
+    if code == Code.CAPTURE_FAILED:
+        return (
+            f"{provider_name(order.payment_handler)} failed the capture after reporting it as"
+            " successful, so the order is not paid."
+        )
+    if code == Code.DISPUTED:
+        money = format_amount(order.amount_disputed, order.currency)
+        return f"The buyer's bank disputes this payment and has withdrawn {money}."
+    if code == Code.DIFFERS_AT_PROVIDER:
+        return f"The provider's record differs from the order: {order.provider_differs}."
+    return ""

@@ -1,0 +1,202 @@
+"""Every reason not to ship an order. Makes no query.
+
+Most follow from the order's row. `orders.anomalies.current_holds` reads the others from their own
+tables, and `Order.noted_holds` keeps their codes, so that an event needs no query either.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from enum import StrEnum
+
+from orders.base.erased import is_known_address
+from orders.core.order_units import digital_lines, units_of
+from orders.core.owed_units import is_only_owed
+from orders.core.shipments import paid_option
+from orders.models import Order, OrderRequest
+
+
+class Code(StrEnum):
+    """Most severe first."""
+
+    TEST_ORDER = "test_order"
+    RESTORING = "restoring"
+    REFUND_PENDING = "refund_pending"
+    DISPUTED = "disputed"
+    CAPTURE_FAILED = "capture_failed"
+    CANCELLATION_ACCEPTED = "cancellation_accepted"
+    CHARGED_TWICE = "charged_twice"
+    DIFFERS_AT_PROVIDER = "differs_at_provider"
+    BEING_CHECKED = "being_checked"
+    REFUND_TO_APPROVE = "refund_to_approve"
+    INQUIRY = "inquiry"
+    FRAUD_WARNING = "fraud_warning"
+    REFUND_FAILED = "refund_failed"
+    AMOUNT_UNASSIGNED = "amount_unassigned"
+    CANCELLATION_REQUESTED = "cancellation_requested"
+    ADDRESS_REQUESTED = "address_requested"
+    ADDRESS_MISSING = "address_missing"
+    LIKELY_DUPLICATE = "likely_duplicate"
+
+
+@dataclass(frozen=True, slots=True)
+class Hold:
+    """`message` is the API's text. Pages prefer `detail`, and add the merchant's next step."""
+
+    code: Code
+    noun: str
+    message: str
+    advice: str = ""
+    detail: str = ""
+
+    @property
+    def label(self) -> str:
+        return self.noun.capitalize()
+
+    @property
+    def is_public(self) -> bool:
+        """Whether a buyer or an agent may see it."""
+        return self.code not in MERCHANT_ONLY
+
+    def __str__(self) -> str:
+        return f"{self.detail or self.message} {self.advice}".strip()
+
+
+_DECIDE = "Decide on the request before you ship."
+_TEXTS = {
+    Code.TEST_ORDER: ("test order", "This is a test order: no real money was paid."),
+    Code.RESTORING: (
+        "restore",
+        "The database was restored, and the payment is still being reconciled.",
+    ),
+    Code.REFUND_PENDING: (
+        "pending refund",
+        "A full refund is in progress.",
+        "Do not ship unless it fails.",
+    ),
+    Code.DISPUTED: (
+        "dispute",
+        "The buyer's bank disputes this payment.",
+        "If you ship, you may lose both the items and the payment.",
+    ),
+    Code.CAPTURE_FAILED: (
+        "failed capture",
+        "The provider failed the capture, so the order is not paid.",
+    ),
+    Code.CANCELLATION_ACCEPTED: (
+        "accepted cancellation",
+        "The buyer's cancellation was accepted.",
+        "Do not ship.",
+    ),
+    Code.CHARGED_TWICE: (
+        "second payment",
+        "The order was paid twice.",
+        "Refund the extra payment.",
+    ),
+    Code.DIFFERS_AT_PROVIDER: (
+        "payment discrepancy",
+        "The provider's record differs from the order.",
+        "Check the payment there before you continue.",
+    ),
+    Code.BEING_CHECKED: (
+        "unconfirmed refund",
+        "A refund may have been sent, and is being checked.",
+        "Wait for its outcome.",
+    ),
+    Code.REFUND_TO_APPROVE: (
+        "refund to approve",
+        "A refund is awaiting approval.",
+        "Do not ship before it is decided.",
+    ),
+    Code.INQUIRY: (
+        "bank inquiry",
+        "The buyer's bank opened an inquiry about this payment.",
+        "It may become a dispute.",
+    ),
+    Code.FRAUD_WARNING: ("fraud warning", "This payment has a fraud warning."),
+    Code.REFUND_FAILED: (
+        "failed refund",
+        "A failed refund may be for items that have not shipped.",
+        "Refund the buyer before you ship.",
+    ),
+    Code.AMOUNT_UNASSIGNED: (
+        "unassigned amount",
+        "An amount that was refunded or not captured names no items, so some may not be paid for.",
+        "Assign it to items or call it goodwill before you ship.",
+    ),
+    Code.CANCELLATION_REQUESTED: (
+        "request to cancel",
+        "The buyer has asked to cancel this order.",
+        _DECIDE,
+    ),
+    Code.ADDRESS_REQUESTED: (
+        "address request",
+        "A change of the shipping address was requested.",
+        _DECIDE,
+    ),
+    Code.ADDRESS_MISSING: (
+        "missing address",
+        "The order has no shipping address.",
+        "Add it with “Edit shipping”.",
+    ),
+    Code.LIKELY_DUPLICATE: ("possible duplicate", "This order may be a duplicate."),
+}
+HOLDS = {code: Hold(code, *_TEXTS[code]) for code in Code}
+MERCHANT_ONLY = {
+    Code.TEST_ORDER,
+    Code.RESTORING,
+    Code.CHARGED_TWICE,
+    Code.DIFFERS_AT_PROVIDER,
+    Code.REFUND_TO_APPROVE,
+    Code.FRAUD_WARNING,
+    Code.LIKELY_DUPLICATE,
+}
+# Nobody can override these.
+BINDING = {Code.TEST_ORDER, Code.RESTORING}
+# By a request's type and status. An accepted cancellation stands, also if its refund has failed.
+REQUEST_HOLDS: dict[tuple[str, str], Code] = {
+    (OrderRequest.Type.CANCEL, OrderRequest.Status.PENDING): Code.CANCELLATION_REQUESTED,
+    (OrderRequest.Type.CANCEL, OrderRequest.Status.ACCEPTED): Code.CANCELLATION_ACCEPTED,
+    ("address", OrderRequest.Status.PENDING): Code.ADDRESS_REQUESTED,
+}
+
+
+def shipping_holds(order: Order, found: Mapping[str, str] | None = None) -> list[Hold]:
+    """Return the reasons not to ship what is left of an order, most severe first.
+
+    `found` maps the codes that other tables give to their details. It defaults to the noted ones.
+    """
+    if order.status not in Order.UNSHIPPED:
+        return []
+    if found is None:
+        found = dict.fromkeys(order.noted_holds or (), "")
+    applies = {
+        Code.TEST_ORDER: order.is_excluded,
+        Code.REFUND_PENDING: order.is_being_refunded,
+        Code.DISPUTED: order.amount_disputed,
+        Code.CAPTURE_FAILED: order.capture_failed,
+        Code.CHARGED_TWICE: order.charged_twice,
+        Code.DIFFERS_AT_PROVIDER: order.provider_differs and not order.capture_failed,
+        Code.FRAUD_WARNING: order.fraud_warning,
+        Code.REFUND_FAILED: is_only_owed(order),
+        Code.ADDRESS_MISSING: _lacks_address(order),
+    }
+    return [
+        replace(hold, detail=found.get(code, ""))
+        for code, hold in HOLDS.items()
+        if applies.get(code) or code in found
+    ]
+
+
+def _lacks_address(order: Order) -> bool:
+    address, checkout = order.shipping_address, order.checkout
+    if is_known_address(address) and address.get("line1"):
+        return False
+    if checkout.pricing is None:
+        # Only its shipping charge tells goods from services. A server that sets its own prices
+        # may keep the addresses too, so the merchant has to ask for this hold.
+        return checkout.shipping_amount > 0 and order.merchant.enforces_all_holds
+    option, digital = paid_option(checkout), digital_lines(order)
+    has_goods = any(line.unshipped for line in units_of(order) if line.index not in digital)
+    return has_goods and not (option and option.pickup)
