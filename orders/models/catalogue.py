@@ -53,6 +53,8 @@ class Product(models.Model):
     is_active = models.BooleanField(default=True)
     requires_shipping = models.BooleanField(default=True, db_default=True)
     taxable = models.BooleanField(default=True, db_default=True)
+    # Selects the `TaxRate`. Empty for the standard rate.
+    tax_class = models.CharField(max_length=100, blank=True, default="", db_default="")
     # Variants of one product share a group, and differ in their options: {"Size": "M"}.
     group = models.CharField(max_length=100, blank=True, default="", db_default="")
     options = models.JSONField(blank=True, default=dict, db_default={})
@@ -111,7 +113,7 @@ class ShippingOption(models.Model):
 
 
 class TaxRate(models.Model):
-    """The whole tax for a shipping address. A state's rate replaces its country's."""
+    """The whole tax on a class of products at an address. A state's rate replaces its country's."""
 
     id = models.CharField(primary_key=True, max_length=40, default=new_tax_rate_id)
     merchant = models.ForeignKey(
@@ -119,6 +121,8 @@ class TaxRate(models.Model):
     )
     country = models.CharField(max_length=2)
     state = models.CharField(max_length=3, blank=True, default="")
+    # Empty for the standard rate, which also covers the classes that have none.
+    tax_class = models.CharField(max_length=100, blank=True, default="", db_default="")
     percentage = models.DecimalField(max_digits=7, decimal_places=4)
     applies_to_shipping = models.BooleanField(default=False)
     included_in_prices = models.BooleanField(default=False)
@@ -126,7 +130,7 @@ class TaxRate(models.Model):
     class Meta:
         constraints = [
             models.UniqueConstraint(
-                fields=["merchant", "country", "state"], name="one_tax_rate_per_region"
+                fields=["merchant", "country", "state", "tax_class"], name="one_tax_rate_per_region"
             ),
             models.CheckConstraint(
                 condition=Q(percentage__range=(0, 100)), name="tax_rates_are_percentages"
@@ -134,6 +138,10 @@ class TaxRate(models.Model):
         ]
 
     def __str__(self) -> str:
+        return f"{self.region} ({self.tax_class})" if self.tax_class else self.region
+
+    @property
+    def region(self) -> str:
         return f"{self.country}-{self.state}" if self.state else self.country
 
 

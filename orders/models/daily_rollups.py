@@ -42,6 +42,8 @@ class DailyRollup(models.Model):
     fee = models.BigIntegerField()
     # The sales tax in `amount`; null if an earlier release summed the day.
     tax = models.BigIntegerField(null=True)
+    # `tax` by country and rate, as a list of `RateSum`; null as for `tax`.
+    tax_by_rate = models.JSONField(null=True)
     # How many of the rows have a fee that the provider did not state.
     unknown_fees = models.BigIntegerField(default=0, db_default=0)
     last_at = models.DateTimeField()

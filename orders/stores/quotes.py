@@ -255,6 +255,7 @@ class ListedProduct:
     url: str = ""
     brand: str = ""
     gtin: str = ""
+    tax_class: str = ""
 
     @property
     def held_as(self) -> str:

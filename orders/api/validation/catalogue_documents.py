@@ -55,6 +55,7 @@ class ProductChangeInput(Members):
     active = Truth(required=False, source="is_active")
     requires_shipping = Truth(required=False)
     taxable = Truth(required=False)
+    tax_class = _optional_text(100)
     group = _optional_text(100)
     options = Options(required=False)
     category = _optional_text(500)
@@ -99,6 +100,7 @@ class TaxRateChangeInput(Members):
 
     country = Text(required=False, most=2)
     state = _optional_text(100)
+    tax_class = _optional_text(100)
     percentage = Percentage(required=False, most=8)
     applies_to_shipping = Truth(required=False)
     included_in_prices = Truth(required=False)
@@ -140,6 +142,7 @@ def _times_used(code: DiscountCode) -> int:
 RequiresShipping = Annotated[bool, "False for a download or a service."]
 Group = Annotated[str, "The same for all variants of one product. Empty if it has none."]
 OptionValues = Annotated[dict[str, str], "This variant's value for each option, such as its size."]
+TaxClass = Annotated[str, "A class of the catalogue, such as reduced. Empty for the standard rate."]
 PageUrl = Annotated[str, "The product's page in the merchant's shop."]
 
 
@@ -156,6 +159,7 @@ class ListedProductDocument(Document):
     stock: Annotated[int | None, "How many can be bought now. Null if unlimited."] = GIVEN
     requires_shipping: RequiresShipping
     taxable: bool
+    tax_class: TaxClass
     group: Group
     options: OptionValues
     category: str
@@ -178,6 +182,7 @@ class ProductDocument(Document):
     active: Annotated[bool, "Whether agents can find and buy it."] = source("is_active")
     requires_shipping: RequiresShipping
     taxable: bool
+    tax_class: TaxClass
     group: Group
     options: OptionValues
     category: str
@@ -208,6 +213,7 @@ class TaxRateDocument(Document):
     id: str
     country: str
     state: Annotated[str, "Empty for the whole country. A state's rate replaces its country's."]
+    tax_class: TaxClass
     percentage: str = source(lambda rate: _decimal(rate.percentage))
     applies_to_shipping: bool
     included_in_prices: bool

@@ -174,6 +174,11 @@ class ProductForm(EntryForm):
         label="Needs shipping", help_text="Clear it for a download or a service."
     )
     taxable = OnByDefaultField(label="Charge tax", help_text="Clear it for a tax-exempt product.")
+    tax_class = forms.CharField(
+        label="Tax class",
+        required=False,
+        help_text="The class of a tax rate, such as reduced. Empty is the standard rate.",
+    )
     group = forms.CharField(
         label="Variant group",
         required=False,
@@ -232,9 +237,18 @@ class TaxRateForm(EntryForm):
     state = forms.CharField(
         label="State", required=False, help_text="Such as NY. Its rate replaces the country's."
     )
+    tax_class = forms.CharField(
+        label="Tax class",
+        required=False,
+        help_text="Such as reduced, for the products with that class. Empty is the standard rate.",
+    )
     percentage = PercentageField(label="Rate in percent")
     included_in_prices = forms.BooleanField(label="Prices include this tax", required=False)
-    applies_to_shipping = forms.BooleanField(label="Tax shipping too", required=False)
+    applies_to_shipping = forms.BooleanField(
+        label="Tax shipping too",
+        required=False,
+        help_text="Shipping is shared between rates by the value of the goods.",
+    )
 
 
 class DiscountCodeForm(EntryForm):

@@ -11,6 +11,7 @@ from orders.pages.store.imports import current_imports
 from orders.pages.store.tabs import render_tab, with_pictures
 from orders.stores.catalogue.code_uses import times_used
 from orders.stores.catalogue.storefront import search_products
+from orders.stores.catalogue.tax_warnings import tax_warnings
 from orders.ui.spending.lists import paginate
 from orders.ui.spending.steps import own_merchant
 from orders.ui.viewer import Viewer
@@ -40,15 +41,18 @@ def products(request: HttpRequest, viewer: Viewer) -> HttpResponse:
 
 @require_safe
 def shipping_options(request: HttpRequest, viewer: Viewer) -> HttpResponse:
-    page = paginate(request, own_merchant(viewer).shipping_options.all(), order="id")
-    return render_tab(request, viewer, "shipping-options", page=page)
+    merchant = own_merchant(viewer)
+    warnings = tax_warnings(merchant)
+    page = paginate(request, merchant.shipping_options.all(), order="id")
+    return render_tab(request, viewer, "shipping-options", page=page, tax_warnings=warnings)
 
 
 @require_safe
 def tax_rates(request: HttpRequest, viewer: Viewer) -> HttpResponse:
-    """List all rates: there is at most one for each region."""
-    rows = own_merchant(viewer).tax_rates.order_by("country", "state")
-    return render_tab(request, viewer, "tax-rates", rows=rows)
+    """List all rates: there is at most one for each region and class."""
+    merchant = own_merchant(viewer)
+    rows = merchant.tax_rates.order_by("country", "state", "tax_class")
+    return render_tab(request, viewer, "tax-rates", rows=rows, tax_warnings=tax_warnings(merchant))
 
 
 @require_safe

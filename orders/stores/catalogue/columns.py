@@ -31,6 +31,7 @@ SYNONYMS = {
     "sale_ends": "date sale price ends",
     "requires_shipping": "needs shipping",
     "taxable": "charge tax",
+    "tax_class": "vat class, steuerklasse, classe de tva",
     "group": "variant group, item group id",
     "options": "variant options",
     "category": "categories, product category",

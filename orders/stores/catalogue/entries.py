@@ -26,7 +26,10 @@ _ONE_DISCOUNT = "Set either a percentage or an amount, but not both."
 # Constraint name → the field to report, and the message.
 _VIOLATIONS = {
     "one_product_per_sku": ("sku", "A product with this SKU already exists."),
-    "one_tax_rate_per_region": ("country", "This country and state already have a tax rate."),
+    "one_tax_rate_per_region": (
+        "country",
+        "This country and state already have a tax rate for this class.",
+    ),
     "one_discount_per_code": ("code", "This discount code already exists."),
     "discounts_are_a_percentage_or_an_amount": ("percent_off", _ONE_DISCOUNT),
     "discounts_are_in_range": ("percent_off", "The discount must be more than zero."),

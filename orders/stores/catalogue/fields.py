@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import unicodedata
 from collections.abc import Callable, Iterable, Mapping
 from decimal import Decimal
 from functools import partial
@@ -94,6 +95,13 @@ def _line(text: str, *, max_length: int) -> str:
     return _text(" ".join(text.split()), max_length=max_length)
 
 
+def _tax_class(text: str) -> str:
+    """Spell "Reduced rate", WooCommerce's `reduced-rate` and `reduced` the same way."""
+    words = re.findall(r"[^\s_-]+", unicodedata.normalize("NFKC", text).lower())
+    name = _text("-".join(words).removesuffix("-rate"), max_length=100)
+    return "" if name == "standard" else name
+
+
 def _options(options: Mapping[str, str]) -> dict[str, str]:
     if len(options) > MAX_OPTIONS:
         raise ValueError(f"Must have at most {MAX_OPTIONS} options.")
@@ -162,6 +170,7 @@ _CLEANERS: dict[str, Callable[[Any], Any]] = {
     "category": partial(_line, max_length=500),
     "brand": partial(_line, max_length=200),
     "gtin": _gtin,
+    "tax_class": _tax_class,
     "stock": _stock,
     "countries": _countries,
     "country": _country,

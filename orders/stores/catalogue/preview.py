@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
@@ -29,6 +29,7 @@ MAX_SAMPLES = 5  # each, of new and of changed products
 PRODUCT_FIELDS = (
     *("sku", "name", "unit_amount", "stock", "description", "image_url", "is_active"),
     *("requires_shipping", "taxable", "group", "options", "category", "url", "brand", "gtin"),
+    "tax_class",
 )
 _COLUMNS = {name: column for column, name in FIELDS.items()}
 
@@ -116,6 +117,7 @@ def _compare(merchant: Merchant, file: ProductFile, progress: Progress) -> Impor
         sorted([*file.rows, *file.replaced]),
         RowNotes(),
     )
+    rated = set(merchant.tax_rates.values_list("tax_class", flat=True))
     empty_cells: Counter[str] = Counter()
     for start in range(0, len(skus), BATCH_SIZE):
         batch = skus[start : start + BATCH_SIZE]
@@ -138,9 +140,8 @@ def _compare(merchant: Merchant, file: ProductFile, progress: Progress) -> Impor
             else:
                 for problem in missing:
                     file.reject(problem)
-            result = stored.get(sku, {}) | values
-            if result.get("unit_amount") == 0 and result.get("is_active", True):
-                notes.add("Products with a price of 0, which agents can buy for nothing", number)
+            for subject in _price_notes(stored.get(sku, {}) | values, rated):
+                notes.add(subject, number)
         progress("Comparing", start + len(batch), len(skus))
     report.notes += [*notes.sentences(), *file.notes]
     report.notes += [
@@ -148,6 +149,20 @@ def _compare(merchant: Merchant, file: ProductFile, progress: Progress) -> Impor
         for column, count in empty_cells.items()
     ]
     return report
+
+
+def _price_notes(product: dict[str, Any], rated: set[str]) -> Iterator[str]:
+    """`rated` are the tax classes that have a rate in any region."""
+    if not product.get("is_active", True):
+        return
+    if product.get("unit_amount") == 0:
+        yield "Products with a price of 0, which agents can buy for nothing"
+    if not product.get("taxable", True):
+        return
+    if (name := product.get("tax_class")) and name not in rated:
+        yield "Products whose tax class has no rate yet, which get the standard rate"
+    if name is None and any(rated):
+        yield "New products without a tax class, which get the standard rate"
 
 
 def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
@@ -177,6 +192,8 @@ def _add_new(report: ImportReport, values: dict[str, Any], currency: str) -> Non
             for name in ("unit_amount", "stock", "is_active", "requires_shipping", "taxable")
             if shown.get(name, True) is not True
         ]
+        if values.get("tax_class"):
+            changes.append(f"tax_class {excerpt(values['tax_class'])}")
         sku, name = values["sku"], values.get("name", "")
         report.samples.append(Sample(sku=sku, name=name, is_new=True, changes=changes))
 
@@ -229,4 +246,4 @@ def _display(name: str, value: Any, currency: str) -> str:
         return "yes" if value else "no"
     if name == "options":
         return excerpt("; ".join(map(": ".join, value.items())))
-    return excerpt(value)
+    return "standard" if name == "tax_class" and not value else excerpt(value)

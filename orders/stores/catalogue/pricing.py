@@ -1,7 +1,7 @@
 """Price a cart from catalogue entries. Pure: no database, no clock, and only integers.
 
 Results are rounded half up to the currency's step: each discount once for the cart, and tax once
-for each line and for shipping.
+for each line and for each rate's share of the shipping.
 """
 
 from __future__ import annotations
@@ -9,13 +9,21 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from decimal import Decimal
+from itertools import starmap
 
 from orders import currencies
 from orders.base.shares import portion, spread
 from orders.models import DiscountCode, Product, ShippingOption, TaxRate
 from orders.stores import quotes
 from orders.stores.catalogue import regions
+from orders.stores.catalogue.cart_taxes import (
+    MILLION,
+    CartTaxes,
+    Tax,
+    millionths,
+    shipping_shares,
+    tax_lines,
+)
 from orders.stores.catalogue.fields import normal_code
 from orders.stores.quotes import (
     AppliedDiscount,
@@ -25,10 +33,7 @@ from orders.stores.quotes import (
     Quote,
     QuotedLine,
     ShippingRate,
-    TaxLine,
 )
-
-MILLION = 1_000_000
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,27 +47,11 @@ class PriceList:
     discount_codes: Mapping[str, DiscountCode] = field(default_factory=dict)
 
 
-@dataclass(frozen=True, slots=True)
-class _Tax:
-    """A rate in millionths. It splits a listed price into its net amount and its tax."""
-
-    step: int
-    rate: int = 0
-    included: bool = False
-
-    def on(self, listed: int) -> int:
-        base = MILLION + self.rate if self.included else MILLION
-        return portion(listed, self.rate, base, self.step)
-
-    def net(self, listed: int) -> int:
-        return listed - self.on(listed) if self.included else listed
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Region:
-    """The rate and options for a cart's address. `problem` says why they may not be final."""
+    """The rates and options for a cart's address. `problem` says why they may not be final."""
 
-    rate: TaxRate | None = None
+    rates: Mapping[str, TaxRate] = field(default_factory=dict)
     options: Sequence[ShippingOption] = ()
     problem: Message | None = None
 
@@ -73,17 +62,15 @@ def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
     products = [prices.products[item.sku] for item in cart.items]
     is_shipped = any(product.requires_shipping for product in products)
     region = _region(cart, prices, products)
-    rate = region.rate
-    tax = _Tax(step, _millionths(rate.percentage), rate.included_in_prices) if rate else _Tax(step)
-    shipping_tax = tax if rate and rate.applies_to_shipping else _Tax(step)
-    taxes = [tax if product.taxable else _Tax(step) for product in products]
+    cart_taxes = CartTaxes(products, region.rates, step)
+    taxes, includes_tax = cart_taxes.lines, cart_taxes.are_included
 
     listed = [prices.products[item.sku].unit_amount * item.quantity for item in cart.items]
     codes, warnings = _usable_codes(cart, prices, subtotal=sum(listed), now=now)
     payable, discounts = listed, []
     for code in codes:
         before, payable = payable, _discounted(payable, code, step)
-        amount = sum(map(_Tax.net, taxes, before)) - sum(map(_Tax.net, taxes, payable))
+        amount = sum(map(Tax.net, taxes, before)) - sum(map(Tax.net, taxes, payable))
         discounts.append(
             AppliedDiscount(code=code.code, amount=amount, id=code.id, uses_left=code.max_uses)
         )
@@ -91,50 +78,57 @@ def price_cart(cart: Cart, prices: PriceList, *, now: datetime) -> Quote:
 
     offered = _shipping_rates(region.options, subtotal=sum(payable))
     chosen = _chosen_rate(offered, cart.shipping_option)
-    problem = region.problem
+    problem = region.problem or _missing_rate(products, region.rates)
     if is_shipped and not (problem or chosen):
         problem = _shipping_problem(cart, prices, offered)
-    shipping = chosen.amount if chosen else 0
-    includes_tax = bool(rate and rate.included_in_prices)
     if includes_tax:
         lines = tuple(
-            replace(line, subtotal_with_tax=amount)
-            for line, amount in zip(lines, listed, strict=True)
+            replace(line, subtotal_with_tax=tax.gross(amount))
+            for line, tax, amount in zip(lines, taxes, listed, strict=True)
         )
-    parts = zip([*taxes, shipping_tax], [*payable, shipping], strict=True)
-    taxed = [amount for applied, amount in parts if applied is tax]
+    weights = cart_taxes.shipping_weights(payable, listed) if offered else {}
+    shares = {offer.id: shipping_shares(offer.amount, weights, step) for offer in offered}
+    shipping = shares[chosen.id] if chosen else []
+    stated = tax_lines([*zip(taxes, payable, strict=True), *shipping]) if region.rates else {}
     return Quote(
         currency=prices.currency,
         lines=lines,
-        shipping_amount=shipping_tax.net(shipping),
-        tax_amount=sum(line.tax for line in lines) + shipping_tax.on(shipping),
+        shipping_amount=sum(starmap(Tax.net, shipping)),
+        tax_amount=sum(line.amount for line in stated.values()),
         discount_amount=sum(line.discount for line in lines),
         shipping_option=chosen.id if chosen else "",
         shipping_options=tuple(
             replace(
                 offer,
-                amount=shipping_tax.net(offer.amount),
-                amount_with_tax=offer.amount if includes_tax else None,
+                amount=sum(starmap(Tax.net, shares[offer.id])),
+                amount_with_tax=sum(starmap(Tax.gross, shares[offer.id])) if includes_tax else None,
             )
             for offer in offered
         ),
         discounts=tuple(discounts),
         messages=(problem, *warnings) if problem else tuple(warnings),
         prices_include_tax=includes_tax,
-        tax_lines=(_tax_line(rate, tax, taxed),) if rate and any(taxed) else (),
+        tax_lines=tuple(stated.values()),
+        reference={"line_rates": _positions(taxes, list(stated))} if stated else {},
     )
 
 
-def _tax_line(rate: TaxRate, tax: _Tax, taxed: list[int]) -> TaxLine:
-    return TaxLine(
-        name=f"Tax ({rate})",
-        rate=f"{Decimal(rate.percentage).normalize():f}",
-        base=sum(map(tax.net, taxed)),
-        amount=sum(map(tax.on, taxed)),
-    )
+def _positions(taxes: list[Tax], stated: list[Tax]) -> list[list[int]]:
+    """Return each line's rates as positions in `Quote.tax_lines`, for `core/tax_by_rate.py`."""
+    return [[stated.index(tax)] if tax in stated else [] for tax in taxes]
 
 
-def _line(item: CartItem, product: Product, tax: _Tax, payable: int) -> QuotedLine:
+def _missing_rate(products: Sequence[Product], rates: Mapping[str, TaxRate]) -> Message | None:
+    """Refuse a product that would go untaxed in a region where other products are taxed."""
+    if rates and "" not in rates:
+        for product in products:
+            if product.taxable and product.tax_class not in rates:
+                reason = "The store has not set its tax rate for this address."
+                return quotes.item_unavailable(f"{product.sku}: {reason}")
+    return None
+
+
+def _line(item: CartItem, product: Product, tax: Tax, payable: int) -> QuotedLine:
     subtotal = tax.net(product.unit_amount * item.quantity)
     return QuotedLine(
         sku=item.sku,
@@ -171,7 +165,7 @@ def _region(cart: Cart, prices: PriceList, products: Sequence[Product]) -> _Regi
         problem = replace(quotes.address_required(), message=message)
         return _Region(options=pickups if is_collected else (), problem=problem)
     return _Region(
-        rate=regions.tax_rate(country, state, rates),
+        rates=regions.tax_rates(country, state, rates),
         options=regions.shipping_options(country, state, options),
     )
 
@@ -226,7 +220,7 @@ def _discounted(amounts: list[int], code: DiscountCode, step: int) -> list[int]:
     if code.percent_off is None:
         steps = min((code.amount_off or 0) // step, total)
     else:
-        steps = portion(total, _millionths(code.percent_off), MILLION)
+        steps = portion(total, millionths(code.percent_off), MILLION)
     shares = spread(steps, weights)
     return [amount - share * step for amount, share in zip(amounts, shares, strict=True)]
 
@@ -244,7 +238,3 @@ def _shipping_rates(options: Sequence[ShippingOption], *, subtotal: int) -> list
         for option in options
     ]
     return sorted(rates, key=lambda rate: (rate.is_pickup, rate.amount, rate.id))
-
-
-def _millionths(percentage: Decimal) -> int:
-    return int(percentage * 10_000)

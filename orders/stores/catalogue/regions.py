@@ -1,4 +1,4 @@
-"""Choose the tax rate and the shipping options for an address. Pure functions."""
+"""Choose the tax rates and the shipping options for an address. Pure functions."""
 
 from __future__ import annotations
 
@@ -33,9 +33,13 @@ def named_states(
     return taxed.union(*(option.states for option in options if country in option.countries))
 
 
-def tax_rate(country: str, state: str, rates: Sequence[TaxRate]) -> TaxRate | None:
-    by_state = {rate.state: rate for rate in rates if rate.country == country}
-    return by_state.get(state) or by_state.get("")
+def tax_rates(country: str, state: str, rates: Sequence[TaxRate]) -> dict[str, TaxRate]:
+    """Return a place's rates by class. A state's standard rate replaces all of its country's."""
+    national = {
+        rate.tax_class: rate for rate in rates if rate.country == country and not rate.state
+    }
+    own = {rate.tax_class: rate for rate in rates if (rate.country, rate.state) == (country, state)}
+    return own if "" in own else national | own
 
 
 def shipping_options(

@@ -122,6 +122,7 @@ def _readers(currency: str, mark: str, now: datetime) -> dict[str, Callable[[str
         "gtin": reader(
             "gtin", lambda text: cells.read_sku(text).removeprefix("'").removesuffix(".0")
         ),
+        "tax_class": cached(reader("tax_class")),
         "currency": cached(check_currency),
         **dict.fromkeys(("active", "requires_shipping", "taxable"), cells.read_flag),
         **{

@@ -172,6 +172,7 @@ def _listed(product: Product, currency: str) -> ListedProduct:
         image_url=product.image_url,
         requires_shipping=product.requires_shipping,
         taxable=product.taxable,
+        tax_class=product.tax_class,
         group=product.group,
         options=product.options,
         category=product.category,

@@ -32,6 +32,7 @@ HEADINGS = {
     "gtin": "Barcode|Barcodes|Variant Barcode|Variant Barcodes",
     "price": "Price|Variant Price",
     "taxable": "Charge tax|Variant Taxable",
+    "tax_code": "Tax code|Variant Tax Code",
     "requires_shipping": "Requires shipping|Variant Requires Shipping",
     "tracker": "Inventory tracker|Variant Inventory Tracker",
     "stock": "Inventory quantity|Variant Inventory Qty",
@@ -109,6 +110,8 @@ class ShopifyExport(Layout):
             "description": parent["description"],
             "image_url": texts.get("variant_image") or parent["image_url"],
             "brand": parent["brand"],
+            # Shopify does not export its tax overrides, so merchants add a column for the class.
+            "tax_class": texts.get("tax_class") or parent["tax_class"] or texts.get("tax_code", ""),
             "category": category or parent["type"],
             # Several barcodes are written as `ean:…; upc:…`.
             "gtin": re.sub(r"^'?(?:[A-Za-z]+:)?", "", texts.get("gtin", "").partition(";")[0]),
@@ -134,6 +137,6 @@ class ShopifyExport(Layout):
 
 
 def _product_texts(texts: Texts) -> Texts:
-    columns = (*_INHERITED, "gift_card", *(name for name, _ in OPTIONS))
+    columns = (*_INHERITED, "gift_card", "tax_class", *(name for name, _ in OPTIONS))
     product = {column: texts.get(column, "") for column in columns}
     return product | {"description": plain_text(product["description"])}

@@ -26,7 +26,7 @@ SNAPSHOT = """json_build_array(
     statement_timestamp(),
     ARRAY(
         SELECT to_json(product) FROM json_array_elements_text($1::json) AS wanted(sku), LATERAL (
-            SELECT sku, name, options, unit_amount, stock, requires_shipping, taxable,
+            SELECT sku, name, options, unit_amount, stock, requires_shipping, taxable, tax_class,
                 CASE WHEN stock IS NOT NULL THEN (
                     SELECT sum(quantity) FROM orders_stockhold AS hold
                     WHERE hold.merchant_id = m.id AND hold.sku = wanted.sku
@@ -38,7 +38,8 @@ SNAPSHOT = """json_build_array(
     ARRAY(SELECT to_json(option) FROM orders_shippingoption AS option WHERE merchant_id = m.id),
     ARRAY(
         SELECT to_json(rate) FROM (
-            SELECT country, state, percentage::text, applies_to_shipping, included_in_prices
+            SELECT country, state, percentage::text, applies_to_shipping, included_in_prices,
+                tax_class
             FROM orders_taxrate WHERE merchant_id = m.id
             -- Without an address, it only matters whether there is any rate.
             AND country = coalesce(

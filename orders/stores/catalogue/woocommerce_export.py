@@ -120,7 +120,8 @@ class WooCommerceExport(Layout):
             "stock": stock,
             "counted_by": counted_by,
             "family": parent.get("family", ""),
-            "taxable": self._taxable(number, texts, parent),
+            "taxable": _taxable(texts, parent),
+            "tax_class": _tax_class(texts, parent),
             "description": _description(texts) or parent.get("description", ""),
             "image_url": texts.get("image_url") or parent.get("image_url", ""),
             "category": _deepest(texts.get("category") or parent.get("category", "")),
@@ -168,16 +169,19 @@ class WooCommerceExport(Layout):
             self.notes.add(NO_COUNT, number)
         return "", ""
 
-    def _taxable(self, number: int, texts: Texts, parent: Texts) -> str:
-        status = (parent.get("tax_status") or texts.get("tax_status", "")).lower()
-        tax_class = texts.get("tax_class", "").lower()
-        if tax_class == "parent":
-            tax_class = parent.get("tax_class", "").lower()
-        if status in {"none", "shipping"} or tax_class == "zero-rate":
-            return "no"
-        if tax_class not in {"", "standard"}:
-            self.notes.add("Products with their own tax class, which get the usual rate", number)
-        return "yes" if status == "taxable" else status or texts.get("taxable", "")
+
+def _taxable(texts: Texts, parent: Texts) -> str:
+    status = (parent.get("tax_status") or texts.get("tax_status", "")).lower()
+    if status in {"none", "shipping"} or _tax_class(texts, parent) == "zero-rate":
+        return "no"
+    return "yes" if status == "taxable" else status or texts.get("taxable", "")
+
+
+def _tax_class(texts: Texts, parent: Texts) -> str:
+    """The shop exports the standard class as an empty cell. Return "" if the file does not say."""
+    owner = parent if texts.get("tax_class", "").lower() == "parent" else texts
+    is_standard = owner.get("tax_class") == "" and _is_shop_type(_types(texts))
+    return "standard" if is_standard else owner.get("tax_class", "").lower()
 
 
 def _types(texts: Texts) -> list[str]:

@@ -226,6 +226,7 @@ class TestWooCommerce:
         products, _ = woocommerce(SMALL, large, parent, shop_url="https://loom.test/shop")
 
         assert products["wc-21"] == {
+            "tax_class": "",
             "sku": "wc-21",
             "name": "Apron - S",
             "unit_amount": 4000,
@@ -265,7 +266,7 @@ class TestWooCommerce:
             ({"tax": "none"}, {"taxable": False}, ""),
             ({"tax": "shipping"}, {"taxable": False}, ""),
             ({"tax_class": "zero-rate"}, {"taxable": False}, ""),
-            ({"tax_class": "reduced-rate"}, {"taxable": True}, "tax class"),
+            ({"tax_class": "reduced-rate"}, {"taxable": True, "tax_class": "reduced"}, ""),
             ({"count": "'-1"}, {"stock": 0}, ""),
             ({"count": ""}, {"stock": None}, ""),
             ({"count": "", "in_stock": "0"}, {"stock": 0}, ""),

@@ -1,0 +1,77 @@
+"""Find the places and products that a catalogue's tax rates do not cover."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from orders.base.countries import countries
+from orders.models import Merchant, TaxRate
+from orders.stores.catalogue import regions
+
+RECENT_ORDERS = 200
+MAX_CLASSES = 10
+
+
+def tax_warnings(merchant: Merchant) -> list[str]:
+    """Return sentences for the merchant; none if the catalogue sells nothing taxable."""
+    if merchant.store_id:
+        return []
+    taxable = merchant.products.filter(is_active=True, taxable=True)
+    classes = sorted(taxable.values_list("tax_class", flat=True).distinct())
+    if not classes:
+        return []
+    rates = list(merchant.tax_rates.order_by("country", "state"))
+    return [*_country_warnings(merchant, rates), *_class_warnings(classes, rates)]
+
+
+def _country_warnings(merchant: Merchant, rates: Sequence[TaxRate]) -> Iterator[str]:
+    options = list(merchant.shipping_options.all())
+    deliveries = [option.countries for option in options if not option.pickup]
+    is_worldwide = not options or not all(deliveries)
+    served = {country for option in options for country in option.countries}
+    # Neither a download nor a pickup is limited to the countries that get deliveries.
+    downloads = merchant.products.filter(is_active=True, taxable=True, requires_shipping=False)
+    if is_worldwide or len(deliveries) < len(options) or downloads.exists():
+        recent = merchant.orders.order_by("-created_at", "-id")[:RECENT_ORDERS]
+        rows = recent.values_list("shipping_address__country", "checkout__tax_amount")
+        served.update(country for country, tax in rows if country and not tax)
+    if untaxed := served - {rate.country for rate in rates}:
+        yield (
+            f"You have no tax rate for {_names(untaxed)}. Buyers there pay no tax. Add a rate, or"
+            " a rate of 0% if no tax is due."
+        )
+    if is_worldwide:
+        yield (
+            "You deliver to every country, and buyers in countries without a rate pay no tax. To"
+            " limit deliveries, list the countries in your shipping options."
+        )
+
+
+def _class_warnings(classes: list[str], rates: Sequence[TaxRate]) -> Iterator[str]:
+    by_region = {rate.region: regions.tax_rates(rate.country, rate.state, rates) for rate in rates}
+    if unsold := [
+        region for region, own in by_region.items() if "" not in own and set(classes) - own.keys()
+    ]:
+        yield f"Some products cannot be sold to {', '.join(unsold)} until you add a standard rate."
+    missing = {
+        name: [region for region, own in by_region.items() if "" in own and name not in own]
+        for name in classes
+    }
+    for name in [name for name in classes if missing[name]][:MAX_CLASSES]:
+        yield (
+            f"The tax class “{name}” has no rate in {', '.join(missing[name])}, so its products"
+            " get the standard rate there."
+        )
+    if mixed := [
+        region
+        for region, own in by_region.items()
+        if len({rate.included_in_prices for rate in own.values()}) > 1
+    ]:
+        yield f"Prices include only some of the rates in {', '.join(mixed)}. The others are added."
+
+
+def _names(codes: Iterable[str]) -> str:
+    known = countries()
+    return ", ".join(
+        sorted(f"{known[code].name} ({code})" if code in known else code for code in codes)
+    )
