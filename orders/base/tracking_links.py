@@ -8,15 +8,18 @@ from urllib.parse import quote
 from orders.base.order_items import Parcel
 
 MAX_URL_LENGTH = 2000
-# By the first words of the carrier's name. Carriers with a site for each country, such as DPD and
-# GLS, are left out: the name does not say which site knows the parcel.
+# By the first words of the carrier's name; the first match wins. DPD Local and GLS in North
+# America are separate networks with their own sites.
 _PAGES = {
     "aus(tralia)? ?post": "https://auspost.com.au/mypost/track/#/details/",
     "canada ?post": "https://www.canadapost-postescanada.ca/track-reperage/en#/search?searchFor=",
     "colissimo|la ?poste": "https://www.laposte.fr/outils/suivre-vos-envois?code=",
     "dhl": "https://www.dhl.com/global-en/home/tracking.html?tracking-id=",
+    "dpd ?(uk|gb)": "https://track.dpd.co.uk/search?reference=",
+    "dpd(?! local)": "https://tracking.dpd.de/status/en_US/parcel/",
     "evri": "https://www.evri.com/track/parcel/",
     "fed ?ex": "https://www.fedex.com/fedextrack/?trknbr=",
+    "gls(?! us| canada)": "https://gls-group.com/EU/en/parcel-tracking?match=",
     "nz ?post": "https://www.nzpost.co.nz/tools/tracking?trackid=",
     "ontrac": "https://www.ontrac.com/tracking/?number=",
     "royal ?mail": "https://www.royalmail.com/track-your-item#/tracking-results/",

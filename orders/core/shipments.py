@@ -37,6 +37,19 @@ def paid_option(checkout: CheckoutSession) -> PaidOption | None:
     )
 
 
+def is_pickup(order: Order, parcel: Parcel | None = None) -> bool:
+    """Whether the buyer collects the parcel, or the whole order. One with tracking was posted."""
+    option = paid_option(order.checkout)
+    return bool(option and option.pickup) and not any(
+        each["tracking_number"] or each["tracking_url"]
+        for each in ([parcel] if parcel else parcels_of(order))
+    )
+
+
+def shipped_word(order: Order, parcel: Parcel | None = None) -> str:
+    return "collected" if is_pickup(order, parcel) else "shipped"
+
+
 def shipments_of(order: Order) -> list[Parcel]:
     """Return the parcels, with links also for those from a store or an earlier release."""
     return [with_link(parcel) for parcel in parcels_of(order)]

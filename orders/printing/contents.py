@@ -11,7 +11,8 @@ from orders.core.line_items import line_name
 from orders.core.operation_messages import payment_method_name
 from orders.core.order_account import SplitRefund
 from orders.core.refund_records import read_account
-from orders.core.shipments import item_names, shipments_of
+from orders.core.replacements import parcel_note
+from orders.core.shipments import is_pickup, item_names, shipments_of
 from orders.currencies import format_amount
 from orders.models import Operation, Order
 
@@ -26,6 +27,8 @@ class ParcelRow:
     tracking_url: str
     shipped_on: str
     delivered_on: str
+    note: str = ""
+    is_pickup: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,6 +72,8 @@ def _parcel_row(order: Order, parcel: Parcel, dates: Dates) -> ParcelRow:
         tracking_url=parcel["tracking_url"] or "",
         shipped_on=dates(parcel["shipped_at"]),
         delivered_on=dates(parcel["delivered_at"]),
+        note=parcel_note(order, parcel),
+        is_pickup=is_pickup(order, parcel),
     )
 
 

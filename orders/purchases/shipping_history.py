@@ -9,6 +9,7 @@ from zoneinfo import ZoneInfo
 
 from audit.models import MutationAttempt
 from orders.core.order_units import parcels_of
+from orders.core.replacements import parcel_purpose
 from orders.core.shipments import item_names
 from orders.core.wording import address_lines
 from orders.models import Order, ShippingCorrection
@@ -77,8 +78,12 @@ def _shipped(order: Order, lines: list[MutationAttempt]) -> Iterator[tuple[str, 
             number, items = parcel["tracking_number"], parcel["line_items"]
             is_whole = sum(item["quantity"] for item in items) == ordered
             contents = "" if is_whole else ", ".join(item_names(order, items))
+            purpose = parcel_purpose(parcels_of(order)[len(parcels)])
             tracking = filter(None, [parcel["carrier"], number and f"tracking number {number}"])
-            yield line.mutation_id, " · ".join(filter(None, [contents, ", ".join(tracking)]))
+            yield (
+                line.mutation_id,
+                " · ".join(filter(None, [purpose, contents, ", ".join(tracking)])),
+            )
 
 
 def _day(text: str | None, order: Order) -> str:

@@ -100,11 +100,12 @@ def _delivery(order: Order, delivery: dict[str, Any]) -> list[Block]:
     parcels = [
         (
             _lines(
-                f"Shipped {parcel.shipped_on or day(delivery['shipped_at']) or '(no date)'}",
+                f"{'Collected' if parcel.is_pickup else 'Shipped'}"
+                f" {parcel.shipped_on or day(delivery['shipped_at']) or '(no date)'}",
                 parcel.delivered_on and f"Delivered {parcel.delivered_on}",
             ),
             _lines(parcel.carrier, parcel.tracking_number, parcel.tracking_url) or UNKNOWN,
-            _lines(*parcel.items),
+            _lines(*parcel.items, parcel.note),
         )
         for parcel in parcel_rows(order, day)
     ]

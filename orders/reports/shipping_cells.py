@@ -6,6 +6,7 @@ from datetime import datetime
 from zoneinfo import ZoneInfo
 
 from orders.base.order_items import Parcel
+from orders.core.replacements import deliveries, parcel_purpose
 from orders.core.shipments import item_names, paid_option, shipments_of
 from orders.models import Order
 from orders.purchases.purchase_lists import ListedPurchase
@@ -22,8 +23,8 @@ def shipping_cells(purchase: ListedPurchase, zone: ZoneInfo) -> dict[str, str]:
     if order and (parcels := shipments_of(order)):
         cells["tracking_url"] = parcels[-1]["tracking_url"] or ""
         cells["shipments"] = " | ".join(_describe(order, parcel, zone) for parcel in parcels)
-        times = [parcel["delivered_at"] or "" for parcel in parcels]
-        if order.status == Order.Status.SHIPPED and all(times):
+        times = [at or "" for _, at in deliveries(order)]
+        if order.status == Order.Status.SHIPPED and times and all(times):
             cells["delivered_at"] = _local(max(times), zone).isoformat(timespec="seconds")
     return cells
 
@@ -33,6 +34,7 @@ def _describe(order: Order, parcel: Parcel, zone: ZoneInfo) -> str:
     if at := parcel["delivered_at"]:
         details.append(f"delivered {_local(at, zone):%Y-%m-%d}")
     items = "; ".join(item_names(order, parcel["line_items"], times="x"))
+    items = ": ".join(filter(None, [parcel_purpose(parcel), items]))
     return f"{items} ({', '.join(filter(None, details))})" if any(details) else items
 
 

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.core.line_items import line_name
+from orders.core.replacements import parcel_purpose
 from orders.currencies import format_amount
 from orders.stores.compare import is_closed
 from orders.stores.records import Note, OrderSnapshot, StoredOrder, StoredStatus
@@ -15,7 +16,12 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
     """Return the notes that the copy should have."""
     if stored.status == StoredStatus.DELETED:
         return []
-    notes = (note_for(order, stored), *_replaced_refunds(order, stored), _parcels(order))
+    notes = (
+        note_for(order, stored),
+        *_replaced_refunds(order, stored),
+        _parcels(order),
+        *_replacements(order),
+    )
     return list(filter(None, notes))
 
 
@@ -71,15 +77,27 @@ def _replaced_refunds(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Not
 
 
 def _parcels(order: OrderSnapshot) -> Note | None:
-    def describe(parcel: Parcel) -> str:
-        details = (parcel["carrier"], parcel["tracking_number"], parcel["tracking_url"])
-        items, tracking = _items(order, parcel["line_items"]), " ".join(filter(None, details))
-        return f"{items} ({tracking})" if tracking else items
-
     if not (order.shipping and order.shipping.parcels):
         return None
-    text = f"Shipped so far: {'; '.join(map(describe, order.shipping.parcels))}."
+    parcels = "; ".join(_describe(order, parcel) for parcel in order.shipping.parcels)
+    text = f"{'Collected' if order.shipping.is_pickup else 'Shipped'} so far: {parcels}."
     return Note(reference=f"parcels {order.shipping.parcels_reference}", text=text)
+
+
+def _replacements(order: OrderSnapshot) -> Iterator[Note]:
+    for parcel in order.shipping.parcels if order.shipping else ():
+        if "replaces" in parcel:
+            text = (
+                f"Sent again free of charge: {_items(order, parcel['line_items'])}."
+                " Deduct this from your stock: Sarvex has not changed it."
+            )
+            yield Note(reference=f"replacement {parcel['id']}", text=text)
+
+
+def _describe(order: OrderSnapshot, parcel: Parcel) -> str:
+    details = (parcel["carrier"], parcel["tracking_number"], parcel["tracking_url"])
+    items = ": ".join(filter(None, [parcel_purpose(parcel), _items(order, parcel["line_items"])]))
+    return f"{items} ({' '.join(filter(None, details))})" if any(details) else items
 
 
 def _items(order: OrderSnapshot, units: list[ItemQuantity]) -> str:

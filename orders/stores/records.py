@@ -51,6 +51,7 @@ class ShippingUpdate:
     parcels: tuple[Parcel, ...] = ()
     parcels_reference: str = ""
     is_complete: bool = False
+    is_pickup: bool = False
 
     @property
     def reference(self) -> str:

@@ -169,7 +169,7 @@ def _take_shipment(order: Order, stored: StoredOrder) -> None:
         write(balance.ship(order, carrier, number, is_from_store=True, origin=origin))
     elif order.status == Order.Status.SHIPPED and number:
         *earlier, last = parcels_of(order)
-        if last["tracking_number"] or not _is_new(order, number):
+        if last["tracking_number"] or "replaces" in last or not _is_new(order, number):
             return
         order.carrier, order.tracking_number = carrier or last["carrier"], number
         if order.parcels:

@@ -7,6 +7,7 @@ from datetime import datetime
 from orders.base.erased import ERASED
 from orders.core.order_units import parcels_of
 from orders.core.refund_records import read_account
+from orders.core.shipments import is_pickup
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
 from orders.stores.quotes import Quote
@@ -77,6 +78,7 @@ def shipping_update_of(order: Order) -> ShippingUpdate | None:
         parcels=tuple(parcels_of(order)) if ours or edits else (),
         parcels_reference=f"{len(ours)}.{edits}",
         is_complete=order.status == Order.Status.SHIPPED and bool(ours) and ours == parcels,
+        is_pickup=is_pickup(order),
     )
 
 

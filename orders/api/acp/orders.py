@@ -104,6 +104,7 @@ def _shipped(number: int, parcel: Shipment) -> dict[str, Any]:
         "status": events[-1]["type"],
         "line_items": _references(parcel.quantities),
         **parcel.tracking,
+        **({"description": parcel.description} if parcel.description else {}),
         "events": events,
     }
 

@@ -21,6 +21,7 @@ from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.tracking_links import custom_link
 from orders.core.buyer_links import buyer_url
 from orders.core.order_units import digital_lines, units_of
+from orders.core.replacements import parcel_purpose
 from orders.core.shipments import shipments_of
 from orders.models import ExternalMovement, Operation, Order
 from orders.stores.quotes import Quote
@@ -77,6 +78,7 @@ class Shipment:
     delivered_at: str | None
     shipped_id: str
     delivered_id: str
+    description: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -181,6 +183,7 @@ def _shipment(order: Order, position: int, parcel: Parcel) -> Shipment:
         tracking={name: value for name, value in details.items() if value},
         shipped_at=parcel["shipped_at"] or time_text(_shipped_at(order)),
         delivered_at=parcel["delivered_at"],
+        description=parcel_purpose(parcel),
         shipped_id=shipped_id,
         delivered_id=_opaque_id("dlv", shipped_id, parcel["delivered_at"] or ""),
     )

@@ -78,6 +78,8 @@ def _expectations(placed: PlacedOrder, lines: Lines) -> list[dict[str, Any]]:
 def _events(placed: PlacedOrder, lines: Lines) -> Iterator[dict[str, Any]]:
     for parcel in placed.shipments:
         details = {"line_items": _references(lines, parcel.quantities), **parcel.tracking}
+        if parcel.description:
+            details["description"] = parcel.description
         for event_id, kind, at in (
             (parcel.shipped_id, "shipped", parcel.shipped_at),
             (parcel.delivered_id, "delivered", parcel.delivered_at),

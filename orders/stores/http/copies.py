@@ -80,13 +80,17 @@ def shipping_document(order: OrderSnapshot, update: ShippingUpdate) -> dict[str,
             "carrier": parcel["carrier"],
             "tracking_number": parcel["tracking_number"],
             "tracking_url": parcel["tracking_url"],
+            **({"replaces": parcel["replaces"]} if "replaces" in parcel else {}),
         }
         for parcel in update.parcels
     ]
+    # Listed apart, or a store that adds up its parcels would count these units twice.
+    replacements = [parcel for parcel in parcels if "replaces" in parcel]
     return {
         "reference": update.reference,
         "address_correction": correction,
-        "parcels": parcels,
+        "parcels": [parcel for parcel in parcels if "replaces" not in parcel],
+        **({"replacements": replacements} if replacements else {}),
         "complete": update.is_complete,
     }
 

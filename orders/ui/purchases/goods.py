@@ -8,6 +8,7 @@ from typing import Any
 from orders.core.order_units import Units, units_of
 from orders.core.paid_amounts import paid_amounts
 from orders.core.price_rows import PriceLine, price_rows
+from orders.core.shipments import is_pickup
 from orders.currencies import format_amount
 from orders.models import Order
 from orders.purchases.purchases import Purchase
@@ -49,9 +50,10 @@ def _counts(units: Units, order: Order) -> list[str]:
     """Return text such as "1 shipped" for each state that some of a line's units are in."""
     is_held = order.must_not_ship or order.is_being_refunded or order.is_excluded
     is_due = order.status == Order.Status.CONFIRMED and not (is_held or order.fraud_warning)
+    done, due = ("collected", "to collect") if is_pickup(order) else ("shipped", "to ship")
     counts = (
-        (units.shipped, "shipped"),
-        (units.to_ship * (order.status in Order.UNSHIPPED), "to ship" if is_due else "not shipped"),
+        (units.shipped, done),
+        (units.to_ship * (order.status in Order.UNSHIPPED), due if is_due else f"not {done}"),
         (units.refunded, "refunded"),
         (units.pending, "being refunded"),
         (units.bounced, "with a failed refund"),

@@ -5,7 +5,8 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
-from orders.core.shipments import item_names, shipments_of
+from orders.core.replacements import parcel_note
+from orders.core.shipments import is_pickup, item_names, shipments_of
 from orders.models import Order
 from orders.ui.forms.parcel_steps import ParcelStep
 from orders.ui.viewer import Viewer
@@ -22,6 +23,8 @@ def parcel_rows(viewer: Viewer, order: Order | None) -> list[dict[str, Any]]:
             "names": item_names(order, parcel["line_items"]),
             "shipped_on": _day(parcel["shipped_at"], viewer),
             "delivered_on": _day(parcel["delivered_at"], viewer),
+            "note": parcel_note(order, parcel),
+            "is_pickup": is_pickup(order, parcel),
             "may_edit": viewer.may(ParcelStep.permission),
         }
         for position, parcel in enumerate(shipments_of(order), start=1)
