@@ -307,7 +307,7 @@ def to_ship(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
         advice = "Ship the items that were paid for."
     if returned > progress.amount_itemised:
         advice = "Check which items are still wanted, and ship those."
-    return Words(progress.label or "To ship", _fulfilment(facts), advice)
+    return Words(progress.label or ("To collect" if progress.is_pickup else "To ship"), _fulfilment(facts), advice)
 
 
 def items_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 
 from django.db.models import BooleanField, Func, Q
 
+from orders.core.replacements import deliveries
+from orders.core.shipments import is_pickup
 from orders.base.order_items import BOUNCED
 from orders.core.order_units import parcels_of, units_of
 from orders.core.owed_units import owed_units
@@ -23,6 +25,7 @@ class Progress:
     owed: int = 0  # the part of `to_ship` whose refund has failed
     refunded: int = 0
     amount_itemised: int = 0
+    is_pickup: bool = False
 
     @property
     def is_delivered(self) -> bool:
@@ -33,6 +36,8 @@ class Progress:
         """The fulfilment status; empty until something has shipped."""
         if not self.shipped:
             return ""
+        if self.is_pickup:
+            return "Partially collected" if self.to_ship else "Collected"
         if self.to_ship:
             return "Partially shipped"
         return "Delivered" if self.is_delivered else "Shipped"
@@ -42,11 +47,11 @@ class Progress:
         """Return text such as "Shipped." or "2 of 4 items shipped."; empty if nothing has."""
         if not self.shipped:
             return ""
-        verb = "delivered" if self.is_delivered else "shipped"
+        verb = "collected" if self.is_pickup else "delivered" if self.is_delivered else "shipped"
         text = verb.capitalize()
         if self.shipped < self.ordered:
             text = f"{self.shipped} of {self.ordered} items {verb}"
-        if self.delivered and not self.is_delivered:
+        if self.delivered and not (self.is_delivered or self.is_pickup):
             text += f"; {count_items(self.delivered)} delivered"
         return f"{text}."
 
@@ -56,7 +61,7 @@ def count_items(number: int) -> str:
 
 
 def progress_of(order: Order) -> Progress:
-    """Makes no query."""
+    """Makes no query if the order's checkout is loaded."""
     lines = units_of(order)
     if order.status == Order.Status.SHIPPED:
         for line in lines:  # what is left needs no parcel, such as a download
@@ -64,12 +69,8 @@ def progress_of(order: Order) -> Progress:
     return Progress(
         ordered=sum(line.ordered for line in lines),
         shipped=sum(line.shipped for line in lines),
-        delivered=sum(
-            item["quantity"]
-            for parcel in parcels_of(order)
-            if parcel["delivered_at"]
-            for item in parcel["line_items"]
-        ),
+        delivered=sum(count for count, at in deliveries(order) if at),
+        is_pickup=is_pickup(order),
         to_ship=sum(line.to_ship for line in lines),
         owed=sum(owed_units(order).values()),
         refunded=sum(line.refunded for line in lines),
@@ -92,7 +93,9 @@ class _NothingToShip(Func):
             FROM jsonb_array_elements(lines) WITH ORDINALITY AS ordered (line, place)
             UNION ALL
             SELECT (line ->> 'index')::bigint, -(line ->> 'quantity')::bigint
-            FROM jsonb_array_elements(jsonb_path_query_array(parcels, '$[*].line_items[*]')) line
+            FROM jsonb_array_elements(
+                jsonb_path_query_array(parcels, '$[*] ? (!exists(@.replaces)).line_items[*]')
+            ) line
             UNION ALL
             SELECT (line ->> 'index')::bigint, -(line ->> 'unshipped')::bigint
             FROM jsonb_array_elements(jsonb_path_query_array(refunds, '$[*].lines[*]')) line
