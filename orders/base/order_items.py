@@ -33,6 +33,14 @@ class Parcel(TypedDict):
     replaces: NotRequired[str]
 
 
+class PlannedParcel(TypedDict):
+    """A parcel that a batch will ship. One without items is an additional box."""
+
+    line_items: list[ItemQuantity]
+    carrier: str | None
+    tracking_number: str | None
+
+
 class RefundedLine(ItemQuantity):
     """`amount` is what the buyer paid for the units.
 

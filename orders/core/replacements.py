@@ -30,6 +30,8 @@ def resendable_units(order: Order, parcel: Parcel) -> dict[int, int]:
 
     A refund names no parcel, so all replacements together stay within the unrefunded units.
     """
+    if order.amount_captured and order.amount_kept <= order.amount_refunded_offline:
+        return {}  # also while the full refund is pending
     unreplaced, digital = unreplaced_units(order), digital_lines(order)
     kept = Counter({line.index: line.returnable for line in units_of(order)})
     if "replaces" not in parcel:

@@ -46,8 +46,8 @@ def is_pickup(order: Order, parcel: Parcel | None = None) -> bool:
     )
 
 
-def shipped_word(order: Order, parcel: Parcel | None = None) -> str:
-    return "collected" if is_pickup(order, parcel) else "shipped"
+def shipped_word(order: Order) -> str:
+    return "collected" if is_pickup(order) else "shipped"
 
 
 def shipments_of(order: Order) -> list[Parcel]:

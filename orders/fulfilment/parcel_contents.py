@@ -47,11 +47,7 @@ def parcel_contents(
         InvalidTransition: the units are shipped or refunded.
         BeingRefunded: an unresolved refund holds the units; not with `despite_refund`.
     """
-    if quantities is not None:
-        if not quantities or min(quantities.values()) < 1:
-            message = "Choose at least one item to ship."
-            raise Invalid(message, errors={"line_items": [message]})
-        require_lines(order, quantities)
+    require_units(order, quantities)
     unshipped = left_to_ship(order, despite_refund=True)
     allowed = left_to_ship(order, despite_refund=despite_refund, with_owed=with_owed)
     if not unshipped:
@@ -69,6 +65,15 @@ def parcel_contents(
                 raise shipping_error(order, violation)
             raise shipping_error(order, f"{violation} The rest is being refunded.", BeingRefunded)
     return dict(quantities or allowed)
+
+
+def require_units(order: Order, quantities: Mapping[int, int] | None) -> None:
+    """Raise `Invalid` if `quantities` has no unit, or a line that the order lacks."""
+    if quantities is not None:
+        if not quantities or min(quantities.values()) < 1:
+            message = "Choose at least one item to ship."
+            raise Invalid(message, errors={"line_items": [message]})
+        require_lines(order, quantities)
 
 
 def shipping_error(

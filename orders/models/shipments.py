@@ -30,7 +30,7 @@ class ShipmentBatch(models.Model):
 
 
 class ShipmentLine(models.Model):
-    """One row of a batch. `text` names its order, and `detail` says why it is not shipped.
+    """An order's rows in a batch. `text` names it, and `detail` says why it is not shipped.
 
     A row with a `warning` is left out until the user chooses to ship it anyway.
     """
@@ -59,6 +59,8 @@ class ShipmentLine(models.Model):
     warning = models.TextField(blank=True, default="", db_default="")
     # The codes of the shipping holds that `warning` describes. Only these are overridden.
     holds = models.JSONField(null=True)
+    # A list of `PlannedParcel`. Null ships all that is left as one parcel.
+    parcels = models.JSONField(null=True)
 
     class Meta:
         constraints = [

@@ -26,7 +26,8 @@ def packing_slip_context(order: Order, *, parcel: str = "") -> dict[str, Any]:
     if parcel and parcel not in positions:
         raise NotFound("No such parcel.")
     left = _goods(left_to_ship(order), order) if order.status in Order.UNSHIPPED else {}
-    position = int(parcel) if parcel else 0 if left else len(parcels)
+    packed_at = [place for place, each in enumerate(parcels, start=1) if each["line_items"]]
+    position = int(parcel) if parcel else 0 if left else max(packed_at, default=0)
     quantities = left
     if position:
         packed = parcels[position - 1]["line_items"]

@@ -16,7 +16,16 @@ from operator import or_
 from typing import Any, NamedTuple, TypeVar
 from zoneinfo import ZoneInfo
 
-from django.db.models import BooleanField, Case, ExpressionWrapper, F, Q, Sum, When
+from django.db.models import (
+    BooleanField,
+    Case,
+    ExpressionWrapper,
+    F,
+    Q,
+    Sum,
+    When,
+    prefetch_related_objects,
+)
 
 from orders.anomalies.current_holds import current_holds
 from orders.anomalies.likely_duplicates import unresolved_duplicates
@@ -132,6 +141,7 @@ def facts_with_holds(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
 def facts_of_orders(orders: Iterable[Order]) -> dict[str, PurchaseFacts]:
     """Return the facts of each order by its id, as the database has them now."""
     rows = list(orders)
+    prefetch_related_objects(rows, "checkout")
     signs, modes = _signs_of(Order, [row.id for row in rows])
     unsettled = [row.id for row in rows if signs[row.id] & WITH_OPERATIONS]
     operations = _operations(unsettled, by="order_id")

@@ -16,7 +16,7 @@ from django.db.models.functions import Greatest
 from idempotency.guarded import Check
 from idempotency.rows import Rows
 from orders.core import locks
-from orders.models import CheckoutSession, Product, StockHold
+from orders.models import CheckoutSession, Order, Product, StockHold
 
 
 def quantities(checkout: CheckoutSession) -> Counter[str]:
@@ -112,6 +112,14 @@ def restock(checkout: CheckoutSession, counts: Mapping[str, int], *, is_test: bo
             _add(checkout, sku, quantity, is_test=is_test)
 
 
+def deduct_again(order: Order, units: Mapping[int, int]) -> None:
+    """Take a replacement's units, by line index, from the catalogue. Stock can become negative."""
+    checkout = order.checkout
+    if checkout.pricing is not None and checkout.pricing_store_id is None:
+        for sku, count in sorted((order.line_items[i]["sku"], count) for i, count in units.items()):
+            _add(checkout, sku, -count, is_test=order.livemode is False)
+
+
 def _in_lock_order(wanted: Mapping[str, int]) -> tuple[list[str], list[int]]:
     skus = sorted(wanted)
     return skus, [wanted[sku] for sku in skus]
@@ -126,6 +134,6 @@ def _lock_products(checkout: CheckoutSession) -> dict[str, int]:
 
 
 def _add(checkout: CheckoutSession, sku: str, quantity: int, *, is_test: bool) -> None:
-    product = Product.objects.filter(merchant_id=checkout.merchant_id, sku=sku)
+    product = Product.objects.filter(merchant_id=checkout.merchant_id, sku=sku, stock__isnull=False)
     test_sold = {"test_sold": Greatest(F("test_sold") - quantity, 0)} if is_test else {}
     product.update(stock=F("stock") + quantity, **test_sold)

@@ -14,7 +14,7 @@ from orders.anomalies.current_holds import holds_of
 from orders.core.line_items import line_name
 from orders.core.order_units import Units, digital_lines, units_of
 from orders.core.owed_units import is_only_owed, owed_units
-from orders.core.shipments import paid_option
+from orders.core.shipments import is_pickup, paid_option, shipped_word
 from orders.core.shipping_holds import BINDING, HOLDS, Code, Hold
 from orders.fulfilment.parcel_contents import NOTHING_LEFT, left_to_ship
 from orders.fulfilment.ship_order import ship_order
@@ -45,7 +45,8 @@ def units_version(order: Order) -> str:
 def _quantity_field(order: Order, units: Units) -> forms.IntegerField:
     """Its limit is checked under the order's lock, so that a repeated form is still valid."""
     owed = owed_units(order).get(units.index, 0)
-    notes = [f"{units.to_ship - owed} of {units.ordered} left to ship."]
+    verb = "collect" if is_pickup(order) else "ship"
+    notes = [f"{units.to_ship - owed} of {units.ordered} left to {verb}."]
     if owed:
         notes.append(f"{owed} with a failed refund.")
     if held := units.unshipped - units.to_ship:
@@ -61,7 +62,7 @@ def _quantity_field(order: Order, units: Units) -> forms.IntegerField:
     )
 
 
-def _checkbox(hold: Hold) -> forms.BooleanField:
+def hold_checkbox(hold: Hold) -> forms.BooleanField:
     error = f"Do not ship: {hold.message[0].lower()}{hold.message[1:]}"
     return forms.BooleanField(
         label=f"Ship despite the {hold.noun}", error_messages={"required": error}
@@ -89,7 +90,7 @@ class ShipForm(ParcelForm):
         }
         for code, name in CHECKBOXES.items():
             if code in held or optional.get(code):
-                self.fields[name] = _checkbox(HOLDS[code])
+                self.fields[name] = hold_checkbox(HOLDS[code])
                 self.fields[name].required = code in held
             elif code in FINGERPRINTED:
                 self.fields[name] = forms.BooleanField(required=False, widget=forms.HiddenInput)
@@ -121,8 +122,15 @@ class Ship(OrderStep):
     """Say that the goods are on their way."""
 
     verb, route, permission = "ship", "ship_order", "orders.ship_order"
-    title, button_words = "Ship", "Mark as shipped"
     form_class = ShipForm
+
+    @property
+    def title(self) -> str:
+        return "Mark collected" if is_pickup(self.row) else "Ship"
+
+    @property
+    def button_words(self) -> str:
+        return f"Mark as {shipped_word(self.row)}"
 
     @cached_property
     def holds(self) -> list[Hold]:
@@ -175,8 +183,8 @@ class Ship(OrderStep):
     def done(self, form_data: dict[str, Any]) -> str:
         self.row.refresh_from_db()
         if self.row.status == Order.Status.SHIPPED:
-            return "The order is shipped."
-        return "The parcel is shipped. The order stays open for the other items."
+            return f"The order is {shipped_word(self.row)}."
+        return f"The parcel is {shipped_word(self.row)}. The order stays open for the other items."
 
     def _quantities(self, form_data: dict[str, Any]) -> dict[int, int] | None:
         if QUANTITY.format(0) not in form_data:

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from django.contrib import messages
 from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.template.loader import render_to_string
 from django.views.decorators.http import require_safe
 
 from orders.core.dashboards import dashboard_name
@@ -10,6 +13,7 @@ from orders.models import ExternalMovement, Order
 from orders.printing.packing_slip import packing_slip_context
 from orders.printing.receipt import receipt_context
 from orders.purchases.purchase_facts import states_of_orders
+from orders.search.named_orders import ORDER_ID
 from orders.ui.viewer import Viewer
 
 
@@ -20,6 +24,30 @@ def packing_slip(request: HttpRequest, viewer: Viewer, order_id: str) -> HttpRes
     context["back"] = viewer.address("purchase", purchase_id=order.id)
     context["state"] = states_of_orders([order], zone=viewer.clock.zone)[order.id]
     return viewer.page(request, "documents/packing_slip.html", context)
+
+
+@require_safe
+def packing_slips(request: HttpRequest, viewer: Viewer) -> HttpResponse:
+    """Show the selected orders' slips, oldest first. Each prints on its own page."""
+    selected = viewer.orders().filter(
+        id__in=list(filter(ORDER_ID.fullmatch, request.GET.getlist("order")))
+    )
+    orders = list(selected.select_related("merchant", "checkout").order_by("created_at", "id"))
+    back = f"{viewer.address('purchases')}?queue=to_ship"
+    if not orders:
+        messages.warning(request, "Select the orders whose packing slips you want to print.")
+        return redirect(back)
+    states = states_of_orders(orders, zone=viewer.clock.zone)
+    sheets = [
+        render_to_string(
+            "documents/packing_slip.html",
+            packing_slip_context(order)
+            | {"state": states[order.id], "layout": "documents/sheet.html"},
+        )
+        for order in orders
+    ]
+    context = {"title": "Packing slips", "sheets": sheets, "back": back}
+    return viewer.page(request, "documents/page.html", context)
 
 
 @require_safe
