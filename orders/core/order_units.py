@@ -119,6 +119,19 @@ def is_fully_shipped(order: Order) -> bool:
     return not any(line.unshipped for line in goods or lines)
 
 
+def is_cancelled_unshipped(order: Order) -> bool:
+    """Whether a paid or free order has ended before the buyer got anything.
+
+    Sarvex does not see downloads, so one that was paid for counts as delivered.
+    """
+    if not is_captured(order) or parcels_of(order):
+        return False
+    lines, offline = units_of(order), order.amount_refunded_offline
+    is_repaid = offline > 0 and order.amount_refunded + offline >= order.amount_captured
+    is_owed = order.status in Order.UNSHIPPED and any(line.unshipped for line in lines)
+    return (is_repaid or not is_owed) and not any(lines[i].paid for i in digital_lines(order))
+
+
 def digital_lines(order: Order) -> list[int]:
     """Return the indexes of the lines that need no shipping."""
     return list((order.checkout.pricing or {}).get("digital_lines", ()))

@@ -23,7 +23,7 @@ class StockHold(QuickInit):
     `store` is null for the built-in catalogue. `taken_at` is when the store's own count went down.
 
     A use of a discount code is held in the same way, under a name in place of the `sku`. The
-    catalogue has no other count of uses, so its holds on codes stay until the order is voided.
+    catalogue has no other count of uses, so its holds on codes stay until the order is cancelled.
     """
 
     id = models.BigAutoField(primary_key=True)

@@ -15,6 +15,7 @@ from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.models import OfflineRefund, Order, RefundRequest
 from orders.payments.effects import balance, refunded_items
+from orders.payments.effects.code_uses import return_code_uses
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
@@ -55,6 +56,7 @@ def record_offline_refund(
         )
         order.amount_refunded_offline += amount
         refunded_items.paid_another_way(amount, order)
+        return_code_uses(order)
         order.updated_at = now
         facts = {"amount": amount, "currency": order.currency}
         entry = audit_lines.decided(

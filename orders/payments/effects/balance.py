@@ -33,6 +33,7 @@ from orders.models import (
 )
 from orders.models.orders import all_money_is_back, is_in_stock
 from orders.payments.effects import refunded_items, stock
+from orders.payments.effects.code_uses import return_code_uses
 from orders.payments.effects.reservations import follow_order
 from orders.search.searchable_fields import shipping_search
 
@@ -299,4 +300,5 @@ def _update_statuses(order: Order, *, origin: Origin) -> Rows:
     if ends_refunded(order):
         steps.append(step(order, order.refund, Order.Status.REFUNDED, origin=origin))
     steps += complete_shipping(order, origin=origin)
+    return_code_uses(order)
     return [*steps, *order_updated(order, origin=origin)]

@@ -78,9 +78,9 @@ def test_a_payment_in_progress_holds_the_use(acme):
 
 
 @pytest.mark.parametrize(
-    ("verbs", "uses"), [([], 1), (["void"], 0), (["capture"], 1), (["capture", "refund"], 1)]
+    ("verbs", "uses"), [([], 1), (["void"], 0), (["capture"], 1), (["capture", "refund"], 0)]
 )
-def test_only_a_void_returns_an_orders_use(acme, verbs, uses):
+def test_a_void_or_full_refund_returns_an_unshipped_orders_use(acme, verbs, uses):
     code = add_code(acme)
     checkout = cart(acme, role="merchant", capture="manual")
     order_id = acme.complete(checkout, new_key()).json()["order_id"]
