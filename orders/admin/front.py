@@ -126,7 +126,7 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             "approved refunds that were not sent",
             unsent,
             f"{requests}?status={NOT_SENT}",
-            "Approve each one again to send it. If its order has changed, request a new refund.",
+            "Finance must approve each one again. An order that has changed needs a new refund.",
             now,
         ),
         _concern(
@@ -141,7 +141,7 @@ def concerns(merchant_id: str = "", *, now: datetime) -> list[Concern]:
             "notifications that failed",
             found.parked,
             f"{events}?delivery=parked",
-            "Each one shows the cause. Correct it, then resend them.",
+            "Each one shows the cause. Once it is corrected, support or finance can resend them.",
             now,
             Paragraph.OUTBOX_STUCK,
         ),

@@ -15,6 +15,7 @@ from orders.handlers.registry import label_of
 from orders.purchases.actors import agent_name, buyer_side_name
 from orders.purchases.history_words import actor_name
 from orders.ui.forms.order_offers import edit_shipping_url
+from orders.ui.purchases.advice import advice_for
 from orders.ui.purchases.documents import dispute_dashboard
 from orders.ui.purchases.parcel_rows import parcel_rows
 from orders.ui.spending import labels, links
@@ -31,6 +32,7 @@ register.filter("buyer_side_name", buyer_side_name)
 register.filter("mandate_name", labels.mandate_name)
 register.filter("card_name", labels.card_name)
 register.filter("spending_state", labels.state_of)
+register.filter("advice_for", advice_for)
 register.filter("store_label", store_label)
 register.simple_tag(dispute_dashboard)
 register.simple_tag(links.url_of, name="url_of")

@@ -30,6 +30,7 @@ def lost_purchase(
     context = {
         "title": "Purchase whose records were lost",
         "sentence": sentence,
+        "may_settle": viewer.may("orders.resolve_operation"),
         "movements": movement_rows(map(lost_payment, payments), viewer, newest.merchant),
         "settle_address": reverse("admin:orders_orphancharge_change", args=[newest.id])
         if viewer.is_staff

@@ -1,0 +1,72 @@
+"""Fit a purchase's advice to its reader: say whom to ask for an action that they cannot take."""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+from orders.core.purchase_status.flags import Sign
+from orders.core.purchase_status.states import PurchaseState
+from orders.ui.viewer import Viewer
+
+
+class Action(NamedTuple):
+    """`staff` is the group to ask in the back office."""
+
+    permission: str
+    staff: str = "finance"
+    is_for_members: bool = True
+
+
+REFUND, VOID = Action("orders.refund_order", "support"), Action("orders.void_order")
+SHIP = Action("orders.ship_order", "support")
+UNDO_DUPLICATE = "refund or void one order"
+# The words with which advice names an action in Sarvex. Case matters: "Do not ship" is no action.
+ACTIONS = {
+    "Capture the payment": Action("orders.capture_order"),
+    "void the order": VOID,
+    "Confirm the order": Action("orders.confirm_order", "support"),
+    "Ship the": SHIP,
+    "Add it with “Edit shipping”": SHIP,
+    "Assign it to items": Action("orders.refund_order_without_limit"),
+    "Decide on the request": REFUND,
+    "Refund the buyer": REFUND,
+    "refund it": REFUND,
+    "Refund it again": REFUND,
+    UNDO_DUPLICATE: REFUND,
+    "pay the buyer directly": Action("orders.refund_order_without_limit"),
+    "choose “Not a duplicate”": Action("orders.add_intendedrepeat"),
+    "Create the order": Action("orders.resolve_operation", is_for_members=False),
+}
+_PHRASE = re.compile("|".join(map(re.escape, ACTIONS)))
+
+
+def advice_for(state: PurchaseState, viewer: Viewer) -> str:
+    """Return the state's advice, with words such as "ask finance to" where they are needed."""
+    actions = ACTIONS | {UNDO_DUPLICATE: VOID} if state.code == Sign.AUTHORISED else ACTIONS
+    sentences = state.advice.split(". ")
+    return ". ".join(_delegated(sentence, actions, viewer) for sentence in sentences)
+
+
+def _delegated(sentence: str, actions: dict[str, Action], viewer: Viewer) -> str:
+    asked = set[str]()
+
+    def reword(match: re.Match[str]) -> str:
+        phrase = match[0]
+        if not (person := _person_to_ask(actions[phrase], viewer)):
+            return phrase
+        if person in asked:
+            return f"to {phrase}"
+        asked.add(person)
+        ask = "Ask" if phrase[0].isupper() else "ask"
+        return f"{ask} {person} to {phrase[0].lower()}{phrase[1:]}"
+
+    return _PHRASE.sub(reword, sentence)
+
+
+def _person_to_ask(action: Action, viewer: Viewer) -> str:
+    if not (viewer.is_staff or action.is_for_members):
+        return "Sarvex staff"
+    if viewer.may(action.permission):
+        return ""
+    return action.staff if viewer.is_staff else "a manager"
