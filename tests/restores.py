@@ -30,7 +30,7 @@ PURCHASE = {
 }
 LOST_REFUNDS = """
 UPDATE orders_order SET amount_refunded = 0, payment_status = 'captured', status = 'confirmed',
-    event_sequence = 1
+    item_refunds = NULL, event_sequence = 1
 WHERE checkout_id = %(checkout)s"""
 
 

@@ -46,6 +46,7 @@ urlpatterns = [
     path(f"{M}/orders/<order:order_id>/ship", order_verbs.ShipOrder.as_view()),
     path(f"{M}/orders/<order:order_id>/shipping", order_verbs.UpdateShipping.as_view()),
     path(f"{M}/orders/<order:order_id>/refund", order_verbs.RefundOrder.as_view()),
+    path(f"{M}/orders/<order:order_id>/assign", order_verbs.AssignAmount.as_view()),
     path(f"{M}/orders/<order:order_id>/void", order_verbs.VoidOrder.as_view()),
     path(f"{M}/purchases/<purchase:purchase_id>", purchases.ReadPurchase.as_view()),
     path(f"{M}/anomalies", anomalies.ListAnomalies.as_view()),

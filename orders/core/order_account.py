@@ -101,6 +101,12 @@ class Account:
     def tax_captured(self) -> int:
         return sum(part.tax for part in self.captured)
 
+    @property
+    def has_free_units(self) -> bool:
+        """Whether a unit that cost nothing can be taken off before it ships."""
+        free = (line for line in self.lines if not self.ordered[line.index].total)
+        return any(line.paid and line.refundable and line.to_ship for line in free)
+
     def unit_price(self, index: int) -> int:
         return self.ordered[index].total // self.lines[index].ordered
 

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from audit.models import MutationAttempt
 from orders.base.order_items import restocked
 from orders.core.purchase_status.progress import count_items
+from orders.core.rules.item_rules import ItemChoice
 from orders.core.shipments import item_names
 from orders.currencies import format_amount
-from orders.models import CheckoutSession, Operation
+from orders.models import CheckoutSession, Operation, Order
 
 
 def refunded_items(operation: Operation, checkout: CheckoutSession, *, is_done: bool) -> str:
@@ -25,3 +27,14 @@ def refunded_items(operation: Operation, checkout: CheckoutSession, *, is_done: 
     is_counted = checkout.pricing and not checkout.pricing_store_id
     outcome = "restocked" if is_counted else "marked for restock"
     return f"{text} {count_items(units)} {outcome}."
+
+
+def taken_off(entry: MutationAttempt, order: Order) -> str:
+    """Describe an assignment or the removal of free items; "" for any other entry."""
+    if entry.mutation_type not in ("assign_amount", "remove_items"):
+        return ""
+    items = ItemChoice.load(entry.handler_response)
+    if not items.covers:
+        return f"{items.describe(order)} taken off"
+    money = format_amount(sum(items.covers.values()), order.currency)
+    return f"{money} assigned to {items.describe(order)}"

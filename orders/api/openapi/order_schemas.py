@@ -12,6 +12,7 @@ from orders.api.openapi.document_schemas import schema_of
 from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
 from orders.api.openapi.schemas import EMPTY_OBJECT, LOST, PAGE, PREFER, key_parameter, query, sent
 from orders.api.validation.inputs import (
+    AssignInput,
     CaptureInput,
     ConfirmInput,
     RefundInput,
@@ -117,6 +118,7 @@ def _money_verb(
     example: Any = None,
     codes: tuple[str, ...] = (),
     declined: str = "",
+    document: Any = OperationWithOrderDocument,
 ) -> dict[str, Any]:
     """Return what is said of a verb that moves money."""
     return {
@@ -127,7 +129,7 @@ def _money_verb(
         "request": request,
         "examples": sent(example or {}),
         "responses": answers(
-            ok("The operation, with its `order`.", OperationWithOrderDocument, done),
+            ok("The operation, with its `order`.", document, done),
             ok(
                 "The operation, with its `order`. The outcome is not known yet. This is not a"
                 " failure.",
@@ -186,8 +188,8 @@ CAPTURE_ORDER = _money_verb(
     "captureOrder",
     "Capture an order",
     description=(
-        "Captures an authorised payment and confirms the order. Omit `amount` to capture the"
-        " full amount."
+        "Captures an authorised payment and confirms the order. Omit `amount` and `line_items` to"
+        " capture the full amount."
     ),
     type_="capture",
     request=CaptureInput,
@@ -206,11 +208,25 @@ REFUND_ORDER = _money_verb(
     "Refund an order",
     description=(
         "Refunds all or part of a captured payment. The body is required: send `{}` to refund"
-        " the full remaining amount."
+        " the full remaining amount. If you name only free items, they are taken off without an"
+        " operation, and the response is the order."
     ),
     type_="refund",
     request=RefundInput,
     example=examples.REFUND,
     done=examples.REFUNDED,
+    document=OperationWithOrderDocument | OrderDocument,
     codes=("refund_exceeds_captured", "amount_changed", "payment_not_settled"),
+)
+ASSIGN_AMOUNT = _verb(
+    "assignAmount",
+    "Assign an amount to items",
+    description=(
+        "Records what a refund by amount, or the rest of a partial capture, was for. Moves no"
+        " money. Send `refund` if several amounts are unassigned."
+    ),
+    request=AssignInput,
+    example={"goodwill": True},
+    order=examples.ORDER,
+    codes=("refund_exceeds_captured",),
 )

@@ -1,4 +1,4 @@
-"""POST /merchants/{m}/orders/{id}/confirm, …/capture, …/ship, …/shipping, …/refund and …/void."""
+"""The actions under POST /merchants/{m}/orders/{id}/."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from orders.api.idempotent import claim_from, prefers_async, reply, required_key
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.api.validation.inputs import (
+    AssignInput,
     CaptureInput,
     ConfirmInput,
     Members,
@@ -30,7 +31,7 @@ from orders.api.validation.inputs import (
     validated,
 )
 from orders.core import access
-from orders.core.rules.item_rules import ItemChoice, quantities_of
+from orders.core.rules.item_rules import ItemChoice, are_free, quantities_of
 from orders.errors import Invalid
 from orders.fulfilment.capture_order import capture_order
 from orders.fulfilment.confirm_order import confirm_order
@@ -39,6 +40,7 @@ from orders.fulfilment.update_shipping import update_shipping
 from orders.fulfilment.void_order import void_order
 from orders.models import Order
 from orders.payments.retries import keys
+from orders.refunds.assign_amount import assign_amount, remove_free_items
 from orders.refunds.refund_order import refund_order
 
 
@@ -151,9 +153,17 @@ class CaptureOrder(OrderVerb):
 
     def do(self, request: VerbRequest) -> Answer:
         """Capture it."""
+        fields, items = request.fields, None
+        if "line_items" in fields:
+            everything = {"shipping_amount": request.order.amount_total, "restock": True}
+            items = _items(everything | fields)
+        elif fields.keys() & {"shipping_amount", "restock"}:
+            message = "Name the items to capture, or omit shipping_amount and restock."
+            raise Invalid(message, errors={"line_items": [message]})
         return capture_order(
             claim=request.claim,
-            amount=request.fields.get("amount"),
+            amount=fields.get("amount"),
+            items=items,
             respond_async=request.respond_async,
             now=request.now,
         )
@@ -183,28 +193,48 @@ class RefundOrder(OrderVerb):
         if fields.get("currency", currency) != currency:
             message = f"The refund currency must match the order's currency, {currency}."
             raise Invalid(message, errors={"currency": [message]})
+        items = _item_choice(fields)
+        if items and are_free(request.order, items) and "amount" not in fields:
+            return remove_free_items(claim=request.claim, items=items, now=request.now)
         return refund_order(
             claim=request.claim,
             amount=fields.get("amount"),
             reason=fields.get("reason", ""),
             expected_amount_refunded=fields.get("expected_amount_refunded"),
             expected_amount_refunded_offline=fields.get("expected_amount_refunded_offline"),
-            items=_item_choice(fields),
+            items=items,
             respond_async=request.respond_async,
             now=request.now,
         )
 
 
-def _item_choice(fields: dict[str, Any]) -> ItemChoice | None:
-    """Return None for a refund by amount. An empty choice must not become a full refund."""
+@extend_schema_view(post=extend_schema(**schemas.ASSIGN_AMOUNT))
+class AssignAmount(OrderVerb):
+    """Assign money to items, or call it goodwill; 200 with the order."""
+
+    route, form, requires_body = "assign_amount", AssignInput, True
+
+    def do(self, request: VerbRequest) -> Answer:
+        refund, items = request.fields.get("refund", ""), _items(request.fields)
+        return assign_amount(claim=request.claim, refund=refund, items=items, now=request.now)
+
+
+def _items(fields: dict[str, Any]) -> ItemChoice:
     items = fields.get("line_items", ())
-    choice = ItemChoice(
+    return ItemChoice(
         quantities=quantities_of(items),
         returned=quantities_of(items, "quantity_returned"),
         shipping=fields.get("shipping_amount", 0),
         adds_shipping_tax=True,
         restock=fields.get("restock", False),
+        is_goodwill=fields.get("goodwill", False),
+        despite_unassigned=fields.get("despite_unassigned", False),
     )
+
+
+def _item_choice(fields: dict[str, Any]) -> ItemChoice | None:
+    """Return None for a refund by amount. An empty choice must not become a full refund."""
+    choice = _items(fields)
     if choice.is_everything and fields.keys() & {"line_items", "shipping_amount"}:
         message = "Name an item or a shipping amount, or omit both fields to refund by amount."
         raise Invalid(message, errors={"line_items": [message]})

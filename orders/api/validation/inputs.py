@@ -333,11 +333,21 @@ class LineItem(Members):
     amount_tax = Amount(read_only=True, help_text="Orders only. The tax in amount_total.")
     quantity_shipped = Integer(read_only=True, least=0, most=1_000_000, help_text="Orders only.")
     quantity_refunded = Integer(read_only=True, least=0, most=1_000_000, help_text="Orders only.")
+    quantity_released = Integer(
+        read_only=True, least=1, most=1_000_000, help_text="Orders only. Present if not captured."
+    )
+    quantity_returned = Integer(
+        read_only=True,
+        least=1,
+        most=1_000_000,
+        help_text="Orders only. Present if refunded after shipping.",
+    )
 
     def to_internal_value(self, data: Any) -> Any:
         """Ignore what an order adds to its lines, so that a client can send them again."""
         if isinstance(data, dict) and data.keys() >= ORDER_LINE_FIELDS:
-            data = {name: value for name, value in data.items() if name not in ORDER_LINE_FIELDS}
+            added = {*ORDER_LINE_FIELDS, "quantity_released", "quantity_returned"}
+            data = {name: value for name, value in data.items() if name not in added}
         return super().to_internal_value(data)
 
 
@@ -410,17 +420,24 @@ class ConfirmInput(Members):
     stock_available = Truth(required=False)
 
 
-class CaptureInput(Members):
-    """Parameters for a capture. If you set `amount`, the rest of the authorisation is released."""
-
-    amount = Amount(required=False, least=1)
-
-
 class ItemQuantityInput(Members):
     """Some units of one of the order's lines. `index` is counted from 0."""
 
     index = Integer(least=0, most=1_000_000)
     quantity = Integer(least=1, most=1_000_000)
+
+
+class CaptureInput(Members):
+    """Parameters for a capture. With `amount` or `line_items`, the rest is released."""
+
+    amount = Amount(required=False, least=1)
+    line_items = ItemQuantityInput(  # type: ignore[call-arg]
+        required=False, many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
+    )
+    shipping_amount = Amount(
+        required=False, help_text="With line_items. Before tax; defaults to all of the shipping."
+    )
+    restock = Truth(required=False, help_text="Restocks the other units. Defaults to true.")
 
 
 class RefundItemInput(ItemQuantityInput):
@@ -457,10 +474,7 @@ class ShippingInput(Members):
     shipping_address = Address(required=False)
 
 
-class RefundInput(Members):
-    """Parameters for a refund. Without an amount, items or shipping, it is for all that is left."""
-
-    amount = Amount(required=False, least=1)
+class RefundedItemsInput(Members):
     line_items = RefundItemInput(  # type: ignore[call-arg]
         required=False, many=True, max_length=500, error_messages=OF_LISTS
     )
@@ -468,6 +482,26 @@ class RefundInput(Members):
         required=False, help_text="As in the checkout, before tax. Its tax is refunded too."
     )
     restock = Truth(required=False)
+
+
+class AssignInput(RefundedItemsInput):
+    """The items that a refund by amount, or the rest of a partial capture, was for."""
+
+    refund = Text(
+        required=False,
+        most=255,
+        help_text="An operation's or the provider's id, `uncaptured` or `offline`.",
+    )
+    goodwill = Truth(required=False, help_text="The amount, or the rest of it, was for no item.")
+
+
+class RefundInput(RefundedItemsInput):
+    """Parameters for a refund. Without an amount, items or shipping, it is for all that is left."""
+
+    amount = Amount(required=False, least=1)
+    despite_unassigned = Truth(
+        required=False, help_text="Confirms that amount_unassigned was not for these items."
+    )
     currency = Currency(required=False)
     reason = Text(required=False, most=500)
     expected_amount_refunded = Amount(required=False)

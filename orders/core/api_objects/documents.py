@@ -20,8 +20,7 @@ from orders.base.json_documents import (
     source,
     time_text,
 )
-from orders.core.order_units import units_of
-from orders.core.paid_amounts import paid_amounts
+from orders.core.order_account import Account, account_of
 from orders.core.purchase_status.flags import Sign
 from orders.core.shipments import paid_option, shipments_of
 from orders.models import (
@@ -147,6 +146,9 @@ class OrderDocument(Document):
     capture_failed: Annotated[
         bool, "Present if the provider failed the capture later, so the order is not paid."
     ] = OPTIONAL
+    amount_unassigned: Annotated[
+        int, "Present if money that was refunded or not captured names no items, in minor units."
+    ] = OPTIONAL
     amount_refunded_offline: Annotated[
         int, "Present if failed refunds were paid to the buyer another way, in minor units."
     ] = OPTIONAL
@@ -164,10 +166,13 @@ def order_document(order: Order, **given: Any) -> dict[str, Any]:
         given["mandate_id"] = order.mandate_id
     if order.amount_refunded_offline:
         given["amount_refunded_offline"] = order.amount_refunded_offline
+    account = account_of(order)
+    if account.amount_unassigned:
+        given["amount_unassigned"] = account.amount_unassigned
     option = paid_option(order.checkout)
     return OrderDocument.of(
         order,
-        line_items=_order_lines(order),
+        line_items=_order_lines(order, account),
         livemode=order.livemode,
         number=order.number,
         shipments=[
@@ -179,8 +184,8 @@ def order_document(order: Order, **given: Any) -> dict[str, Any]:
     )
 
 
-def _order_lines(order: Order) -> list[dict[str, Any]]:
-    lines = zip(order.line_items, paid_amounts(order.checkout).lines, units_of(order), strict=True)
+def _order_lines(order: Order, account: Account) -> list[dict[str, Any]]:
+    lines = zip(order.line_items, account.ordered[:-1], account.lines, strict=True)
     return [
         item
         | {
@@ -189,6 +194,8 @@ def _order_lines(order: Order) -> list[dict[str, Any]]:
             "quantity_shipped": units.shipped,
             "quantity_refunded": units.refunded,
         }
+        | ({"quantity_released": units.released} if units.released else {})
+        | ({"quantity_returned": units.returned} if units.returned else {})
         for item, paid, units in lines
     ]
 

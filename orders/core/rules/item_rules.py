@@ -183,7 +183,14 @@ def released_by(order: Order, captured: ItemChoice) -> ItemChoice:
 
 def amount_to_capture(order: Order, items: ItemChoice, amount: int | None) -> int:
     """Return the price of the items, or a lower `amount`. Raises `Invalid`."""
-    price = order.amount_total - value_of(order, plan_item_refund(order, released_by(order, items)))
+    rest, paid = released_by(order, items), paid_amounts(order.checkout).lines
+    step = currencies.row_of(order.currency).step
+    released = rest.shipping + sum(
+        _price(paid[index].total, quantity, order.line_items[index]["quantity"], step)
+        for index, quantity in rest.quantities.items()
+    )
+    provider_step = amounts_of(order.payment_handler).step(order.currency)
+    price = order.amount_total - portion(released, 1, 1, provider_step)
     if not price:
         message = "These items cost nothing, so there is nothing to capture."
         raise Invalid(message, errors={"line_items": [message]})

@@ -19,6 +19,10 @@ from orders.models import Operation, Order
 IsKnown = Callable[[SplitRefund], bool]
 
 
+class PerhapsPaid(InvalidTransition):
+    """The buyer may already have the price of the items."""
+
+
 def describe_unassigned(refund: SplitRefund, currency: str) -> str:
     """Return text such as "18.00 USD was not captured"."""
     verbs = {UNCAPTURED: "was not captured", OFFLINE: "was paid another way"}
@@ -29,9 +33,9 @@ def describe_unassigned(refund: SplitRefund, currency: str) -> str:
 def refuse_if_perhaps_paid(
     order: Order, choice: ItemChoice, *, is_known: IsKnown | None = None
 ) -> None:
-    """Raise `InvalidTransition` if the refund needs a confirmation that it lacks."""
-    if not choice.despite_unassigned and (doubt := doubt_about(order, choice, is_known=is_known)):
-        raise InvalidTransition(
+    """Raise `PerhapsPaid` if the refund needs a confirmation that it lacks."""
+    if not choice.despite_unassigned and (doubt := _doubt(order, choice, is_known=is_known)):
+        raise PerhapsPaid(
             f"{doubt} Nothing was refunded. Assign that money first, or confirm this refund with"
             " despite_unassigned.",
             order=order,
@@ -40,7 +44,7 @@ def refuse_if_perhaps_paid(
         )
 
 
-def doubt_about(order: Order, choice: ItemChoice, *, is_known: IsKnown | None = None) -> str:
+def _doubt(order: Order, choice: ItemChoice, *, is_known: IsKnown | None = None) -> str:
     """Return why the buyer may already have the price of these items, or ""."""
     if not account_of(order).amount_unassigned:
         return ""

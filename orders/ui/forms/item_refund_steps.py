@@ -3,19 +3,29 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import Any
 
 from django import forms
+from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.line_items import line_name
-from orders.core.order_units import Units, digital_lines, parcels_of, units_of
-from orders.core.rules.item_rules import HAS_SHIPPED, ItemChoice, amount_for_items, amounts_left
+from orders.core.order_account import account_of
+from orders.core.order_units import parcels_of, units_of
+from orders.core.rules.item_rules import (
+    HAS_SHIPPED,
+    ItemChoice,
+    amount_for_items,
+    amounts_left,
+    are_free,
+)
+from orders.core.rules.unassigned_rules import PerhapsPaid
 from orders.currencies import format_amount
-from orders.errors import Refusal
+from orders.errors import Invalid, Refusal
 from orders.models import Order
+from orders.refunds.assign_amount import remove_free_items
 from orders.ui.forms.fields import AmountField
-from orders.ui.forms.refund_step import ASK, REFUND, Refund, RefundReasonForm, has_stock
+from orders.ui.forms.item_fields import ItemFields, RestockForm, chosen_items
+from orders.ui.forms.refund_step import ASK, REFUND, Refund, RefundReasonForm
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.steps import Button
 
@@ -23,83 +33,32 @@ CALCULATE = "Calculate refund"
 NOTHING_LEFT = "Every item and the shipping have been refunded. Refund any rest by amount."
 
 
-class RestockForm(RefundReasonForm):
-    restock = forms.BooleanField(label="Restock the items", required=False)
-    field_order: tuple[str, ...] = ("restock",)
-
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
-        self.ask_only_if("restock", is_asked=has_stock(self.step.row))
+class CancelForm(RestockForm, RefundReasonForm):
+    field_order = ("restock",)
 
 
-class LineFields(NamedTuple):
-    name: str
-    paid: str
-    fields: list[forms.BoundField]
-
-
-class ItemsForm(RestockForm):
-    """A quantity for the unshipped and the shipped units of each line.
-
-    The limits are checked under the order's lock, so a form that is sent again stays valid.
-    """
-
-    shipping = AmountField(label="Shipping", required=False)
+class ItemsForm(ItemFields, RefundReasonForm):
     amount = AmountField(
         label="Lower amount",
         required=False,
         help_text="Optional. To keep a part, such as a restocking fee, enter the total to refund.",
     )
+    despite_unassigned = forms.BooleanField(required=False)
     field_order = ("shipping", "restock", "amount")
 
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
-        order: Order = self.step.row
-        for field in self.fields.values():
-            if isinstance(field, AmountField):
-                field.in_currency(order.currency)
-        left = amounts_left(order)
-        self.fields["shipping"].help_text = f"Up to {format_amount(left[-1], order.currency)}."
-        self.ask_only_if("shipping", is_asked=left[-1] > 0)
-        self.other_fields = self.visible_fields()
-        self.lines = [
-            LineFields(
-                name=line_name(order.line_items[units.index]),
-                paid=f"{format_amount(left[units.index], order.currency)} for {units.refundable}",
-                fields=fields,
-            )
-            for units in units_of(order)
-            if (fields := self._add_quantities(units))
-        ]
+        unassigned = self.account.amount_unassigned
+        money = format_amount(unassigned, self.step.row.currency)
+        self.fields["despite_unassigned"].label = f"The unassigned {money} was not for these items"
+        self.ask_only_if("despite_unassigned", is_asked=unassigned > 0)
 
-    def _add_quantities(self, units: Units) -> list[forms.BoundField]:
-        added = []
-        is_download = units.index in digital_lines(self.step.row)
-        for kind, label, most in (
-            ("unshipped", "Not shipped", units.to_ship),
-            ("returned", "Returned", units.refundable - units.to_ship),
-        ):
-            name = f"{kind}_{units.index}"
-            if most > 0 or self.data.get(name):
-                is_plain = is_download and most == units.refundable
-                field = self.fields[name] = forms.IntegerField(
-                    label=f"{'Quantity' if is_plain else label} (up to {max(most, 0)})",
-                    required=False,
-                    min_value=0,
-                    max_value=units.ordered,
-                )
-                field.widget.attrs["max"] = max(most, 0)
-                added.append(self[name])
-        return added
+    def typed(self) -> dict[str, Any]:
+        """A new form can have another unassigned amount, so it asks again."""
+        return super().typed() | {"despite_unassigned": False}
 
     def clean(self) -> dict[str, Any]:
-        """Drop empty quantities: which fields the form has depends on the order's state."""
-        is_quantity = ("unshipped_", "returned_")
-        values = {
-            name: value
-            for name, value in self.cleaned_data.items()
-            if value or not name.startswith(is_quantity)
-        }
+        values = super().clean()
         if not self.errors and self.step.items(values).is_everything:
             raise forms.ValidationError("Enter a quantity or a shipping amount.")
         if values.get("amount") == 0:
@@ -148,26 +107,27 @@ class RefundItems(ItemStep):
     form_class, template = ItemsForm, "people/refund_items.html"
 
     def obstacles(self) -> list[str]:
+        if account_of(self.row).has_free_units:
+            return []
         return super().obstacles() or ([] if self.has_items_left else [NOTHING_LEFT])
 
     def items(self, form_data: dict[str, Any]) -> ItemChoice:
-        downloads = digital_lines(self.row)
-        counts = {
-            index: (
-                form_data.get(f"unshipped_{index}") or 0,
-                form_data.get(f"returned_{index}") or 0,
-            )
-            for index in range(len(self.row.line_items))
-        }
-        return ItemChoice(
-            quantities={index: sum(pair) for index, pair in counts.items() if any(pair)},
-            returned={index: pair[1] for index, pair in counts.items() if pair[1]},
-            unshipped={i: pair[0] for i, pair in counts.items() if pair[0] and i not in downloads},
-            shipping=form_data.get("shipping") or 0,
-            restock=form_data["restock"],
-        )
+        return chosen_items(self.row, form_data)
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer | str:
+        items = self.items(form_data)
+        if are_free(self.row, items) and not form_data.get("amount"):
+            remove_free_items(claim=claim, items=items, now=timezone.now())
+            return f"{items.describe(self.row)} taken off the order."
+        try:
+            return super().do(form_data, claim)
+        except PerhapsPaid as doubt:
+            errors = {"despite_unassigned": doubt.members["violations"]}
+            raise Invalid(doubt.detail, errors=errors) from doubt
 
     def button(self, form: StepForm) -> Button:
+        if form.is_valid() and are_free(self.row, self.items(form.cleaned_data)):
+            return Button(words="Take off the order", explanation="These items were free.")
         amount = self.amount(form.cleaned_data) if form.is_valid() else 0
         if not amount:  # pressing it shows why
             return Button(words=CALCULATE)
@@ -191,7 +151,7 @@ class RefundItems(ItemStep):
 class CancelOrder(ItemStep):
     """Refund all that is left of an order that has not shipped."""
 
-    verb, title, form_class = "cancel-order", "Cancel order", RestockForm
+    verb, title, form_class = "cancel-order", "Cancel order", CancelForm
     template = "people/step.html"
 
     def obstacles(self) -> list[str]:

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from django.utils.text import get_text_list
 
 from orders.models import Order
+from orders.ui.forms.assign_step import Assign
+from orders.ui.forms.capture_items_step import CaptureItems
 from orders.ui.forms.item_refund_steps import CancelOrder, RefundItems
 from orders.ui.forms.order_steps import Capture, Confirm, OrderStep, Void
 from orders.ui.forms.receipt_step import SendReceipt
@@ -20,13 +22,14 @@ OFFERED: list[type[OrderStep]] = [
     Capture,
     Confirm,
     Ship,
+    Assign,
     Refund,
     CancelOrder,
     Void,
     SendReceipt,
 ]
-# Editing shipping is a plain link after the buttons, and the Refund form links to RefundItems.
-ORDER_STEPS: list[type[OrderStep]] = [*OFFERED, RefundItems, EditShipping]
+# Editing shipping is a plain link after the buttons, and a form by item is a tab of its form.
+ORDER_STEPS: list[type[OrderStep]] = [*OFFERED, CaptureItems, RefundItems, EditShipping]
 
 # What brings an order to its buyer.
 LEADS_ON = {"capture", "confirm", "ship"}

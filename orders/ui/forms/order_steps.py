@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, ClassVar
 
 from django import forms
 from django.utils import timezone
@@ -32,6 +32,7 @@ WHO_OF_STAFF = {
     "orders.send_receipt": "Support and finance",
     "orders.capture_order": "Finance",
     "orders.void_order": "Finance",
+    "orders.refund_order_without_limit": "Finance",
 }
 CHECKING = "A capture or void of this payment is in progress. Wait for its result."
 
@@ -136,7 +137,8 @@ class Capture(OrderStep):
     """Capture the authorised amount, or a part of it."""
 
     verb, route, permission = "capture", "capture_order", "orders.capture_order"
-    title, form_class = "Capture", CaptureForm
+    title, template = "Capture", "people/capture.html"
+    form_class: ClassVar[type[StepForm]] = CaptureForm
 
     @property
     def may_release(self) -> bool:
@@ -150,6 +152,9 @@ class Capture(OrderStep):
 
     def initial(self) -> dict[str, Any]:
         return {"amount": decimal_text(self.row.amount_total, self.row.currency)}
+
+    def amount(self, form_data: dict[str, Any]) -> int:
+        return int(form_data.get("amount", self.row.amount_total))
 
     def button(self, form: StepForm) -> Button:
         if "amount" not in form.fields:
@@ -173,14 +178,14 @@ class Capture(OrderStep):
 
     def done(self, form_data: dict[str, Any]) -> str:
         """Say what was captured and what was released."""
-        amount = form_data.get("amount", self.row.amount_total)
+        amount = self.amount(form_data)
         rest = self.row.amount_total - amount
         released = f", {format_amount(rest, self.row.currency)} released" if rest else ""
         return f"{format_amount(amount, self.row.currency)} captured{released}."
 
     def unknown(self, form_data: dict[str, Any]) -> str:
         """Say that it may have been taken."""
-        money = format_amount(form_data.get("amount", self.row.amount_total), self.row.currency)
+        money = format_amount(self.amount(form_data), self.row.currency)
         return f"{money} may have been captured; it is being checked. Do not ship yet."
 
 

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from orders.core.order_units import Units, units_of
+from orders.core.order_account import account_of
+from orders.core.order_units import Units
 from orders.core.paid_amounts import paid_amounts
 from orders.core.price_rows import PriceLine, price_rows
 from orders.core.shipments import is_pickup
@@ -26,7 +27,12 @@ class ItemRow:
 def goods_context(purchase: Purchase) -> dict[str, Any]:
     checkout, order = purchase.checkout, purchase.order
     prices, paid = price_rows(checkout), paid_amounts(checkout).lines
-    counts = [_counts(units, order) for units in units_of(order)] if order else []
+    account = account_of(order) if order else None
+    lines = account.lines if account else []
+    counts = [
+        _counts(units, order, is_free=not paid[units.index].total) for units in lines if order
+    ]
+    unassigned = account.amount_unassigned if account else 0
     rows = [
         ItemRow(
             line=line,
@@ -42,11 +48,12 @@ def goods_context(purchase: Purchase) -> dict[str, Any]:
         "prices": prices,
         # An authorisation, a partial capture or an unpaid checkout has not paid these amounts.
         "is_paid_in_full": order is not None and order.amount_captured == order.amount_total,
+        "unassigned": format_amount(unassigned, checkout.currency) if unassigned else "",
         "awaits_stock": _awaits_catalogue_stock(purchase),
     }
 
 
-def _counts(units: Units, order: Order) -> list[str]:
+def _counts(units: Units, order: Order, *, is_free: bool) -> list[str]:
     """Return text such as "1 shipped" for each state that some of a line's units are in."""
     is_held = order.must_not_ship or order.is_being_refunded or order.is_excluded
     is_due = order.status == Order.Status.CONFIRMED and not (is_held or order.fraud_warning)
@@ -54,7 +61,9 @@ def _counts(units: Units, order: Order) -> list[str]:
     counts = (
         (units.shipped, done),
         (units.to_ship * (order.status in Order.UNSHIPPED), due if is_due else f"not {done}"),
-        (units.refunded, "refunded"),
+        (units.released, "not charged"),
+        (units.returned, "returned"),
+        (units.refunded, "taken off" if is_free else "refunded"),
         (units.pending, "being refunded"),
         (units.bounced, "with a failed refund"),
     )

@@ -33,6 +33,8 @@ GROUPS = ("support", "finance", "auditor")
 # What each group may do; the address of the deed, by what it is done to.
 DEEDS: dict[str, set[str]] = {
     "refund": {"support", "finance"},
+    "capture-items": {"finance"},
+    "assign": {"finance"},
     "refund-items": {"support", "finance"},
     "cancel-order": {"support", "finance"},
     "capture": {"finance"},

@@ -32,7 +32,7 @@ ONLY_STOPS = """
 NEEDS_NO_SESSION = "sign-in login second-step invitation forgot-password new-password"
 # These grant no access, and move money only between the parties of an existing payment.
 DAILY_WORK = """
-    capture void refund refund-items cancel-order
+    capture void refund refund-items cancel-order capture-items assign
     paid-another-way confirm decide ship shipping ship-many shipment receipt
     accept-order-request decline-order-request
     comments follow-up confirm-repeat retry-sync purchase-view purchase-views test-purchase

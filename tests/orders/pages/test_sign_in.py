@@ -85,6 +85,8 @@ MANAGERS = (ONLY_POSTED - {"export"}) | {
     "receipt",
     "paid-another-way",
     "refund-items",
+    "capture-items",
+    "assign",
     "cancel-order",
     "cancel-payment",
     "check-payment",

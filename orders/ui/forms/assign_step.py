@@ -1,0 +1,103 @@
+"""The form that records what a refund by amount, or the rest of a partial capture, was for."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any
+
+from django import forms
+from django.utils import timezone
+
+from idempotency.responses import Answer, Claim
+from orders.core.order_account import account_of
+from orders.core.refund_records import read_account
+from orders.core.rules.item_rules import plan_item_refund, value_of
+from orders.core.rules.unassigned_rules import describe_unassigned
+from orders.currencies import format_amount
+from orders.errors import Refusal
+from orders.printing.contents import Dates
+from orders.refunds.assign_amount import NOTHING_UNASSIGNED, assign_amount, plan_assignment
+from orders.ui.forms.fields import SeenAmount
+from orders.ui.forms.item_fields import ItemFields, chosen_items
+from orders.ui.forms.order_steps import OrderStep
+from orders.ui.forms.refund_step import WITHOUT_LIMIT
+from orders.ui.forms.step_forms import StepForm
+from orders.ui.forms.steps import Button
+
+
+class AssignForm(ItemFields):
+    # Not a ChoiceField: a form that is sent again must stay valid.
+    refund = forms.CharField(label="Amount to assign", max_length=300, widget=forms.Select)
+    goodwill = forms.BooleanField(
+        label="Goodwill",
+        required=False,
+        help_text="The amount, or the rest of it, was for no item: a discount or an apology.",
+    )
+    seen_unassigned = SeenAmount()
+    field_order = ("shipping", "restock", "goodwill")
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        order = self.step.row
+        dates, unassigned = Dates.of(order), read_account(order).unassigned
+        self.fields["refund"].initial = unassigned[-1].reference if unassigned else ""
+        self.fields["refund"].widget.choices = [
+            (
+                one.reference,
+                describe_unassigned(one, order.currency)
+                + (f" ({dates(one.at)})" if one.provider_id else ""),
+            )
+            for one in unassigned
+        ]
+
+    def other_fields(self) -> list[forms.BoundField]:
+        return [field for field in super().other_fields() if field.name != "refund"]
+
+
+class Assign(OrderStep):
+    """Assign an amount to units, or call it goodwill."""
+
+    verb, route, permission = "assign", "assign_amount", WITHOUT_LIMIT
+    title, form_class, template = "Assign amount", AssignForm, "people/assign.html"
+    phrase = "assign an amount of"
+
+    def obstacles(self) -> list[str]:
+        return [] if account_of(self.row).amount_unassigned else [NOTHING_UNASSIGNED]
+
+    def initial(self) -> dict[str, Any]:
+        return {"seen_unassigned": account_of(self.row).amount_unassigned}
+
+    def sentences(self) -> list[str]:
+        return [
+            "The items that this money was for do not ship, and cannot be refunded again.",
+            "This moves no money, and cannot be undone.",
+        ]
+
+    def button(self, form: StepForm) -> Button:
+        with suppress(Refusal):  # pressing the button shows why
+            if form.is_valid():
+                return self._confirmation(form.cleaned_data)
+        return Button(words="Review")
+
+    def _confirmation(self, form_data: dict[str, Any]) -> Button:
+        order = self.row
+        items = plan_assignment(order, form_data["refund"], chosen_items(order, form_data))
+        amount, price = sum(items.covers.values()), value_of(order, plan_item_refund(order, items))
+        money = format_amount(amount, order.currency)
+        explanation = f"{money} was for {items.describe(order)}."
+        if price > amount:
+            short = format_amount(price - amount, order.currency)
+            explanation += f" That is {short} less than their price."
+        return Button(words=f"Assign {money}", explanation=explanation)
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        return assign_amount(
+            claim=claim,
+            refund=form_data["refund"],
+            items=chosen_items(self.row, form_data),
+            expected_unassigned=form_data["seen_unassigned"],
+            now=timezone.now(),
+        )
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return f"Assigned to {chosen_items(self.row, form_data).describe(self.row)}."

@@ -1,0 +1,107 @@
+"""The part of a form that chooses an order's units and shipping."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from django import forms
+
+from orders.core.line_items import line_name
+from orders.core.order_account import account_of
+from orders.core.order_units import Units, digital_lines
+from orders.core.rules.item_rules import ItemChoice
+from orders.currencies import format_amount
+from orders.models import Order
+from orders.ui.forms.fields import AmountField
+from orders.ui.forms.refund_step import has_stock
+from orders.ui.forms.step_forms import StepForm
+
+
+class LineFields(NamedTuple):
+    name: str
+    price: str
+    fields: list[forms.BoundField]
+
+
+class RestockForm(StepForm):
+    restock = forms.BooleanField(label="Restock the items", required=False)
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        self.ask_only_if("restock", is_asked=has_stock(self.step.row))
+
+
+class ItemFields(RestockForm):
+    """A quantity for the unshipped and the shipped units of each line.
+
+    The limits are checked under the order's lock, so a form that is sent again stays valid.
+    """
+
+    shipping = AmountField(label="Shipping", required=False)
+    unshipped_label = "Not shipped"
+
+    def __init__(self, *args: Any, **named: Any) -> None:
+        super().__init__(*args, **named)
+        order: Order = self.step.row
+        for field in self.fields.values():
+            if isinstance(field, AmountField):
+                field.in_currency(order.currency)
+        self.account = account_of(order)
+        left = [format_amount(amount, order.currency) for amount in self.account.left]
+        self.fields["shipping"].help_text = f"Up to {left[-1]}."
+        self.ask_only_if("shipping", is_asked=self.account.left[-1] > 0)
+        self.lines = [
+            LineFields(
+                name=line_name(order.line_items[units.index]),
+                price=f"{left[units.index]} for {units.refundable}",
+                fields=fields,
+            )
+            for units in self.account.lines
+            if (fields := self._add_quantities(units))
+        ]
+
+    def other_fields(self) -> list[forms.BoundField]:
+        return [field for field in self.visible_fields() if field.name in self.base_fields]
+
+    def _add_quantities(self, units: Units) -> list[forms.BoundField]:
+        added = []
+        is_download = units.index in digital_lines(self.step.row)
+        for kind, label, most in (
+            ("unshipped", self.unshipped_label, units.to_ship),
+            ("returned", "Returned", units.refundable - units.to_ship),
+        ):
+            name = f"{kind}_{units.index}"
+            if most > 0 or self.data.get(name):
+                is_plain = is_download and most == units.refundable
+                field = self.fields[name] = forms.IntegerField(
+                    label=f"{'Quantity' if is_plain else label} (up to {max(most, 0)})",
+                    required=False,
+                    min_value=0,
+                    max_value=units.ordered,
+                )
+                field.widget.attrs["max"] = max(most, 0)
+                added.append(self[name])
+        return added
+
+    def clean(self) -> dict[str, Any]:
+        """Drop empty values of the fields that depend on the order's state."""
+        optional = ("unshipped_", "returned_", "despite_")
+        values = self.cleaned_data.items()
+        return {name: value for name, value in values if value or not name.startswith(optional)}
+
+
+def chosen_items(order: Order, form_data: dict[str, Any]) -> ItemChoice:
+    downloads = digital_lines(order)
+    counts = {
+        index: (form_data.get(f"unshipped_{index}") or 0, form_data.get(f"returned_{index}") or 0)
+        for index in range(len(order.line_items))
+    }
+    return ItemChoice(
+        quantities={index: sum(pair) for index, pair in counts.items() if any(pair)},
+        returned={index: pair[1] for index, pair in counts.items() if pair[1]},
+        unshipped={i: pair[0] for i, pair in counts.items() if pair[0] and i not in downloads},
+        shipping=form_data.get("shipping") or 0,
+        restock=form_data["restock"],
+        is_goodwill=form_data.get("goodwill", False),
+        despite_unassigned=form_data.get("despite_unassigned", False),
+    )
