@@ -86,6 +86,7 @@ class ShipmentDocument(Document):
     tracking_url: Annotated[str | None, "The link that was given, or else a known carrier's."]
     shipped_at: Annotated[datetime | None, "Null if an earlier release shipped the order."]
     delivered_at: datetime | None
+    replaces: Annotated[str, "The lost or broken shipment whose units this one repeats."] = OPTIONAL
 
 
 class PaidShippingOptionDocument(Document):

@@ -20,7 +20,7 @@ from orders.core import audit_lines, mail_events
 from orders.core.audit_lines import Origin
 from orders.core.events import order_updated
 from orders.core.order_account import uncaptured_reference
-from orders.core.order_units import is_fully_shipped, parcel_id, units_of
+from orders.core.order_units import is_fully_shipped, parcel_id, parcels_of, units_of
 from orders.core.rules.item_rules import ItemChoice, released_by
 from orders.core.rules.transitions import ends_refunded, preconditions, step
 from orders.models import (
@@ -103,16 +103,18 @@ def ship(
     *,
     quantities: Mapping[int, int] | None = None,
     tracking_url: str | None = None,
+    replaces: str | None = None,
     is_from_store: bool = False,
     origin: Origin,
 ) -> Rows:
     """Add a parcel with these units of each line, or with all that are unshipped.
 
-    The order is marked as shipped once nothing is left to ship.
+    The order is marked as shipped once nothing is left to ship. A parcel that `replaces` another
+    takes its units from the stock again.
     """
     if quantities is None:
         quantities = {line.index: line.unshipped for line in units_of(order) if line.unshipped}
-    parcels = order.parcels or []
+    parcels = parcels_of(order)
     parcel = Parcel(
         id=parcel_id(order, len(parcels) + 1),
         line_items=[{"index": i, "quantity": count} for i, count in sorted(quantities.items())],
@@ -124,9 +126,12 @@ def ship(
     )
     if is_from_store:
         parcel["source"] = "store"
+    if replaces:
+        parcel["replaces"] = replaces
+        stock.deduct_again(order, quantities)
     order.parcels = [*parcels, parcel]
     order.carrier, order.tracking_number = carrier, tracking_number
-    if is_fully_shipped(order):
+    if order.status != Order.Status.SHIPPED and is_fully_shipped(order):
         rows = _manual_transition(
             order, _shipping(order), Order.Status.SHIPPED, "ship", origin=origin
         )
