@@ -103,8 +103,15 @@ class ItemStep(Refund):
 class RefundItems(ItemStep):
     """Refund chosen units and shipping. The amount is shown before anything is sent."""
 
-    verb, title = "refund-items", "Refund items"
+    verb = "refund-items"
     form_class, template = ItemsForm, "people/refund_items.html"
+
+    @property
+    def title(self) -> str:
+        return "Take off items" if self.row.is_free else "Refund items"
+
+    def sentences(self) -> list[str]:
+        return ["These items will not ship."] if self.row.is_free else super().sentences()
 
     def obstacles(self) -> list[str]:
         if account_of(self.row).has_free_units:

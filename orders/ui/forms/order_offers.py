@@ -51,7 +51,8 @@ class Offer:
 
 def steps_for(viewer: Viewer, order: Order) -> list[Offer]:
     """Return what can be done to the order now, the likeliest first, as the viewer may do it."""
-    possible = [step for kind in OFFERED if not (step := kind(viewer, order)).obstacles()]
+    kinds = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
+    possible = [step for kind in kinds if not (step := kind(viewer, order)).obstacles()]
     allowed = [step for step in possible if step.may()]
     leading = [step for step in allowed if step.verb in LEADS_ON and not order.fraud_warning]
     main = next((step for step in leading if not step.warning()), None)

@@ -16,7 +16,12 @@ def buy(shop, *, capture="automatic", **more):
     for sku, price in {"BEANS": 1500, "MUG": 900, "SAMPLE": 0}.items():
         add_product(shop, sku, price=price)
     cart = open_cart(
-        shop, items(BEANS=2, MUG=2, **more), shipping_address=ADDRESS, buyer=BUYER, capture=capture
+        shop,
+        items(BEANS=2, MUG=2, **more),
+        shipping_address=ADDRESS,
+        buyer=BUYER,
+        capture=capture,
+        role="merchant",
     )
     return shop.complete(cart, new_key()).json()["order_id"]
 
@@ -60,7 +65,9 @@ def test_a_capture_by_item_releases_the_other_units_and_their_stock_once(acme):
 )
 def test_a_capture_by_item_includes_the_shipping_unless_told_otherwise(acme, more, amount):
     stock_shelves(acme)
-    cart = open_cart(acme, items(MUG=3, TEE=1), shipping_address=ADDRESS, capture="manual")
+    cart = open_cart(
+        acme, items(MUG=3, TEE=1), shipping_address=ADDRESS, capture="manual", role="merchant"
+    )
     order_id = acme.complete(cart, new_key()).json()["order_id"]
 
     capture = acme.ask(order_id, "capture", {"line_items": units(0, 1), **more}).json()
@@ -193,11 +200,27 @@ def test_a_manager_takes_off_a_free_sample(acme):
     assert ship(acme, order_id) == [2, 2, 0]
 
 
+def test_a_free_order_offers_to_take_off_items(acme):
+    add_product(acme, "SAMPLE", price=0)
+    cart = open_cart(acme, items(SAMPLE=2), shipping_address=ADDRESS)
+    order_id, manager = (
+        acme.complete(cart, new_key()).json()["order_id"],
+        member_of(acme, "manager"),
+    )
+    assert "Take off items" in manager.see(f"/orders/{order_id}")
+
+    manager.do(f"/orders/{order_id}/refund-items", unshipped_0="1")
+
+    assert ship(acme, order_id) == [1]
+
+
 def test_a_manager_sees_the_amount_and_captures_items_once(acme):
     order_id = buy(acme, capture="manual")
     path = f"/orders/{order_id}/capture-items"
     member_of(acme, "shipper").see(path, status=403)
-    form = member_of(acme, "manager").opens(path, says="Calculate capture", unshipped_1="0")
+    form = member_of(acme, "manager").opens(
+        path, says="Calculate capture", unshipped_0="2", unshipped_1="0"
+    )
 
     assert "This releases 2 × The mug." in form.send().text
     form.fields["says"] = "Capture 30.00 USD"
