@@ -133,6 +133,8 @@ class ProblemDocument(Document):
     left: Annotated[int, "How much of that limit is left, in the same unit."] = OPTIONAL
     resets_at: Annotated[str | None, "When that limit's next period starts."] = OPTIONAL
     amount_refundable: Annotated[int, "The refundable amount, in minor units."] = OPTIONAL
+    amount_in_full: Annotated[int, "A request's refund without `deduct_unassigned`."] = OPTIONAL
+    amount_if_deducted: Annotated[int, "That refund with `deduct_unassigned`."] = OPTIONAL
     amount_total: Annotated[int, "For `amount_changed`: the actual amount."] = OPTIONAL
     expected_amount_total: Annotated[int, "For `amount_changed`: the expected amount."] = OPTIONAL
     amount_refunded: Annotated[int, "For `amount_changed`: the actual amount."] = OPTIONAL

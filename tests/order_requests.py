@@ -3,6 +3,8 @@
 from tests.shop import Reply, Shop
 from tests.vat_shop import buy_items, units
 
+OFFICE = {"line1": "7 Wharf Road", "city": "London", "postal_code": "N1 7GR", "country": "GB"}
+
 
 def send_request(shop: Shop, order_id: str, *quantities: int, key="", **fields) -> Reply:
     """Ask as the agent to return these units of each line or, without any, to cancel."""
@@ -10,6 +12,10 @@ def send_request(shop: Shop, order_id: str, *quantities: int, key="", **fields) 
         {"type": "return", "line_items": units(*quantities)} if quantities else {"type": "cancel"}
     )
     return shop.ask(order_id, "requests", body | fields, key=key, role="agent")
+
+
+def ask_for_address(shop: Shop, order_id: str, **fields) -> Reply:
+    return send_request(shop, order_id, type="address", shipping_address=OFFICE | fields)
 
 
 def requested(shop: Shop, order_id: str, *quantities: int, **fields) -> dict:

@@ -9,6 +9,7 @@ from django.conf import settings
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
+from orders.core.rules.address_request_rules import needs_buyer
 from orders.models import (
     Card,
     CheckoutSession,
@@ -138,9 +139,16 @@ def movement_changed(
 def order_request(request: OrderRequest, *, traceparent: str) -> Rows:
     """Queue a notice to managers about a new request, or to the buyer about the decision."""
     order, details = request.order, {"request_id": request.id}
-    if request.status == OrderRequest.Status.PENDING:
+    if request.status != OrderRequest.Status.PENDING or request.approved_at:
+        return _update(Mail.Kind.REQUEST_DECIDED, order, details, traceparent=traceparent)
+    if not needs_buyer(request):
         return _due(Mail.Kind.ORDER_REQUEST, order, details, traceparent=traceparent)
-    return _update(Mail.Kind.REQUEST_DECIDED, order, details, traceparent=traceparent)
+    # The request cannot proceed without the buyer's email, so the merchant's switch is ignored.
+    kinds = (Mail.Kind.ORDER_REQUEST, Mail.Kind.REQUEST_DECIDED)
+    unconfirmed = {**details, "needs_buyer": True}
+    return [
+        row for kind in kinds for row in _due(kind, order, unconfirmed, traceparent=traceparent)
+    ]
 
 
 def card_frozen(card: Card, *, detail: str) -> Rows:

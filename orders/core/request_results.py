@@ -10,13 +10,17 @@ from typing import Final, Literal
 from django.db.models import F, QuerySet
 
 from orders.base.inline import Inline
-from orders.core.line_items import line_name
+from orders.core.address_confirmations import can_email_link
+from orders.core.rules.address_request_rules import needs_buyer
+from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.request_rules import (
-    CLOSURE_MESSAGES,
+    closure_message,
     closure_of,
     is_accepted_cancellation,
     is_open,
 )
+from orders.core.shipments import item_names
+from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.models import Operation, Order, OrderRequest
 
@@ -25,6 +29,11 @@ Type, Status = OrderRequest.Type, OrderRequest.Status
 CLOSED: Final = "closed"
 # An order's `updated_at` is read from a web server's clock, before its lock is taken.
 CLOCK_MARGIN = timedelta(minutes=10)
+NOUNS: dict[str, str] = {
+    Type.CANCEL: "cancellation",
+    Type.RETURN: "return",
+    Type.ADDRESS: "address change",
+}
 PAYMENT_MESSAGES = {
     ("refund", "pending"): "A refund of {money} has been started, and is not confirmed yet.",
     ("refund", "succeeded"): "{money} was refunded. Banks take 5 to 10 days to show it.",
@@ -66,30 +75,62 @@ class RequestResult:
 
     @property
     def noun(self) -> str:
-        return "cancellation" if self.request.type == Type.CANCEL else "return"
+        return NOUNS[self.request.type]
+
+    @property
+    def waiting_for(self) -> Literal["merchant", "buyer", "items"] | None:
+        if not is_open(self.request):
+            return None
+        if self.request.approved_at:
+            return "items"
+        return "buyer" if needs_buyer(self.request) else "merchant"
 
     @property
     def items(self) -> list[str]:
         """The quantity and name of each item to return."""
-        lines = self.request.order.line_items
-        return [
-            f"{item['quantity']} × {line_name(lines[item['index']])}"
-            for item in self.request.line_items
-        ]
+        return item_names(self.request.order, self.request.line_items)
+
+    @property
+    def address(self) -> list[str]:
+        return address_lines(self.request.shipping_address)
+
+    @property
+    def closure_message(self) -> str:
+        closure = closure_of(self.request)
+        return closure_message(closure, self.request.type) if closure else ""
+
+    @property
+    def shortfall_message(self) -> str:
+        request, received = self.request, self.request.received_items
+        if not received or quantities_of(received) == quantities_of(request.line_items):
+            return ""
+        return f"It is accepted only for {', '.join(item_names(request.order, received))}."
 
     @property
     def status_message(self) -> str:
         """The state in words for the buyer. It has none of their text, so no erasure changes it."""
         subject = f"{self.noun} request for order {self.request.order.name}"
-        if closure := closure_of(self.request):
-            return f"The {subject} is closed. {CLOSURE_MESSAGES[closure]}"
+        if closure := self.closure_message:
+            return f"The {subject} is closed. {closure}"
+        if self.waiting_for == "items":
+            return (
+                f"The merchant approved the {subject}. Send the items back: they are refunded once"
+                " they have arrived."
+            )
+        if self.waiting_for == "buyer":
+            is_emailed = can_email_link(self.request.order)
+            step = "Use the link in the merchant's email" if is_emailed else "Contact the merchant"
+            return f"The {subject} needs your confirmation. {step} to confirm the address."
         if self.request.status == Status.PENDING:
             return f"The merchant has not decided on the {subject} yet."
-        return f"The merchant {self.request.status} the {subject}. {self.payment_message}".strip()
+        decision = f"The merchant {self.request.status} the {subject}."
+        return " ".join(filter(None, [decision, self.shortfall_message, self.payment_message]))
 
     @property
     def payment_message(self) -> str:
         action, order = self.payment_action, self.request.order
+        if self.request.type == Type.ADDRESS:
+            return ""
         if action is None:
             text = f"There is nothing {'more ' if order.amount_refunded else ''}to pay back."
             return text if self.request.status == Status.ACCEPTED else ""

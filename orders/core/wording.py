@@ -32,7 +32,8 @@ ROUTES = {
     "cancel_operation": "Cancelling an operation",
     "end_authentication": "Cancelling a payment",
     "resolve_operation": "Resolving an operation manually",
-    "create_request": "Asking to cancel or return",
+    "create_request": "Asking to cancel, return or change the address",
+    "approve_return": "Approving a return",
     "decline_request": "Declining the buyer's request",
     "send_receipt": "Sending a receipt",
 }

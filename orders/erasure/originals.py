@@ -9,11 +9,19 @@ from django.db.models import Q
 
 from orders.erasure.purchases import Purchases, locked, rewrite
 from orders.erasure.redaction import Redactor, is_same_email, without_digits
-from orders.models import CheckoutSession, Operation, Order, ProviderEvent, ShippingCorrection
+from orders.models import (
+    CheckoutSession,
+    Operation,
+    Order,
+    OrderRequest,
+    ProviderEvent,
+    ShippingCorrection,
+)
 from orders.models.stock import BUYER_PREFIX, StockHold
 from orders.payments.effects.payment_details import without_payer
 
 ORDER_FIELDS = ("buyer", "shipping_address", "metadata")
+REQUEST_FIELDS = ("shipping_address",)
 CHECKOUT_FIELDS = (*ORDER_FIELDS, "provider_customers")
 # All other client data is erased, so a field that a protocol adds later is erased too.
 KEPT_CLIENT_DATA = ("line_ids", "seller", "unused", "uses_discounts")
@@ -27,6 +35,7 @@ def documents_of(purchases: Purchases) -> Iterator[Any]:
     yield [operation.handler_request for operation in purchases.operations]
     corrections = ShippingCorrection.objects.filter(order__in=purchases.order_ids)
     yield list(corrections.values("previous", "corrected"))
+    yield list(OrderRequest.objects.filter(order__in=purchases.order_ids).values(*REQUEST_FIELDS))
 
 
 def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[str, int]]:
@@ -39,6 +48,9 @@ def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[
     yield "orders", rewrite(purchases.orders, lambda row: _order(row, redactor))
     corrections = locked(ShippingCorrection.objects.filter(order__in=purchases.order_ids))
     yield "shipping corrections", rewrite(corrections, lambda row: _correction(row, redactor))
+    requests = locked(OrderRequest.objects.filter(order__in=purchases.order_ids))
+    count = rewrite(requests, lambda row: redactor.document(_fields(row, REQUEST_FIELDS)))
+    yield "requested addresses", count
     # Their names contain a hash of the buyer's email.
     holds = StockHold.objects.filter(
         checkout__in=purchases.checkout_ids, sku__startswith=BUYER_PREFIX
@@ -51,7 +63,7 @@ def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[
 
 
 def _fields(
-    row: CheckoutSession | Order | ShippingCorrection, names: tuple[str, ...]
+    row: CheckoutSession | Order | OrderRequest | ShippingCorrection, names: tuple[str, ...]
 ) -> dict[str, Any]:
     return {name: getattr(row, name) for name in names}
 

@@ -69,5 +69,14 @@ def address_errors(order: Order, address: Mapping[str, str]) -> dict[str, str]:
     }
 
 
+def require_valid_address(order: Order, address: Mapping[str, str]) -> None:
+    """Raise `Invalid` with the `address_errors`, if there are any."""
+    if errors := address_errors(order, address):
+        raise Invalid(
+            f"Correct the shipping address's {' and '.join(errors)}.",
+            errors={f"shipping_address.{name}": [message] for name, message in errors.items()},
+        )
+
+
 def _invalid(field: str, message: str) -> Invalid:
     return Invalid(message, errors={field: [message]})

@@ -22,10 +22,10 @@ from orders.core.rules.order_rules import InvalidTransition
 from orders.errors import Invalid, Refusal
 from orders.fulfilment.corrections import (
     SHIPMENT_FIELDS,
-    address_errors,
     corrected_parcel,
     named_parcel,
     parcel_values,
+    require_valid_address,
 )
 from orders.fulfilment.tracking_numbers import refuse_damaged
 from orders.models import Operation, Order, ShippingCorrection
@@ -89,6 +89,16 @@ def update_shipping(
     return keys.finish(claim, response, now=now)
 
 
+def change_address(order: Order, address: dict[str, str], *, origin: Origin) -> Rows:
+    """Correct a locked order's address, and return the rows to write. Raises as above."""
+    if address == order.shipping_address:
+        return []
+    _refuse(order, "status", shipping_obstacles(order))
+    previous = {"shipping_address": order.shipping_address}
+    _set_address(order, address, now=origin.now)
+    return _record(order, previous, {"shipping_address": address}, origin)
+
+
 def shipping_obstacles(order: Order, fields: Collection[str] = ()) -> list[str]:
     """Return why these fields cannot change. An order that is refunded after shipping can."""
     if parcels_of(order):
@@ -117,11 +127,7 @@ def _refuse(order: Order, precondition: str, violations: list[str]) -> None:
 
 
 def _set_address(order: Order, address: dict[str, str] | None, *, now: datetime) -> None:
-    if errors := address_errors(order, address or {}):
-        raise Invalid(
-            f"Correct the shipping address's {' and '.join(errors)}.",
-            errors={f"shipping_address.{name}": [message] for name, message in errors.items()},
-        )
+    require_valid_address(order, address or {})
     correct_address(order, address, now=now)
     order.shipping_address = address
 

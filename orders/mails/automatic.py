@@ -11,6 +11,7 @@ from django.db.models.functions import Now
 from idempotency.models import OutboxEvent
 from idempotency.rows import Rows, write
 from orders.core import locks, mail_events
+from orders.core.address_confirmations import confirmation_email
 from orders.mails import budget_notices, card_notices, order_notices, payment_notices
 from orders.mails.approval_notices import approval_requested
 from orders.mails.buyer_mails import buyer_mail
@@ -48,21 +49,23 @@ def write_due_mail(event: OutboxEvent) -> None:
 
 def _order_mail(event: OutboxEvent) -> Rows:
     order, kind = locks.order(event.payload["order_id"]), event.payload["kind"]
+    needs_buyer = "needs_buyer" in event.payload
     if kind in Mail.TO_BUYERS:
         letter, cause = buyer_mail(event.payload, order) or (None, "")
-        recipients = [order.buyer.get("email", "")]
+        recipients = [confirmation_email(order) if needs_buyer else order.buyer.get("email", "")]
     else:
         letter, cause = _notice(event.payload, order), event.event_id
         recipients = manager_emails(order.merchant_id)
         if kind in (Kind.NEW_ORDER, Kind.ORDER_REQUEST):
             cause = f"{kind}:{event.payload.get('request_id', order.id)}"
+            cause += ":unconfirmed" if needs_buyer else ""
     if letter is None:
         return []
     if kind in (*Mail.TO_BUYERS, Kind.NEW_ORDER) and _awaits_number(order):
         return mail_events.postponed(event, NUMBER_POLL)
     return write_mail(
         letter,
-        recipients=[email for email in recipients if len(email) <= MAX_EMAIL_LENGTH],
+        recipients=[email for email in recipients if 0 < len(email) <= MAX_EMAIL_LENGTH],
         merchant=order.merchant,
         checkout_id=order.checkout_id,
         requested_by=ACTOR,

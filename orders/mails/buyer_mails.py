@@ -10,7 +10,8 @@ from django.utils.module_loading import import_string
 
 from orders.core.buyer_links import buyer_url
 from orders.core.order_units import parcels_of
-from orders.mails import order_updates
+from orders.core.rules import request_rules
+from orders.mails import order_updates, request_updates
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter, link
 from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
@@ -38,8 +39,7 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
         is_open = order.payment_status == Order.Payment.AUTHORIZED
         return (order_updates.placed(order), f"placed:{order.id}") if is_open else None
     if kind == Kind.REQUEST_DECIDED:
-        request = order.requests.get(id=payload["request_id"])
-        return order_updates.decided(order, request), f"decision:{request.id}"
+        return _request(order, payload)
     if kind == Kind.SHIPMENT:
         return _shipment(order, payload["parcel_id"])
     if _store_emails_buyer(order):
@@ -49,6 +49,15 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
     if "operation_id" in payload:
         return _refund(order, order.operations.get(id=payload["operation_id"]))
     return _dashboard_refund(order, order.external_movements.get(id=payload["movement_id"]))
+
+
+def _request(order: Order, payload: dict[str, Any]) -> Due | None:
+    request = order.requests.get(id=payload["request_id"])
+    if "needs_buyer" in payload:
+        letter = request_updates.address_to_confirm(request)
+        return (letter, f"confirmation:{request.id}") if letter else None
+    step = "approval" if request_rules.is_open(request) else "decision"
+    return request_updates.decided(request), f"{step}:{request.id}"
 
 
 def _store_emails_buyer(order: Order) -> bool:

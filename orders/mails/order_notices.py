@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from orders.core.price_rows import price_rows
-from orders.core.shipments import item_names
-from orders.mails.order_updates import REQUEST_NAMES
+from orders.core.request_results import RequestResult
 from orders.mails.payment_notices import order_notice
 from orders.mails.write import Letter
 from orders.models import Mail, Order, OrderRequest
@@ -21,14 +20,19 @@ def new_order(order: Order) -> Letter:
 
 def new_request(order: Order, request: OrderRequest) -> Letter | None:
     """Return the notice of a request; None if it has been decided meanwhile."""
-    if request.status != OrderRequest.Status.PENDING:
+    if request.status != OrderRequest.Status.PENDING or request.approved_at:
         return None
-    name = REQUEST_NAMES[request.type]
-    paragraphs = [
-        f"The buyer has requested a {name} for order {order.name}.",
-        *item_names(order, request.line_items),
-        *([f"Reason: {request.reason}"] if request.reason else []),
-        "Accept or decline it on the order's page. Nothing is refunded until you accept.",
-    ]
+    result = RequestResult(request)
+    name = result.noun
+    summary = f"The buyer has requested a {name} for order {order.name}."
+    step = "Accept or decline it on the order's page. Nothing is refunded until you accept."
+    if result.waiting_for == "buyer":
+        summary = f"Another address was requested for order {order.name}."
+        step = "The buyer has not confirmed it yet. Wait for that, or decline it, before you ship."
+    elif result.address:
+        summary = f"The buyer has requested another address for order {order.name}."
+        step = "Accept or decline it on the order's page before you ship."
+    reasons = [f"Reason: {request.reason}"] if request.reason else []
+    paragraphs = [summary, *result.items, *reasons, step]
     subject = f"{name.capitalize()} requested for order {order.name}"
     return order_notice(Mail.Kind.ORDER_REQUEST, order, subject, paragraphs)

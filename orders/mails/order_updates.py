@@ -1,4 +1,4 @@
-"""The text of the emails that tell a buyer about an order, a parcel, a refund or a decision."""
+"""The text of the emails that tell a buyer about an order, a parcel or a refund."""
 
 from __future__ import annotations
 
@@ -7,19 +7,12 @@ from typing import Any
 
 from orders.base.order_items import ItemRefund, Parcel
 from orders.core.order_units import digital_lines, units_of
-from orders.core.request_results import RequestResult
 from orders.core.rules.item_rules import quantities_of
-from orders.core.rules.request_rules import CLOSURE_MESSAGES, closure_of
 from orders.core.shipments import item_names
 from orders.currencies import format_amount
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter
-from orders.models import Mail, Order, OrderRequest
-
-REQUEST_NAMES: dict[str, str] = {
-    OrderRequest.Type.CANCEL: "cancellation",
-    OrderRequest.Type.RETURN: "return",
-}
+from orders.models import Mail, Order
 
 
 def placed(order: Order) -> Letter:
@@ -90,25 +83,6 @@ def _refunded_items(order: Order, amount: int, items: ItemRefund) -> list[str]:
         return names
     parts = zip(names, amounts, strict=True)
     return [f"{name}: {format_amount(part, order.currency)}" for name, part in parts]
-
-
-def decided(order: Order, request: OrderRequest) -> Letter:
-    shop, name = order.merchant.name, REQUEST_NAMES[request.type]
-    status = RequestResult(request).status
-    summary = f"{shop} has {status} your {name} request for order {order.name}."
-    if closure := closure_of(request):
-        summary = (
-            f"Your {name} request for order {order.name} is closed. {CLOSURE_MESSAGES[closure]}"
-        )
-    paragraphs = [f"Message from {shop}:\n{request.message}"] if request.message else []
-    return _letter(
-        Mail.Kind.REQUEST_DECIDED,
-        order,
-        f"Your {name} request for order {order.name} was {status}",
-        summary=summary,
-        items=item_names(order, request.line_items),
-        paragraphs=paragraphs,
-    )
 
 
 def _letter(kind: Mail.Kind, order: Order, subject: str, **context: Any) -> Letter:

@@ -3,6 +3,7 @@
 from django.db import migrations, models
 
 OLD, NEW = "one_pending_request_per_order", "one_pending_request_per_type"
+PENDING = "WHERE status = 'pending'"
 # Earlier releases know no address requests, and allow one pending request. A cancellation stays.
 DECLINE_OTHERS = """
 UPDATE orders_orderrequest request
@@ -17,8 +18,7 @@ WHERE status = 'pending' AND (type = 'address' OR type = 'return' AND EXISTS (
 def swap(old: str, new: str, columns: str) -> list[str]:
     return [
         f"DROP INDEX CONCURRENTLY IF EXISTS {new}",
-        f"CREATE UNIQUE INDEX CONCURRENTLY {new} ON orders_orderrequest ({columns})"
-        " WHERE status = 'pending'",
+        f"CREATE UNIQUE INDEX CONCURRENTLY {new} ON orders_orderrequest ({columns}) {PENDING}",
         f"DROP INDEX CONCURRENTLY IF EXISTS {old}",
     ]
 

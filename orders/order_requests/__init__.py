@@ -1,1 +1,1 @@
-"""A buyer's requests to cancel an order or to return items, and the merchant's decisions."""
+"""A buyer's requests to cancel, return or change an address, and the merchant's decisions."""

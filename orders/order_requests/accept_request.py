@@ -20,10 +20,13 @@ from orders.core.request_results import (
 from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import AmountRefundedChanged, all_reserved
+from orders.core.rules.request_rules import units_to_return
 from orders.currencies import format_amount
-from orders.errors import NotFound
+from orders.errors import Invalid, NotFound
+from orders.fulfilment.update_shipping import change_address
 from orders.models import Operation, Order, OrderRequest
 from orders.order_requests.acceptance import (
+    ANOTHER_REFUND,
     Acceptance,
     Options,
     acceptance_obstacle,
@@ -67,6 +70,7 @@ def accept_request(*, claim: Claim, request_id: str, decision: Decision, now: da
     request = requests.select_related("order__checkout").filter(id=request_id).first()
     if request is None:
         raise NotFound("No such request.")
+    decision = _with_implied_choice(request, decision)
     action = _action_of(request, decision)
     accept = _Accept(replace(claim, key=""), request_id, decision, action, now)
     if not action:
@@ -87,6 +91,32 @@ def accept_request(*, claim: Claim, request_id: str, decision: Decision, now: da
     return move_money(refund, own_claim, now=now)
 
 
+def _with_implied_choice(request: OrderRequest, decision: Decision) -> Decision:
+    """An expected amount says whether to deduct. A form that did not ask has not said so."""
+    options, expected = decision.options, decision.expected_amount
+    if options.deduct is not None or expected is None or decision.seen:
+        return decision
+    plan = plan_acceptance(request, options)
+    if not plan.needs_choice:
+        return decision
+    return replace(decision, options=replace(options, deduct=expected == plan.if_deducted))
+
+
+def _check_deduction(order: Order, plan: Acceptance, options: Options) -> None:
+    if plan.needs_choice and options.deduct is None:
+        amounts = (plan.doubtful, plan.if_deducted, plan.in_full)
+        doubtful, less, full = (format_amount(amount, order.currency) for amount in amounts)
+        raise RequestRefused(
+            f"{doubtful} that was refunded or not captured may have been for these items. Choose"
+            f" whether to deduct it (deduct_unassigned): the refund is {less}, or else {full}.",
+            order,
+            amount_if_deducted=plan.if_deducted,
+            amount_in_full=plan.in_full,
+        )
+    if plan.deducts_pending and not plan.action:  # the buyer would read that nothing is owed
+        raise RequestRefused(ANOTHER_REFUND, order)
+
+
 def _action_of(request: OrderRequest, decision: Decision) -> str:
     """Choose the operation without a lock. `_Accept` checks the choice under the lock."""
     latest = latest_operations([request]).get(request.id)
@@ -94,6 +124,14 @@ def _action_of(request: OrderRequest, decision: Decision) -> str:
         return plan_acceptance(request, decision.options).action
     has_failed = PaymentAction.of(latest).status == "failed"
     return REFUND if has_failed and request.order.amount_captured else latest.type
+
+
+def _check_received(request: OrderRequest, options: Options) -> None:
+    expected = units_to_return(request)
+    for index, quantity in (options.received or {}).items():
+        if quantity > (most := expected.get(index, 0)):
+            message = f"The request has {most} of line {index} left to return, not {quantity}."
+            raise Invalid(message, errors={"line_items": [message]})
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,6 +152,9 @@ class _Accept:
                 rows = balance.items_changed(
                     request.order, origin=origin_of(self.claim, now=self.now)
                 )
+            elif address := request.shipping_address:
+                origin = origin_of(self.claim, now=self.now)
+                rows = change_address(request.order, address, origin=origin)
             write([*rows, *self._accepted(request, None)])
         return done(request_document(RequestResult(request)))
 
@@ -149,7 +190,10 @@ class _Accept:
         order, decision = request.order, self.decision
         if obstacle := acceptance_obstacle(request, latest_operations([request]).get(request.id)):
             raise RequestRefused(obstacle, order)
+        if request.status == OrderRequest.Status.PENDING:
+            _check_received(request, decision.options)
         plan = plan_acceptance(request, decision.options, earlier=earlier)
+        _check_deduction(order, plan, decision.options)
         money = format_amount(plan.amount, order.currency)
         is_same_action = plan.action == self.action and decision.expected_action in (
             None,
@@ -183,5 +227,9 @@ class _Accept:
         request.accept()
         request.decided_by, request.decided_at = self.claim.actor, self.now
         request.message = self.decision.message
+        if received := self.decision.options.received:
+            request.received_items = [
+                {"index": i, "quantity": received[i]} for i in sorted(received)
+            ]
         origin = origin_of(self.claim, now=self.now)
         return recorded(request, payment_action=action, origin=origin)

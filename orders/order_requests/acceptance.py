@@ -2,47 +2,75 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 
-from django.db.models.functions import Coalesce
-
+from orders.core.order_account import UNCAPTURED
 from orders.core.order_units import units_of
+from orders.core.refund_records import read_account
 from orders.core.refunds_owed import amounts_owed
 from orders.core.request_results import PaymentAction
-from orders.core.rules.item_rules import ItemChoice, amounts_left, plan_item_refund, value_of
+from orders.core.rules.address_request_rules import address_obstacle, needs_buyer
+from orders.core.rules.item_rules import (
+    ItemChoice,
+    amounts_left,
+    plan_item_refund,
+    quantities_of,
+    value_of,
+)
 from orders.core.rules.order_rules import settling
 from orders.core.rules.request_rules import (
     CLOSURE_MESSAGES,
+    closure_message,
     closure_of,
     order_closure,
     units_to_return,
 )
-from orders.models import ExternalMovement, Operation, Order, OrderRequest
+from orders.models import Operation, Order, OrderRequest
 
 Type, Status = OrderRequest.Type, OrderRequest.Status
 
 ANOTHER_REFUND = "Another refund for these items is in progress. Wait for its result."
+UNCONFIRMED = (
+    "The buyer has not confirmed this address. If they confirm it to you directly, correct the"
+    " order's address yourself, and then accept."
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """`restock` defaults to true for a cancellation. `refund_shipping` is for a return."""
+    """`restock` defaults to true for a cancellation.
+
+    `refund_shipping` is for a return, as is `received`: the units that arrived, by line.
+    `deduct` says whether unassigned money was for the items; None if the merchant has not said.
+    """
 
     restock: bool | None = None
     refund_shipping: bool = False
+    deduct: bool | None = None
+    received: Mapping[int, int] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Acceptance:
     """`action` is refund or void, or "" if nothing is owed for the items.
 
-    `deducted` is the part of their price that refunds by amount have paid since the request.
+    Of their price, `uncharged` was never captured, and `doubtful` may be covered by money that
+    names no units. Deducting that leaves `if_deducted` to refund instead of `in_full`.
     """
 
     action: str = ""
     amount: int = 0
-    deducted: int = 0
+    uncharged: int = 0
+    doubtful: int = 0
+    in_full: int = 0
+    if_deducted: int = 0
+    deducts_pending: bool = False
     items: ItemChoice | None = None
+
+    @property
+    def needs_choice(self) -> bool:
+        return self.in_full != self.if_deducted
 
 
 def plan_acceptance(
@@ -50,81 +78,86 @@ def plan_acceptance(
 ) -> Acceptance:
     """Return the refund or void for a request. A refund that was not sent keeps its options."""
     order = request.order
+    if request.type == Type.ADDRESS:
+        return Acceptance()
     if order.payment_status == Order.Payment.AUTHORIZED:
         return Acceptance(action=Operation.Type.VOID, amount=order.amount_total)
-    if earlier is not None and (held := earlier.handler_request.get("items")):
+    if held := earlier and earlier.handler_request.get("items"):
         options = Options(restock=held["restock"], refund_shipping=bool(held["shipping_amount"]))
     if (items := _items(request, options)) is None:
         return Acceptance()
-    value, deducted = order.amount_refundable, 0
-    if not (items.is_everything or order.is_free):
-        price = value_of(order, plan_item_refund(order, items))
-        deducted = min(_refunded_by_amount_since(request), price)
-        value = min(price - deducted, value)
-    action = Operation.Type.REFUND if value else ""
-    return Acceptance(action=action, amount=value, deducted=deducted, items=items)
+    if items.is_everything or order.is_free:
+        return _refund(order.amount_refundable, items)
+    price = value_of(order, plan_item_refund(order, items))
+    if not (earlier and held):
+        return _less_unassigned(request, items, price, deduct=bool(options.deduct))
+    left = {refund.reference: refund.unassigned for refund in read_account(order).unassigned}
+    covers = {name: min(n, left.get(name, 0)) for name, n in held.get("covers", {}).items()}
+    # 0.4.0 stored neither `paid` nor what it had deducted.
+    owed = price - sum(covers.values()) if "paid" in held else min(price, earlier.amount)
+    return _refund(min(max(owed, 0), order.amount_refundable), replace(items, covers=covers))
 
 
-def _refunded_by_amount_since(request: OrderRequest) -> int:
-    """Add up the later refunds that name no items. Any of them may be for the request's."""
-    order = request.order
-    if not (order.amount_refunded or order.amount_refund_pending):
-        return 0
-    ours = (
-        order.operations.filter(
-            type=Operation.Type.REFUND, created_at__gte=request.created_at, reversed_at=None
-        )
-        .exclude(status__in=[Operation.Status.FAILED, Operation.Status.CANCELLED])
-        .exclude(handler_request__has_key="items")
+def _refund(amount: int, items: ItemChoice) -> Acceptance:
+    action = Operation.Type.REFUND if amount else ""
+    return Acceptance(action=action, amount=amount, items=replace(items, despite_unassigned=True))
+
+
+def _less_unassigned(
+    request: OrderRequest, items: ItemChoice, price: int, *, deduct: bool
+) -> Acceptance:
+    """Money that was not captured counts towards unshipped units. The merchant decides the rest."""
+    order, rest = request.order, price
+    unassigned = read_account(order).unassigned
+    uncharged: dict[str, int] = {}
+    doubtful: dict[str, int] = {}
+    for refund in unassigned:
+        amount, is_uncaptured = refund.unassigned, refund.id == UNCAPTURED
+        if is_uncaptured and request.type == Type.RETURN:
+            amount -= _unshipped_value(order)
+        if (amount := min(amount, rest)) > 0:
+            is_certain = is_uncaptured and request.type == Type.CANCEL
+            (uncharged if is_certain else doubtful)[refund.reference] = amount
+            rest -= amount
+    in_full = min(price - sum(uncharged.values()), order.amount_refundable)
+    if_deducted = min(rest, in_full)
+    covers = uncharged | doubtful if deduct or in_full == if_deducted else uncharged
+    return replace(
+        _refund(if_deducted if deduct else in_full, replace(items, covers=covers)),
+        uncharged=sum(uncharged.values()),
+        doubtful=sum(doubtful.values()),
+        in_full=in_full,
+        if_deducted=if_deducted,
+        deducts_pending=any(row.is_pending and row.reference in covers for row in unassigned),
     )
-    itemised = [refund["refund"] for refund in order.item_refunds or ()]
-    external = (
-        order.external_movements.alias(at=Coalesce("made_at", "created_at"))
-        # Providers report whole seconds.
-        .filter(
-            kind=ExternalMovement.Kind.REFUND, at__gte=request.created_at.replace(microsecond=0)
-        )
-    )
-    total = sum(refund.amount for refund in ours) + sum(
-        refund.amount
-        for refund in external
-        if refund.counts_in(order.currency)
-        and (refund.operation_name or refund.reference) not in itemised
-    )
-    return max(total - _owed_before(request), 0) if total else 0
 
 
-def _owed_before(request: OrderRequest) -> int:
-    """Return what earlier refunds by amount still owed. Replacing them pays for no item."""
-    earlier = request.order.operations.filter(
-        type=Operation.Type.REFUND, created_at__lt=request.created_at
-    ).exclude(handler_request__has_key="items")
-    attempts = earlier.exclude(status=Operation.Status.CANCELLED).order_by("created_at")
-    owed = 0
-    for refund in {attempt.root_id: attempt for attempt in attempts}.values():
-        is_failed = refund.status == Operation.Status.FAILED and not refund.contradicted_by
-        owed = max(owed + (refund.amount if is_failed or refund.reversed_at else -refund.amount), 0)
-    return max(owed - request.order.amount_refunded_offline, 0)
+def _unshipped_value(order: Order) -> int:
+    units = _units_to_ship(order)
+    return value_of(order, plan_item_refund(order, ItemChoice(quantities=units))) if units else 0
+
+
+def _units_to_ship(order: Order) -> dict[int, int]:
+    return {line.index: line.to_ship for line in units_of(order) if line.to_ship}
 
 
 def acceptance_obstacle(request: OrderRequest, latest: Operation | None) -> str:
     """Return why a request cannot be accepted, or its `latest` refund or void be tried again."""
     order = request.order
     if closure := closure_of(request):
-        return f"The request is closed. {CLOSURE_MESSAGES[closure]}"
+        return f"The request is closed. {closure_message(closure, request.type)}"
     if request.status != Status.PENDING:
         if latest is None or PaymentAction.of(latest).status != "failed":
             return f"The request is already {request.status}."
         if obstacle := _retry_obstacle(request, latest):
             return obstacle
+    if request.type == Type.ADDRESS:
+        obstacle = address_obstacle(order, request.shipping_address)
+        return obstacle or (UNCONFIRMED if needs_buyer(request) else "")
     if not order.amount_captured and settling(order):
         return "A capture or void of this payment is in progress. Wait for its result."
     if order.amount_captured and not (order.amount_refundable and _items(request, Options())):
         return ANOTHER_REFUND
-    plan = plan_acceptance(request, Options())
-    if plan.deducted and not plan.action:  # accepting would record the items as refunded
-        is_open = order.amount_refund_pending or ExternalMovement.on_their_way(order).exists()
-        return ANOTHER_REFUND if is_open else ""
     return ""
 
 
@@ -133,7 +166,9 @@ def _retry_obstacle(request: OrderRequest, failed: Operation) -> str:
     if closure := order_closure(order, request.type):
         return f"The request is already accepted. {CLOSURE_MESSAGES[closure]}"
     if failed.type == Operation.Type.VOID and order.amount_captured:
-        return ""  # the payment was captured first, so it is refunded instead
+        # The payment was captured first, so it is refunded instead.
+        is_owed = plan_acceptance(request, Options()).action
+        return "" if is_owed else "Nothing was charged for the unshipped items."
     if failed.record.answer_status:
         return f"The provider declined the request's {failed.type}. Make a new one on the order."
     if failed.type == Operation.Type.REFUND and (
@@ -150,11 +185,12 @@ def _items(request: OrderRequest, options: Options) -> ItemChoice | None:
     restock = not is_return if options.restock is None else options.restock
     if is_return:
         units = units_to_return(request)
+        if received := quantities_of(request.received_items or ()) or options.received:
+            units = {i: min(count, received[i]) for i, count in units.items() if i in received}
         shipping = amounts_left(order)[-1] if options.refund_shipping else 0
         choice = ItemChoice(quantities=units, returned=units, shipping=shipping, restock=restock)
         return choice if units else None
-    lines = units_of(order)
-    if not any(line.shipped for line in lines):
+    if not any(line.shipped for line in units_of(order)):
         return ItemChoice(restock=restock)
-    units = {line.index: line.to_ship for line in lines if line.to_ship}
+    units = _units_to_ship(order)
     return ItemChoice(quantities=units, restock=restock) if units else None

@@ -10,7 +10,7 @@ from idempotency.rows import remembered, write
 from orders.core import locks
 from orders.core.audit_lines import Origin
 from orders.core.request_results import overtaken, pending_requests
-from orders.core.rules.request_rules import CLOSED_BY, closure_of
+from orders.core.rules.request_rules import CLOSED_BY, WITHDRAWN_BY, closure_of
 from orders.models import Order, OrderRequest
 from orders.order_requests.records import recorded
 
@@ -25,10 +25,20 @@ def close_overtaken(*, now: datetime) -> None:
 
 
 def close_if_overtaken(order: Order, *, now: datetime) -> None:
-    """Close the locked order's pending request if it no longer applies."""
-    request = order.requests.filter(status=OrderRequest.Status.PENDING).first()
-    if request is None or (closure := closure_of(request)) is None:
-        return
+    """Close the locked order's pending requests that no longer apply."""
+    origin = Origin(actor=ACTOR, request_id="", traceparent="", now=now)
+    for request in order.requests.filter(status=OrderRequest.Status.PENDING):
+        if closure := closure_of(request):
+            _close(request, f"{CLOSED_BY}{closure}", origin)
+
+
+def withdraw(request: OrderRequest, *, origin: Origin) -> None:
+    """Close a pending request of a locked order, because it is no longer wanted."""
+    _close(request, WITHDRAWN_BY, origin)
+
+
+def _close(request: OrderRequest, decided_by: str, origin: Origin) -> None:
     remembered(request).decline()
-    request.decided_by, request.decided_at = f"{CLOSED_BY}{closure}", now
-    write(recorded(request, origin=Origin(actor=ACTOR, request_id="", traceparent="", now=now)))
+    # An approval's instructions no longer apply.
+    request.decided_by, request.decided_at, request.message = decided_by, origin.now, ""
+    write(recorded(request, origin=origin))

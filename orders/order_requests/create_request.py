@@ -1,4 +1,4 @@
-"""Ask to cancel an order or to return items. This moves no money."""
+"""Ask to cancel an order, to return items or to change the address. This moves no money."""
 
 from __future__ import annotations
 
@@ -9,17 +9,23 @@ from typing import Any
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
+from orders.base.addresses import store_address
+from orders.core.address_books import buyers_of, read_book
 from orders.core.api_objects.request_documents import request_document
+from orders.core.audit_lines import Origin
 from orders.core.line_items import line_name
 from orders.core.order_units import units_of
 from orders.core.request_results import RequestResult, results_of
 from orders.core.responses import created, done
+from orders.core.rules.address_request_rules import address_obstacle, needs_buyer
 from orders.core.rules.item_rules import quantities_of, require_lines
 from orders.core.rules.request_rules import is_open, request_obstacle
 from orders.errors import Invalid
+from orders.fulfilment.corrections import require_valid_address
 from orders.models import Order, OrderRequest
+from orders.models.address_books import address_id_of
 from orders.models.order_requests import new_order_request_id
-from orders.order_requests.close_requests import close_if_overtaken
+from orders.order_requests.close_requests import close_if_overtaken, withdraw
 from orders.order_requests.records import RequestRefused, recorded
 from orders.payments.modify import order_of
 from orders.payments.retries import keys
@@ -27,14 +33,13 @@ from orders.payments.retries import keys
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NewRequest:
-    """`quantities` maps a line's index to the units to return."""
+    """`quantities` maps a line's index to the units to return. `buyer_id` is who is signed in."""
 
     type: str
     quantities: Mapping[int, int] = field(default_factory=dict)
     reason: str = ""
-
-    def matches(self, request: OrderRequest) -> bool:
-        return (self.type, self.quantities) == (request.type, quantities_of(request.line_items))
+    address: Mapping[str, str] | None = None
+    buyer_id: str = ""
 
 
 def create_request(
@@ -42,45 +47,101 @@ def create_request(
 ) -> Answer:
     """Make a request for the claim's order, which the caller must be allowed to read; 201.
 
-    Under any key, a request for the same items returns the earlier one with 200 if that is still
-    pending, or is younger than `retry_window`.
+    Under any key, a request for the same items or address returns the earlier one with 200 if that
+    is still pending, or is younger than `retry_window`. Another address replaces a pending one.
 
     Raises:
         RequestRefused, Invalid, NotFound, KeyReused
     """
     if (new.type == OrderRequest.Type.RETURN) != bool(new.quantities):
-        message = "Name the items for a return, and none for a cancellation."
+        message = "Name the items for a return, and none for another request."
         raise Invalid(message, errors={"line_items": [message]})
+    if (new.type == OrderRequest.Type.ADDRESS) != bool(new.address):
+        message = "Send the address for an address change, and none for another request."
+        raise Invalid(message, errors={"shipping_address": [message]})
 
     def change(key: ClaimedKey | None) -> keys.Change:
-        order = order_of(claim)
+        order, origin = order_of(claim), keys.origin(claim, key, now=now)
         close_if_overtaken(order, now=now)
         earlier = list(order.requests.order_by("-id"))
-        for result in results_of([row for row in earlier[:1] if new.matches(row)]):
-            is_recent = bool(retry_window) and now - result.request.created_at < retry_window
-            if is_open(result.request) or is_recent:
-                answer = done(request_document(result))
-                return keys.Change(answer=answer, result_id=result.request.id)
-        if obstacle := request_obstacle(order, new.type, earlier):
-            raise RequestRefused(obstacle, order)
         request = OrderRequest(
             id=new_order_request_id(),
             merchant_id=order.merchant_id,
             order=order,
             type=new.type,
-            line_items=_returned_lines(order, new.quantities),
+            shipping_address=_with_recipient(order, new.address) if new.address else None,
+            confirmed_at=now if new.address and _is_approved(order, new, claim.actor) else None,
             reason=new.reason,
             requested_by=claim.actor,
             created_at=now,
         )
+        last = next((row for row in earlier if row.type == new.type), None)
+        if last and _repeats(request, new.quantities, last, retry_window):
+            answer = done(request_document(results_of([last])[0]))
+            return keys.Change(answer=answer, result_id=last.id)
+        if obstacle := request_obstacle(order, new.type, earlier):
+            raise RequestRefused(obstacle, order)
+        request.line_items = _returned_lines(order, new.quantities)
+        if request.shipping_address:
+            _check_address(order, request.shipping_address)
+            _replace_pending(last, request, origin)
         location = f"/merchants/{order.merchant_id}/orders/{order.id}/requests/{request.id}"
         return keys.Change(
             answer=created(request_document(RequestResult(request)), location=location),
             result_id=request.id,
-            rows=recorded(request, origin=keys.origin(claim, key, now=now)),
+            rows=recorded(request, origin=origin),
         )
 
     return keys.respond_once(claim, change, now=now)
+
+
+def _repeats(
+    request: OrderRequest, quantities: Mapping[int, int], last: OrderRequest, window: timedelta
+) -> bool:
+    is_same = (quantities, request.shipping_address) == (
+        quantities_of(last.line_items),
+        last.shipping_address,
+    )
+    if not is_same or (request.confirmed_at and needs_buyer(last)):
+        return False
+    return is_open(last) or (bool(window) and request.created_at - last.created_at < window)
+
+
+def _with_recipient(order: Order, address: Mapping[str, str]) -> dict[str, str]:
+    """Keep the recipient and their phone number, unless the address names another person."""
+    current, new = order.shipping_address or {}, store_address(address)
+    if new.get("name") not in (None, current.get("name") or order.buyer.get("name")):
+        return new
+    return {name: current[name] for name in ("name", "phone") if name in current} | new
+
+
+def _is_approved(order: Order, new: NewRequest, actor: str) -> bool:
+    """The order's link proves nothing: the assistant has it. The merchant can set any address."""
+    return actor.startswith("merchant:") or any(
+        buyer_id == new.buyer_id or address_id_of(new.address) in read_book(buyer_id).entries
+        for buyer_id in buyers_of(order)
+    )
+
+
+def _check_address(order: Order, address: dict[str, str]) -> None:
+    if obstacle := address_obstacle(order, address):
+        raise RequestRefused(obstacle, order)
+    require_valid_address(order, address)
+    if "line1" not in address:
+        raise Invalid(
+            "Add the street.", errors={"shipping_address.line1": ["This field is required."]}
+        )
+    if address == store_address(order.shipping_address or {}):
+        raise RequestRefused("The order already has this address.", order)
+
+
+def _replace_pending(last: OrderRequest | None, request: OrderRequest, origin: Origin) -> None:
+    if last is None or not is_open(last):
+        return
+    if last.confirmed_at and not request.confirmed_at:
+        message = "The buyer has approved another address. Wait for the merchant's decision."
+        raise RequestRefused(message, request.order)
+    withdraw(last, origin=origin)
 
 
 def _returned_lines(order: Order, quantities: Mapping[int, int]) -> list[dict[str, Any]]:

@@ -26,8 +26,8 @@ class RequestRefused(Refusal):
 
     code = "invalid_transition"
 
-    def __init__(self, detail: str, order: Order) -> None:
-        super().__init__(detail, order_id=order.id, violations=[detail])
+    def __init__(self, detail: str, order: Order, **members: int) -> None:
+        super().__init__(detail, order_id=order.id, violations=[detail], **members)
 
 
 def request_of(order: Order, request_id: str) -> OrderRequest:
@@ -49,16 +49,21 @@ def origin_of(claim: Claim, *, now: datetime) -> Origin:
 
 
 def recorded(
-    request: OrderRequest, *, payment_action: PaymentAction | None = None, origin: Origin
+    request: OrderRequest,
+    *,
+    payment_action: PaymentAction | None = None,
+    mutation_type: str = "",
+    origin: Origin,
 ) -> Rows:
-    """Return a new or decided request with its audit entry, event and mail.
+    """Return a new or changed request with its audit entry, event and mail.
 
     The entry has neither the reason nor the message, because it cannot be erased.
     """
     order, result = request.order, RequestResult(request, payment_action)
     entry = audit_lines.of_order(
         order,
-        MUTATION_TYPES.get(result.status, f"request_{result.noun}"),
+        mutation_type
+        or MUTATION_TYPES.get(result.status, f"request_{result.noun}".replace(" ", "_")),
         origin=origin,
         to_status=result.status,
         handler_response={"order_request": request.id, "type": request.type},
@@ -66,5 +71,5 @@ def recorded(
     event = events.request_event(order, request_document(result), traceparent=origin.traceparent)
     rows: Rows = [request, order, entry, event]
     if closure_of(request) not in (None, Closure.SHIPPED, Closure.CANCELLED):
-        return rows  # a refund has its own email, and a dispute is the buyer's own action
+        return rows  # a refund has its own email, and the buyer knows of a dispute or withdrawal
     return [*rows, *mail_events.order_request(request, traceparent=origin.traceparent)]

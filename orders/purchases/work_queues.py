@@ -141,17 +141,16 @@ def _troubled_in_stores(merchants: Merchants) -> Ids:
 
 
 def _requested(merchants: Merchants, is_staff: bool) -> set[str]:
-    """Return the purchases whose buyer awaits a decision on a cancellation or return."""
-    ids = _checkouts(rows_of(_pending_requests, merchants))
-    if not ids:
-        return ids
-    closed = overtaken(of_merchants(pending_requests(), merchants))
-    return ids - {request.order.checkout_id for request in closed}
+    """Return the purchases with a buyer's request that is still open."""
+    pending = dict(rows_of(_pending_requests, merchants))
+    for request in overtaken(of_merchants(pending_requests(), merchants)) if pending else ():
+        pending.pop(request.id, None)
+    return set(pending.values())
 
 
 def _pending_requests(merchants: Merchants) -> Ids:
     pending = of_merchants(pending_requests(), merchants)
-    return pending.order_by("created_at").values_list("order__checkout")[:FEW]
+    return pending.order_by("created_at").values_list("id", "order__checkout")[:FEW]
 
 
 QUEUES = [

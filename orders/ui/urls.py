@@ -11,12 +11,13 @@ from django.urls.converters import StringConverter
 from orders.models import Order
 from orders.ui.dashboard.page import dashboard
 from orders.ui.exports import exports
+from orders.ui.forms.accept_request_step import AcceptRequest, accept_step
 from orders.ui.forms.end_authentication_step import EndAuthentication
 from orders.ui.forms.offline_refund_step import PaidAnotherWay
 from orders.ui.forms.order_offers import ORDER_STEPS
 from orders.ui.forms.order_steps import OrderStep
 from orders.ui.forms.parcel_steps import PARCEL_STEPS, ParcelView
-from orders.ui.forms.request_steps import AcceptRequest, DeclineRequest, RequestView
+from orders.ui.forms.request_steps import ApproveReturn, DeclineRequest, RequestView
 from orders.ui.forms.resolve_steps import CheckStatus, Resolve
 from orders.ui.forms.steps import StepView
 from orders.ui.month_end import month_end
@@ -110,7 +111,8 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
         "resolve-payment",
         StepView(Resolve, find_operation, writes_on_get=True),  # it asks the provider
     ),
-    (f"{REQUEST}/accept", AcceptRequest.verb, RequestView(AcceptRequest)),
+    (f"{REQUEST}/accept", AcceptRequest.verb, RequestView(accept_step)),
+    (f"{REQUEST}/approve", ApproveReturn.verb, RequestView(ApproveReturn)),
     (f"{REQUEST}/decline", DeclineRequest.verb, RequestView(DeclineRequest)),
     ("<order-id:order_id>/packing-slip", "packing-slip", packing_slip),
     ("<order-id:order_id>/print-receipt", "print-receipt", print_receipt),

@@ -1,20 +1,26 @@
-"""POST /buyer/{link}/requests. The link is the only credential, so it needs no CSRF token."""
+"""POST /buyer/{link}/requests. The link is the credential, so it needs no CSRF token.
+
+The buyer's session also confirms a new address. Its cookie is `SameSite`, which prevents CSRF.
+"""
 
 from __future__ import annotations
 
 from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
+from django.utils.crypto import salted_hmac
 from django.views.decorators.http import require_http_methods
 
 from idempotency.fingerprints import fingerprint
 from idempotency.responses import Claim
+from orders.api.buyer.account.pages import is_from_other_origin
+from orders.api.buyer.account.sessions import signed_in_buyer
 from orders.api.buyer.buyer_responses import failure_page, page, redirect, shop_context
 from orders.api.buyer.request_forms import FORM_POLICY, RequestForm
 from orders.api.problems import request_id_of
 from orders.core.buyer_links import BuyerLink, read_link
 from orders.errors import Invalid
 from orders.models import CheckoutSession, Order, OrderRequest
-from orders.order_requests.create_request import create_request
+from orders.order_requests.create_request import NewRequest, create_request
 from orders.order_requests.records import RequestRefused
 from orders.payments.retries.keys import KeyReused
 from orders.purchases.purchases import order_of_checkout
@@ -46,10 +52,16 @@ def send_request(request: HttpRequest, link: str) -> HttpResponse:
 def _send(request: HttpRequest, order: Order, link: BuyerLink) -> HttpResponse:
     form = RequestForm(order, str(request.POST["type"]), request.POST)
     if form.is_valid():
-        claim = _claim(request, order, form)
+        buyer = signed_in_buyer(request, order.merchant_id)
+        new = form.new_request(buyer.id if buyer and not is_from_other_origin(request) else "")
+        claim = _claim(request, order, form, new)
         try:
-            create_request(claim=claim, new=form.new_request(), now=timezone.now())
-        except (RequestRefused, Invalid) as error:
+            create_request(claim=claim, new=new, now=timezone.now())
+        except Invalid as error:
+            for path, messages in error.members["errors"].items():
+                name = path.removeprefix("shipping_address.")
+                form.add_error(name if name in form.fields else None, messages)
+        except RequestRefused as error:
             form.add_error(None, error.detail)
         except KeyReused:
             form.add_error(None, STALE)
@@ -59,11 +71,14 @@ def _send(request: HttpRequest, order: Order, link: BuyerLink) -> HttpResponse:
     return page("request_error", context, status=422, policies=[FORM_POLICY])
 
 
-def _claim(request: HttpRequest, order: Order, form: RequestForm) -> Claim:
+def _claim(request: HttpRequest, order: Order, form: RequestForm, new: NewRequest) -> Claim:
+    # Each address has its own key: repeating a pending one does not move the position.
+    digest = salted_hmac(ROUTE, repr(new), algorithm="sha256").hexdigest()[:32]
+    scope = f":{digest}" if new.address else ""
     body = {name: value for name, value in form.cleaned_data.items() if value}
     return Claim(
         merchant=order.merchant_id,
-        key=f"sarvex:buyer:{order.id}:request:{form.cleaned_data['position']}",
+        key=f"sarvex:buyer:{order.id}:request:{form.cleaned_data['position']}{scope}",
         actor=ACTOR,
         fingerprint=fingerprint(
             method="POST", route=ROUTE, path={"type": form.type}, actor=ACTOR, body=body

@@ -5,6 +5,7 @@ from __future__ import annotations
 from django.urls import re_path
 
 from orders.api.buyer import payment_views
+from orders.api.buyer.address_confirmation import address_confirmation
 from orders.api.buyer.buyer_page import buyer_page, buyer_receipt
 from orders.api.buyer.challenges import end_challenge
 from orders.api.buyer.disconnected_links import unless_disconnected
@@ -17,6 +18,9 @@ urlpatterns = [
     re_path(f"{VISIT}/attempts$", payment_views.submit),
     re_path(f"{VISIT}/return$", payment_views.returned),
     re_path(f"{VISIT}/cancel$", payment_views.cancel),
+    re_path(
+        r"^buyer/address/(?P<request_id>\w+)_secret_(?P<secret>[0-9a-f]+)$", address_confirmation
+    ),
     re_path(r"^buyer/(?P<link>\w+)/requests$", unless_disconnected(send_request)),
     re_path(r"^buyer/(?P<link>\w+)/end-authentication$", unless_disconnected(end_challenge)),
     re_path(r"^buyer/(?P<link>\w+)/receipt$", unless_disconnected(buyer_receipt)),

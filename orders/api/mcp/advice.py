@@ -112,7 +112,8 @@ BY_CODE = {
     " idempotency_key. To see what the key did before, call get_request_status.",
     "checkout_already_completed": "Do not pay again. Call get_checkout for its order. It shows"
     " none if someone else completed the checkout. To cancel an order, call"
-    " request_cancellation. For other changes, the buyer must contact the merchant.",
+    " request_cancellation, and for another address request_address_change."
+    " For other changes, the buyer must contact the merchant.",
     "merchant_order_already_paid": "Do not pay again. Tell the buyer that the order is paid.",
     "checkout_in_progress": "A payment for this checkout may have succeeded. Do not create another"
     " checkout. Wait a few seconds, then call get_checkout.",

@@ -13,6 +13,7 @@ from idempotency.responses import Claim
 from orders.api.idempotent import claim_from
 from orders.api.path_ids import CheckoutId, OrderId
 from orders.api.protocols.calls import Call
+from orders.api.validation.cart_inputs import CartAddress
 from orders.api.validation.inputs import (
     OF_LISTS,
     Integer,
@@ -89,6 +90,10 @@ class ReturnArguments(CancellationArguments):
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
         many=True, max_length=500, error_messages=OF_LISTS
     )
+
+
+class AddressChangeArguments(CancellationArguments):
+    shipping_address = CartAddress()
 
 
 class OrderListQuery(Members):

@@ -39,6 +39,7 @@ GUEST_TOOLS = frozenset(
         "get_order",
         "request_cancellation",
         "request_return",
+        "request_address_change",
     }
 )
 USE_CHECKOUT_ID = "Call get_checkout with a cart's `checkout_id` to see whether it is paid."

@@ -24,7 +24,10 @@ ID_FIELDS = (*ID_ARGUMENTS, "id", "checkout_session_id")
 # What the secret still allows once its cart is an assistant's, and the id that each tool reads.
 JOINED_CART_TOOLS = {
     **dict.fromkeys(["get_checkout", "cancel_checkout"], "checkout_id"),
-    **dict.fromkeys(["get_order", "request_cancellation", "request_return"], "order_id"),
+    **dict.fromkeys(
+        ["get_order", "request_cancellation", "request_return", "request_address_change"],
+        "order_id",
+    ),
 }
 ONLY_READ = "Only the buyer's connected assistant can change it or pay for it. Call get_checkout."
 USE_WHOLE_ID = (

@@ -67,7 +67,8 @@ def get_order(caller: Caller, arguments: Arguments) -> dict[str, Any]:
         order_document(order) if caller.principal.is_agent else merchant_order_document(order)
     )
     requests, status = results_by_order([order])[order.id], status_fields(caller, order)
-    steps = [status["next_step"], *map(request_step, requests[:1]), DETAILS]
+    current = [*requests[:1], *(result for result in requests[1:] if result.waiting_for)]
+    steps = [status["next_step"], *map(request_step, current), DETAILS]
     return with_requests(document, requests) | status | {"next_step": " ".join(steps)}
 
 

@@ -1,4 +1,4 @@
-"""The tools that ask to cancel an order or to return its items."""
+"""The tools that ask to cancel an order, to return its items or to change its address."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import orjson
 
 from orders.api.mcp.advice import AdvisedError
 from orders.api.mcp.arguments import (
+    AddressChangeArguments,
     Arguments,
     Caller,
     CancellationArguments,
@@ -36,11 +37,12 @@ REFUSED = (
     " has shipped: request_cancellation is for unshipped items, request_return for shipped ones."
 )
 CORRECT_ITEMS = "Call get_order, then send the `index` of each of its `line_items` with a quantity."
+CORRECT_ADDRESS = "Ask the buyer for the fields in `errors`, then send the whole address again."
 NEW_KEY = (
     "Call get_order to see the order's `requests`. For another one, use a new idempotency_key."
 )
 REPEATED = (
-    "This is the earlier request for the same items, and no new one was made. A further one is"
+    "This is the earlier request for the same change, and no new one was made. A further one is"
     " possible after the merchant's decision, from ten minutes after this one was made."
 )
 
@@ -51,6 +53,10 @@ def request_cancellation(caller: Caller, arguments: Arguments) -> dict[str, Any]
 
 def request_return(caller: Caller, arguments: Arguments) -> dict[str, Any]:
     return _request(caller, arguments, OrderRequest.Type.RETURN, ReturnArguments)
+
+
+def request_address_change(caller: Caller, arguments: Arguments) -> dict[str, Any]:
+    return _request(caller, arguments, OrderRequest.Type.ADDRESS, AddressChangeArguments)
 
 
 def _request(
@@ -65,6 +71,7 @@ def _request(
     new = NewRequest(
         type=request_type,
         quantities=quantities_of(fields.get("line_items", ())),
+        address=fields.get("shipping_address"),
         reason=fields.get("reason", ""),
     )
     try:
@@ -76,7 +83,7 @@ def _request(
         )
     except (RequestRefused, Invalid, KeyReused) as error:
         steps = {RequestRefused.code: REFUSED, KeyReused.code: NEW_KEY}
-        next_step = steps.get(error.code, CORRECT_ITEMS)
+        next_step = steps.get(error.code, CORRECT_ADDRESS if new.address else CORRECT_ITEMS)
         raise AdvisedError(error.code, error.detail, next_step, **error.members) from error
     order.refresh_from_db()
     [result] = results_of([request_of(order, orjson.loads(response.body)["id"])])

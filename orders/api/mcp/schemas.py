@@ -69,12 +69,13 @@ CURSOR = _text("The `next_cursor` of the previous page.")
 LIMIT = {"type": "integer", "minimum": 1, "maximum": MOST}
 KEY = _text("Optional. A unique value for this request. Reuse it when you retry.", maxLength=255)
 BUYER = _object({"email": _text(), "name": _text(), "phone": _text()})
+ADDRESS_FIELDS = {
+    **{name: _text() for name in ("name", "line1", "line2", "city", "postal_code", "phone")},
+    "state": _text("The region's code, such as CA."),
+    "country": _text("An upper-case ISO 3166-1 alpha-2 code, such as US."),
+}
 ADDRESS = _object(
-    {
-        **{name: _text() for name in ("name", "line1", "line2", "city", "postal_code", "phone")},
-        "state": _text("The region's code, such as CA."),
-        "country": _text("An upper-case ISO 3166-1 alpha-2 code, such as US."),
-    },
+    ADDRESS_FIELDS,
     "country",
     description="A part of the address is enough for an estimate of shipping and tax. It replaces"
     " the whole earlier address.",
@@ -163,6 +164,10 @@ REQUEST_CANCELLATION = _object(REQUEST, "order_id")
 REQUEST_RETURN = _object(
     {**REQUEST, "line_items": _array(RETURNED_ITEM, minItems=1)}, "order_id", "line_items"
 )
+NEW_ADDRESS = _object(ADDRESS_FIELDS, "line1", "country", description="The whole new address.")
+REQUEST_ADDRESS_CHANGE = _object(
+    {**REQUEST, "shipping_address": NEW_ADDRESS}, "order_id", "shipping_address"
+)
 GET_MANDATE = _object({"mandate_id": _text("Omit it to list your mandates."), "cursor": CURSOR})
 GET_REQUEST_STATUS = _object(
     {"idempotency_key": _text("The key exactly as you sent it.")}, "idempotency_key"
@@ -212,7 +217,7 @@ COMPLETION = _result(
         "payment_handlers": PAYMENT_HANDLERS,
     }
 )
-REQUESTS = _array({"type": "object"}, description="Requests to cancel or return, newest first.")
+REQUESTS = _array({"type": "object"}, description="The buyer's requests, newest first.")
 ORDER = _result(_fields(OrderDocument) | ORDER_STATUS | {"requests": REQUESTS})
 ORDER_REQUEST = _result(
     {

@@ -102,7 +102,7 @@ TOOLS = (
         lookups.get_order,
         "Get an order",
         "Read an order that you placed: its status, items, payment, parcels and refunds, and the"
-        " result of each request to cancel or return. If you have only the checkout_id, call"
+        " result of each request to change it. If you have only the checkout_id, call"
         " get_checkout for the order_id.",
         schemas.GET_ORDER,
         schemas.ORDER,
@@ -125,6 +125,16 @@ TOOLS = (
         " Call get_order first for each item's `index`. This moves no money: the merchant accepts"
         " or declines later, and get_order shows the result in `requests`. It is safe to retry.",
         schemas.REQUEST_RETURN,
+        schemas.ORDER_REQUEST,
+        destructive=True,
+    ),
+    _tool(
+        order_requests.request_address_change,
+        "Ask for another address",
+        "Ask the merchant to send an unshipped order to another address in the same country, when"
+        " the buyer wants that. The buyer must confirm an address not approved before, and the"
+        " merchant decides later: get_order shows the result in `requests`. It is safe to retry.",
+        schemas.REQUEST_ADDRESS_CHANGE,
         schemas.ORDER_REQUEST,
         destructive=True,
     ),

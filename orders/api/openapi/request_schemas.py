@@ -1,4 +1,4 @@
-"""The OpenAPI description of buyers' requests to cancel or return."""
+"""The OpenAPI description of buyers' requests."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, p
 from orders.api.openapi.schemas import LOST, PAGE, key_parameter, sent
 from orders.api.validation.request_inputs import (
     AcceptRequestInput,
+    ApproveReturnInput,
     DeclineRequestInput,
     OrderRequestInput,
 )
@@ -19,6 +20,7 @@ from orders.models import Order, OrderRequest
 
 _RETURN = {"type": "return", "line_items": [{"index": 0, "quantity": 1}], "reason": "Too small."}
 _CODES = ("invalid_transition", *WITH_A_KEY, *WITH_A_BODY)
+_INSTRUCTIONS = {"message": "Send it to Returns, 1 High Street, London."}
 _REPLY = {"message": "Worn items cannot be returned."}
 
 
@@ -58,13 +60,13 @@ READ_REQUEST: dict[str, Any] = {
 }
 CREATE_REQUEST: dict[str, Any] = {
     "operation_id": "createOrderRequest",
-    "summary": "Ask to cancel an order or to return items",
+    "summary": "Ask to cancel an order, return items or change the address",
     "parameters": [key_parameter(required=True)],
     "request": OrderRequestInput,
     "examples": sent(_RETURN),
     "responses": answers(
         ok("The new request.", OrderRequestDocument, REQUEST, status=201),
-        ok("The pending request for the same items.", OrderRequestDocument, REQUEST),
+        ok("The pending request for the same change.", OrderRequestDocument, REQUEST),
         codes=("idempotency_key_missing", *_CODES),
         notes=LOST,
     ),
@@ -97,6 +99,22 @@ ACCEPT_REQUEST: dict[str, Any] = {
             "payment_handler_misconfigured",
         ),
         notes={"payment_declined": "The request is accepted, but its refund failed.", **LOST},
+    ),
+}
+APPROVE_RETURN: dict[str, Any] = {
+    "operation_id": "approveOrderReturn",
+    "summary": "Approve a return without refunding it yet",
+    "parameters": [key_parameter(required=False)],
+    "request": ApproveReturnInput,
+    "examples": sent(_INSTRUCTIONS),
+    "responses": answers(
+        ok(
+            "The request, still pending.",
+            OrderRequestDocument,
+            _example(approved_at=examples.AT, **_INSTRUCTIONS),
+        ),
+        codes=_CODES,
+        notes=LOST,
     ),
 }
 DECLINE_REQUEST: dict[str, Any] = {

@@ -21,6 +21,7 @@ from orders.api.rest.endpoints import Endpoint
 from orders.api.validation.inputs import validated
 from orders.api.validation.request_inputs import (
     AcceptRequestInput,
+    ApproveReturnInput,
     DeclineRequestInput,
     OrderRequestInput,
 )
@@ -31,6 +32,7 @@ from orders.core.request_results import results_of
 from orders.core.rules.item_rules import quantities_of
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import Options
+from orders.order_requests.approve_return import approve_return
 from orders.order_requests.create_request import NewRequest, create_request
 from orders.order_requests.decline_request import decline_request
 from orders.order_requests.records import request_of
@@ -57,7 +59,7 @@ class OrderRequests(Endpoint):
 
     @extend_schema(**schemas.LIST_REQUESTS)
     def get(self, request: Request, merchant_id: str, order_id: str) -> Response:
-        """Returns the order's requests to cancel or return, newest first."""
+        """Returns the order's requests, newest first."""
         listed = page(
             access.order(self.principal, order_id).requests.all(),
             document=lambda row: {"row": row},
@@ -69,15 +71,17 @@ class OrderRequests(Endpoint):
 
     @extend_schema(**schemas.CREATE_REQUEST)
     def post(self, request: Request, merchant_id: str, order_id: str) -> HttpResponse:
-        """Asks the merchant to cancel what has not shipped, or to take back shipped items.
+        """Asks the merchant to cancel or redirect unshipped items, or to take back shipped ones.
 
-        No money moves until the merchant accepts. An order has one pending request at a time.
+        Nothing changes until the merchant accepts. The buyer must first confirm an address that
+        they have not approved.
         """
         body, key = self.body, required_key(request._request)
         fields = validated(OrderRequestInput, body)
         new = NewRequest(
             type=fields["type"],
             quantities=quantities_of(fields.get("line_items", ())),
+            address=fields.get("shipping_address"),
             reason=fields.get("reason", ""),
         )
         claim = _claim(self, "create_request", key=key, body=body)
@@ -101,7 +105,7 @@ class AcceptRequest(Endpoint):
     def post(
         self, request: Request, merchant_id: str, order_id: str, request_id: str
     ) -> HttpResponse:
-        """Accepts a request, and refunds its items or voids the uncaptured payment.
+        """Accepts a request: refunds its items, voids the payment or changes the address.
 
         A request has one refund, under any idempotency key or none. A later call returns its
         result, or sends it if it had not reached the provider.
@@ -110,7 +114,10 @@ class AcceptRequest(Endpoint):
         fields = validated(AcceptRequestInput, body)
         decision = Decision(
             options=Options(
-                restock=fields.get("restock"), refund_shipping=fields.get("refund_shipping", False)
+                restock=fields.get("restock"),
+                refund_shipping=fields.get("refund_shipping", False),
+                deduct=fields.get("deduct_unassigned"),
+                received=quantities_of(fields.get("line_items", ())),
             ),
             message=fields.get("message", ""),
             expected_amount=fields.get("expected_amount"),
@@ -120,6 +127,23 @@ class AcceptRequest(Endpoint):
             response = accept_request(
                 claim=claim, request_id=request_id, decision=decision, now=timezone.now()
             )
+        return reply(response, key=key)
+
+
+class ApproveReturn(Endpoint):
+    roles = {"POST": frozenset({MERCHANT})}
+
+    @extend_schema(**schemas.APPROVE_RETURN)
+    def post(
+        self, request: Request, merchant_id: str, order_id: str, request_id: str
+    ) -> HttpResponse:
+        """Asks the buyer to send the items back. Accept the request when they have arrived."""
+        body, key = self.body, key_of(request._request)
+        message = validated(ApproveReturnInput, body).get("message", "")
+        claim = _claim(self, "approve_return", key=key, body=body)
+        response = approve_return(
+            claim=claim, request_id=request_id, message=message, now=timezone.now()
+        )
         return reply(response, key=key)
 
 
@@ -146,6 +170,7 @@ REQUEST = f"{REQUESTS}/<order_request:request_id>"
 urlpatterns = [
     path(REQUESTS, OrderRequests.as_view()),
     path(REQUEST, ReadRequest.as_view()),
+    path(f"{REQUEST}/approve", ApproveReturn.as_view()),
     path(f"{REQUEST}/accept", AcceptRequest.as_view()),
     path(f"{REQUEST}/decline", DeclineRequest.as_view()),
 ]

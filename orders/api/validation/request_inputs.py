@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from orders.api.validation.inputs import (
     OF_LISTS,
+    Address,
     Amount,
     Choice,
     ItemQuantityInput,
@@ -15,12 +16,13 @@ from orders.models import OrderRequest
 
 
 class OrderRequestInput(Members):
-    """A request to cancel an order, or to return some of its shipped units."""
+    """A request to cancel an order, to return some of its shipped units, or for another address."""
 
     type = Choice(OrderRequest.Type.values)
     line_items = ItemQuantityInput(  # type: ignore[call-arg]
         required=False, many=True, max_length=500, error_messages=OF_LISTS
     )
+    shipping_address = Address(required=False)
     reason = Text(required=False, allow_blank=True)
 
 
@@ -30,13 +32,30 @@ class DeclineRequestInput(Members):
     message = Text(required=False, allow_blank=True)
 
 
+class ApproveReturnInput(DeclineRequestInput):
+    """`message` tells the buyer and their agent where and how to send the items."""
+
+
 class AcceptRequestInput(DeclineRequestInput):
     """Options for the refund. The buyer and their agent see `message`."""
 
+    line_items = ItemQuantityInput(  # type: ignore[call-arg]
+        required=False,
+        many=True,
+        allow_empty=False,
+        max_length=500,
+        error_messages=OF_LISTS,
+        help_text="For a return: the units that arrived. Defaults to all of them.",
+    )
     restock = Truth(
         required=False, help_text="Defaults to true for a cancellation, and false for a return."
     )
     refund_shipping = Truth(required=False, help_text="For a return: refund the shipping too.")
+    deduct_unassigned = Truth(
+        required=False,
+        help_text="Whether money that names no items was for these. If that changes the refund,"
+        " send this or expected_amount.",
+    )
     expected_amount = Amount(
         required=False, help_text="Nothing is done if the refund or void has another amount."
     )

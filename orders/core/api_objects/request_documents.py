@@ -1,4 +1,4 @@
-"""The API object for a buyer's request to cancel or return."""
+"""The API object for a buyer's request."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from datetime import datetime
 from typing import Annotated, Any, Literal
 
 from orders.base.json_documents import GIVEN, Document, source
-from orders.core.api_objects.documents import Amount, Currency, ItemQuantityDocument
+from orders.core.api_objects.documents import Address, Amount, Currency, ItemQuantityDocument
 from orders.core.request_results import RequestResult
 from orders.models import OrderRequest
 
@@ -23,7 +23,7 @@ class PaymentActionDocument(Document):
 
 
 class OrderRequestDocument(Document):
-    """A buyer's request to cancel an order or to return items, and the merchant's decision."""
+    """A buyer's request to cancel or redirect an order or to return items, and the decision."""
 
     object: Literal["order_request"]
     id: str
@@ -33,15 +33,25 @@ class OrderRequestDocument(Document):
     type: OrderRequest.Type
     status: Annotated[
         Literal["pending", "accepted", "declined", "closed"],
-        "`closed` means that the order was shipped, refunded, voided or disputed first.",
+        "`closed` means that the order was shipped, refunded, voided or disputed first, or that"
+        " the request was withdrawn.",
+    ] = GIVEN
+    waiting_for: Annotated[
+        str | None,
+        "While pending: `merchant`, `buyer` (to confirm an address) or `items` (to arrive).",
     ] = GIVEN
     status_message: Annotated[str, "The state in words that you can show to the buyer."] = GIVEN
-    line_items: Annotated[list[ItemQuantityDocument], "Empty for a cancellation."] = GIVEN
+    line_items: Annotated[list[ItemQuantityDocument], "The units to return."] = GIVEN
+    received_items: Annotated[
+        list[ItemQuantityDocument] | None, "The accepted units, if the merchant named them."
+    ] = GIVEN
+    shipping_address: Annotated[Address | None, "The requested address."]
     reason: Annotated[str | None, "The buyer's text."]
     message: Annotated[str | None, "The merchant's reply."]
     currency: Currency = source("order.currency")
     payment_action: PaymentActionDocument | None = GIVEN
     created_at: datetime
+    approved_at: datetime | None
     decided_at: datetime | None
 
 
@@ -54,6 +64,8 @@ def request_document(result: RequestResult) -> dict[str, Any]:
         line_items=[
             {"index": item["index"], "quantity": item["quantity"]} for item in request.line_items
         ],
+        waiting_for=result.waiting_for,
+        received_items=request.received_items,
         reason=request.reason or None,
         message=request.message or None,
         payment_action=PaymentActionDocument.of(action) if action else None,

@@ -1,4 +1,4 @@
-"""What a buyer may ask of an order, and when a request no longer applies. Makes no query."""
+"""What a buyer may ask of an order, and when a request no longer applies."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from datetime import datetime
 from enum import StrEnum
 
 from orders.core.order_units import units_of
+from orders.core.rules.address_request_rules import address_obstacle
 from orders.models import Order, OrderRequest
 
 Type, Status = OrderRequest.Type, OrderRequest.Status
@@ -14,6 +15,8 @@ Type, Status = OrderRequest.Type, OrderRequest.Status
 MAX_REQUESTS = 5
 # A closed request is stored as declined, with this prefix and its `Closure` in `decided_by`.
 CLOSED_BY = "system:order-"
+# It lacks the prefix, because 0.4.0 fails on a `Closure` that it does not know.
+WITHDRAWN_BY = "system:withdrawn"
 
 
 class Closure(StrEnum):
@@ -24,6 +27,7 @@ class Closure(StrEnum):
     DISPUTED = "disputed"
     SHIPPED = "shipped"
     ITEMS_REFUNDED = "items-refunded"
+    WITHDRAWN = "withdrawn"
 
 
 CLOSURE_MESSAGES = {
@@ -33,7 +37,14 @@ CLOSURE_MESSAGES = {
     Closure.DISPUTED: "The payment is disputed, so the bank decides about the money.",
     Closure.SHIPPED: "The order has shipped. Ask for a return instead.",
     Closure.ITEMS_REFUNDED: "The items are already refunded.",
+    Closure.WITHDRAWN: "It was withdrawn, or replaced by a newer request.",
 }
+
+
+def closure_message(closure: Closure, request_type: str) -> str:
+    if (closure, request_type) == (Closure.SHIPPED, Type.ADDRESS):
+        return "The order has shipped. Contact the merchant about its address."
+    return CLOSURE_MESSAGES[closure]
 
 
 def order_closure(order: Order, request_type: str) -> Closure | None:
@@ -50,6 +61,8 @@ def order_closure(order: Order, request_type: str) -> Closure | None:
 
 def closure_of(request: OrderRequest) -> Closure | None:
     """Return why a request is closed, also if that is not stored yet."""
+    if request.decided_by == WITHDRAWN_BY:
+        return Closure.WITHDRAWN
     if request.decided_by.startswith(CLOSED_BY):
         return Closure(request.decided_by.removeprefix(CLOSED_BY))
     if request.status != Status.PENDING:
@@ -93,16 +106,23 @@ def units_to_return(request: OrderRequest) -> dict[int, int]:
 def request_obstacle(order: Order, request_type: str, earlier: Sequence[OrderRequest]) -> str:
     """Return why the buyer cannot make a request now, and what to do instead; "" if they can."""
     if closure := order_closure(order, request_type):
-        return CLOSURE_MESSAGES[closure]
-    if any(map(is_open, earlier)):
-        return "The order already has a request. Wait for the merchant's decision."
-    if len(earlier) >= MAX_REQUESTS:
+        return closure_message(closure, request_type)
+    # Address requests are counted apart, so that they never block a cancellation or a return.
+    is_address = request_type == Type.ADDRESS
+    related = [request for request in earlier if (request.type == Type.ADDRESS) == is_address]
+    for request in () if is_address else filter(is_open, related):
+        if not request.approved_at:
+            return "The order already has a request. Wait for the merchant's decision."
+        if request_type == Type.RETURN:
+            return "The order has an approved return. Wait until its items have arrived."
+    if len(related) >= MAX_REQUESTS:
         return f"An order can have only {MAX_REQUESTS} requests. Contact the merchant."
     if order.amount_captured and not order.amount_refundable:
         return "A refund of the order is in progress. Wait for its result."
-    if request_type == Type.CANCEL:
-        is_accepted = any(map(is_accepted_cancellation, earlier))
-        return "The merchant has already accepted a cancellation." if is_accepted else ""
+    if request_type != Type.RETURN:
+        if any(map(is_accepted_cancellation, earlier)):
+            return "The merchant has already accepted a cancellation."
+        return address_obstacle(order) if is_address else ""
     lines = units_of(order)
     if not any(line.shipped for line in lines):
         return "Nothing has shipped yet. Ask to cancel the order instead."

@@ -1,7 +1,8 @@
-"""The forms that accept and decline a buyer's request."""
+"""The forms for the decisions on a buyer's request that move no money."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -10,29 +11,23 @@ from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.request_results import RequestResult, latest_operations
+from orders.base.addresses import place_of
+from orders.core.request_results import RequestResult
 from orders.core.rules.request_rules import is_open
-from orders.currencies import format_amount
-from orders.models import Operation, Order, OrderRequest
+from orders.core.wording import address_lines
+from orders.models import Order
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import (
-    Acceptance,
     Options,
     acceptance_obstacle,
-    plan_acceptance,
 )
+from orders.order_requests.approve_return import approval_obstacle, approve_return
 from orders.order_requests.decline_request import decline_request
 from orders.order_requests.records import request_of
-from orders.refunds.refund_request_rules import Seen
-from orders.ui.forms.fields import SeenAmount
 from orders.ui.forms.order_steps import OrderStep
-from orders.ui.forms.refund_step import WITHOUT_LIMIT
 from orders.ui.forms.step_forms import StepForm
-from orders.ui.forms.steps import Button, serve
+from orders.ui.forms.steps import serve
 from orders.ui.viewer import Viewer
-
-REFUND, VOID = Operation.Type.REFUND, Operation.Type.VOID
-MAX_DIGITS = 17
 
 
 class MessageForm(StepForm):
@@ -43,34 +38,6 @@ class MessageForm(StepForm):
         widget=forms.Textarea({"rows": 3}),
         help_text="The buyer and their assistant can read it.",
     )
-
-
-class AcceptForm(MessageForm):
-    """The options, and the amounts that the form showed."""
-
-    restock = forms.BooleanField(label="Put the items back in stock", required=False)
-    refund_shipping = forms.BooleanField(required=False)
-    seen_action = forms.CharField(widget=forms.HiddenInput, required=False, max_length=10)
-    seen_amount = SeenAmount()
-    seen_with_shipping = SeenAmount()
-    seen_refunded = SeenAmount()
-    seen_pending = SeenAmount()
-    seen_offline = SeenAmount()
-    field_order = ["restock", "refund_shipping", "message"]
-
-    def __init__(self, *args: Any, **named: Any) -> None:
-        super().__init__(*args, **named)
-        step: AcceptRequest = self.step
-        is_new = step.request.status == OrderRequest.Status.PENDING
-        checkout = step.row.checkout
-        # A connected store restocks only with a refund.
-        can_restock = step.plan.action == REFUND or checkout.pricing_store_id is None
-        has_stock = checkout.pricing is not None and step.plan.items is not None and can_restock
-        self.ask_only_if("message", is_asked=is_new)
-        self.ask_only_if("restock", is_asked=has_stock and not step.is_resend)
-        self.ask_only_if("refund_shipping", is_asked=step.with_shipping > step.plan.amount)
-        total = step.money(step.with_shipping)
-        self.fields["refund_shipping"].label = f"Refund the shipping too: {total} in total"
 
 
 class RequestStep(OrderStep):
@@ -96,8 +63,20 @@ class RequestStep(OrderStep):
     def url(self) -> str:
         return self.viewer.address(self.verb, order_id=self.row.id, request_id=self.request.id)
 
+    @property
+    def button_words(self) -> str:
+        return self.title
+
+    def may(self) -> bool:
+        """Whoever can correct an address decides on a request for one."""
+        return self.viewer.may("orders.ship_order") if self.result.address else super().may()
+
     def facts(self) -> list[tuple[str, Any]]:
-        requested = [("To return", ", ".join(self.result.items)), ("Reason", self.request.reason)]
+        requested = [
+            ("To return", ", ".join(self.result.items)),
+            ("Requested address", ", ".join(self.result.address)),
+            ("Reason", self.request.reason),
+        ]
         return [*super().facts(), *(fact for fact in requested if fact[1])]
 
     def notice(self) -> str:
@@ -111,14 +90,12 @@ class DeclineRequest(RequestStep):
     def title(self) -> str:
         return f"Decline {self.result.noun}"
 
-    @property
-    def button_words(self) -> str:
-        return self.title
-
     def obstacles(self) -> list[str]:
         return [] if is_open(self.request) else [f"The request is already {self.result.status}."]
 
     def sentences(self) -> list[str]:
+        if self.request.approved_at:
+            return ["You approved this return. Tell the buyer why nothing is refunded."]
         return ["The order and its payment do not change."]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
@@ -136,101 +113,59 @@ class DeclineRequest(RequestStep):
         return f"The {self.result.noun} is declined."
 
 
-class AcceptRequest(RequestStep):
-    verb, route, form_class = "accept-order-request", "accept_request", AcceptForm
-    latest: Operation | None
-    plan: Acceptance
-    with_shipping: int
-
-    def read(self) -> None:
-        super().read()
-        self.latest = latest_operations([self.request]).get(self.request.id)
-        self.plan = plan_acceptance(self.request, Options(), earlier=self.latest)
-        options = Options(refund_shipping=True)
-        self.with_shipping = plan_acceptance(self.request, options, earlier=self.latest).amount
-
-    @property
-    def is_resend(self) -> bool:
-        return self.latest is not None and self.latest.type == self.plan.action
-
-    @property
-    def title(self) -> str:
-        return f"Accept {self.result.noun}"
-
-    @property
-    def is_grave(self) -> bool:
-        return bool(self.plan.action)
-
-    def money(self, amount: int) -> str:
-        return format_amount(amount, self.row.currency)
-
-    def may(self) -> bool:
-        return self.viewer.may("orders.void_order") if self.plan.action == VOID else super().may()
+class ApproveReturn(RequestStep):
+    verb, route, form_class = "approve-return", "approve_return", MessageForm
+    title = "Approve return"
 
     def obstacles(self) -> list[str]:
-        return list(filter(None, [acceptance_obstacle(self.request, self.latest)]))
-
-    def initial(self) -> dict[str, Any]:
-        return {
-            "restock": self.row.checkout.pricing is not None,
-            "seen_action": self.plan.action,
-            "seen_amount": self.plan.amount,
-            "seen_with_shipping": self.with_shipping,
-            "seen_refunded": self.row.amount_refunded,
-            "seen_pending": self.row.amount_refund_pending,
-            "seen_offline": self.row.amount_refunded_offline,
-        }
-
-    def notice(self) -> str:
-        """Warn about refunds that may have been for the same items."""
-        order = self.row
-        if self.plan.deducted:
-            return (
-                f"{self.money(self.plan.deducted)} was refunded by amount after this request, and"
-                " is deducted. If it was for something else, make another refund afterwards."
-            )
-        paid_back = (
-            order.amount_refunded + order.amount_refund_pending + order.amount_refunded_offline
-        )
-        if self.plan.action != REFUND or not paid_back:
-            return ""
-        return f"Earlier refunds come to {self.money(paid_back)}. This refund is in addition."
+        return list(filter(None, [approval_obstacle(self.result)]))
 
     def sentences(self) -> list[str]:
-        money = self.money(self.plan.amount)
-        if self.plan.action == VOID:
-            return [f"The {money} on hold is released, and the order is cancelled."]
-        if not self.plan.action:
-            return ["Nothing is owed for these items, so no money moves for them."]
-        sentences = [f"{money} goes back to the original payment method. This cannot be undone."]
-        if self.request.type == OrderRequest.Type.RETURN:
-            sentences.append("The refund is sent now. To see the items first, accept later.")
-        return sentences
-
-    def button(self, form: StepForm) -> Button:
-        """Use what the form showed, so that the label of a repeated form still matches."""
-        action, amount = form["seen_action"].value(), str(form["seen_amount"].value())
-        if amount != str(form["seen_with_shipping"].value()):
-            return Button(words="Accept and refund")
-        if not (action and amount.isdecimal() and len(amount) < MAX_DIGITS):
-            return Button(words="Accept")
-        verb = "release" if action == VOID else "refund"
-        return Button(words=f"Accept and {verb} {self.money(int(amount))}")
+        return [
+            "The buyer is asked to send the items back. Use the message to say where and how.",
+            "No money moves until you record their arrival.",
+        ]
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        has_shipping = form_data["refund_shipping"]
-        decision = Decision(
-            options=Options(restock=form_data["restock"], refund_shipping=has_shipping),
-            message=form_data["message"],
-            expected_action=REFUND if has_shipping else form_data["seen_action"],
-            expected_amount=form_data["seen_with_shipping" if has_shipping else "seen_amount"],
-            seen=Seen(
-                refunded=form_data["seen_refunded"],
-                pending=form_data["seen_pending"],
-                offline=form_data["seen_offline"],
-            ),
-            is_limited=not self.viewer.may(WITHOUT_LIMIT),
-        )
+        try:
+            return approve_return(
+                claim=claim,
+                request_id=self.request.id,
+                message=form_data["message"],
+                now=timezone.now(),
+            )
+        finally:
+            self.reload()
+
+    def done(self, form_data: dict[str, Any]) -> str:
+        return "The return is approved. Refund it when the items arrive."
+
+
+class AcceptAddress(RequestStep):
+    verb, route, form_class = "accept-order-request", "accept_request", MessageForm
+    title = "Accept address change"
+
+    def obstacles(self) -> list[str]:
+        return list(filter(None, [acceptance_obstacle(self.request, None)]))
+
+    def facts(self) -> list[tuple[str, Any]]:
+        current = ", ".join(address_lines(self.row.shipping_address))
+        return [*super().facts(), ("Current address", current or "None")]
+
+    def notice(self) -> str:
+        old, new = place_of(self.row.shipping_address), place_of(self.request.shipping_address)
+        if old.get("state") in (None, new.get("state")):
+            return ""
+        return "The address is in another state or region, where tax and shipping rates may differ."
+
+    def sentences(self) -> list[str]:
+        return [
+            "Unshipped items go to the requested address. The total, tax and shipping cost stay.",
+            "Your provider's seller protection may cover only the address given with the payment.",
+        ]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        decision = Decision(options=Options(), message=form_data["message"])
         try:
             return accept_request(
                 claim=claim, request_id=self.request.id, decision=decision, now=timezone.now()
@@ -239,30 +174,14 @@ class AcceptRequest(RequestStep):
             self.reload()
 
     def done(self, form_data: dict[str, Any]) -> str:
-        """Report the operation itself, which another user's form may have started."""
-        accepted = f"The {self.result.noun} is accepted."
-        if self.latest is None:
-            return accepted
-        if self.latest.reversed_at:
-            return f"{accepted} Its refund failed later."
-        verb = "released" if self.latest.type == VOID else "refunded"
-        return f"{accepted} {self.money(self.latest.amount)} {verb}."
-
-    def on_its_way(self, form_data: dict[str, Any]) -> str:
-        return f"The {self.result.noun} is accepted. The payment provider is processing it."
-
-    def unknown(self, form_data: dict[str, Any]) -> str:
-        return (
-            f"The {self.result.noun} is accepted. The money may have gone back; it is being"
-            " checked. Do not refund it again."
-        )
+        return "The order has the new address."
 
 
 @dataclass(frozen=True)
 class RequestView:
     """The page of a decision, in both UIs."""
 
-    step: type[RequestStep]
+    step: Callable[[Viewer, Order, str], RequestStep]
 
     def __call__(
         self, request: HttpRequest, viewer: Viewer, order_id: str, request_id: str

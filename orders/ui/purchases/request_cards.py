@@ -8,9 +8,20 @@ from orders.core.refunds_owed import amounts_owed
 from orders.core.request_results import RequestResult, results_by_order
 from orders.core.rules.request_rules import CLOSURE_MESSAGES, Closure, closure_of
 from orders.models import Order, OrderRequest
+from orders.ui.forms.accept_request_step import AcceptRequest, accept_step
 from orders.ui.forms.order_offers import Offer
-from orders.ui.forms.request_steps import AcceptRequest, DeclineRequest
+from orders.ui.forms.request_steps import ApproveReturn, DeclineRequest
 from orders.ui.viewer import Viewer
+
+ASKS: dict[str, str] = {
+    OrderRequest.Type.CANCEL: "The buyer asks to cancel this order",
+    OrderRequest.Type.RETURN: "The buyer asks to return items",
+    OrderRequest.Type.ADDRESS: "The buyer asks for another address",
+}
+WAITS: dict[str | None, str] = {
+    "items": "Return approved: waiting for the items",
+    "buyer": "Another address was requested: waiting for the buyer",
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -40,7 +51,8 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
             result=result, title=f"{result.noun.capitalize()} request closed", note=note
         )
     if action is None or action.status != "failed":
-        return RequestCard(result=result, title=title, note=result.payment_message)
+        note = f"{result.shortfall_message} {result.payment_message}".strip()
+        return RequestCard(result=result, title=title, note=note)
     order, accept = request.order, AcceptRequest(viewer, request.order, request.id)
     obstacles = accept.obstacles()
     is_owed = order.payment_status == Order.Payment.AUTHORIZED or amounts_owed([order.id])[order.id]
@@ -57,19 +69,21 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
 
 def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     request = result.request
-    accept = AcceptRequest(viewer, request.order, request.id)
+    accept = accept_step(viewer, request.order, request.id)
     decline = DeclineRequest(viewer, request.order, request.id)
     notes, offers = accept.obstacles(), []
     if accept.may() and not notes:
-        offers.append(Offer(words="Accept", address=accept.url, is_main=True))
+        words = "Items arrived" if request.approved_at else "Accept"
+        offers.append(Offer(words=words, address=accept.url, is_main=True))
     elif not accept.may():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
+    if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():
+        offers.append(Offer(words="Approve, refund on arrival", address=approve.url))
     if decline.may():
         offers.append(Offer(words="Decline", address=decline.url))
-    is_return = request.type == OrderRequest.Type.RETURN
     return RequestCard(
         result=result,
-        title=f"The buyer asks to {'return items' if is_return else 'cancel this order'}",
+        title=WAITS.get(result.waiting_for, ASKS[request.type]),
         note=" ".join(notes),
         needs_action=True,
         offers=tuple(offers),

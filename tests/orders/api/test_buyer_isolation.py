@@ -141,6 +141,10 @@ def calls_for(owner):
         *calls,
         ("get_order", {"order_id": ids["order_id"]}),
         ("request_cancellation", {"order_id": ids["order_id"]}),
+        (
+            "request_address_change",
+            {"order_id": ids["order_id"], "shipping_address": {"line1": "1 Quay", "country": "US"}},
+        ),
         ("request_return", {"order_id": ids["order_id"], "line_items": units(1)}),
         ("get_mandate", {"mandate_id": ids["mandate_id"]}),
         ("get_request_status", {"idempotency_key": ids["key"]}),

@@ -194,13 +194,13 @@ def test_a_free_order_is_accepted_without_a_payment(acme):
 
 
 @pytest.mark.slow
-def test_a_refund_by_amount_since_the_request_is_deducted(acme):
+def test_refunds_by_amount_are_deducted_on_request(acme):
     order_id = shipped_items(acme)
     acme.ask(order_id, "refund", {"amount": 100})
     request = requested(acme, order_id, 1)
     acme.ask(order_id, "refund", {"amount": 400})
 
-    assert decide(acme, request, "accept").json()["amount"] == 599
+    assert decide(acme, request, "accept", deduct_unassigned=True).json()["amount"] == 499
     assert decide(acme, requested(acme, order_id, 1), "accept").json()["amount"] == 999
 
 
@@ -209,7 +209,7 @@ def test_a_return_waits_for_a_refund_by_amount_whose_outcome_is_unknown(acme, st
     fail_next_refund(acme, stripe, "drop_before")
     assert acme.ask(request["order_id"], "refund", {"amount": 999}).status == 202
 
-    assert decide(acme, request, "accept").status == 409
+    assert decide(acme, request, "accept", deduct_unassigned=True).status == 409
     assert stripe.summary(acme.account).refunds == 0
 
 
@@ -220,18 +220,22 @@ def test_the_replacement_of_an_older_failed_refund_is_not_deducted(acme, stripe)
     request = requested(acme, order_id, 1)
     acme.ask(order_id, "refund", {"amount": 400})
 
-    assert decide(acme, request, "accept").json()["amount"] == 999
+    assert decide(acme, request, "accept").status == 409
+    assert decide(acme, request, "accept", deduct_unassigned=False).json()["amount"] == 999
 
 
 def test_a_return_that_was_refunded_in_the_dashboard_is_not_refunded_again(acme, stripe):
     order_id = shipped_items(acme, "pm_card_pendingRefund")
     request = requested(acme, order_id, 0, 1)
     refund = acme.refund_at_the_desk(stripe, order_id, 2000)
-    assert [decide(acme, request, "accept").status for _ in range(2)] == [409, 409]
+    assert [decide(acme, request, "accept", deduct_unassigned=True).status for _ in range(2)] == [
+        409,
+        409,
+    ]
     stripe.end_refund(refund["id"], "succeeded")
     acme.hear_all(stripe)
 
-    accepted = decide(acme, request, "accept", restock=True).json()
+    accepted = decide(acme, request, "accept", restock=True, deduct_unassigned=True).json()
 
     assert (accepted["status"], accepted["payment_action"]) == ("accepted", None)
     assert (acme.order(order_id)["amount_refunded"], stock_of(acme, "TEE")) == (2000, (10, 0))
@@ -248,7 +252,7 @@ def test_a_dashboard_refund_is_deducted_although_a_refund_of_other_items_has_fai
     stripe.end_refund(acme.refund_at_the_desk(stripe, order_id, 2000)["id"], "succeeded")
     acme.hear_all(stripe)
 
-    decide(acme, request, "accept")
+    assert decide(acme, request, "accept", deduct_unassigned=True).status == 200
 
     assert (acme.order(order_id)["amount_refundable"], stock_of(acme)) == (5492 - 2000, (7, 0))
 

@@ -115,5 +115,24 @@ def test_the_form_shows_what_it_deducts(acme):
     request = requested(acme, order_id, 1)
     acme.ask(order_id, "refund", {"amount": 999})
 
-    assert "9.99 USD was refunded by amount after" in manager.see(step(request, "accept"))
-    assert "4.95 USD refunded" in manager.do(step(request, "accept"), refund_shipping="on")
+    page = manager.do(step(request, "accept"))
+    for text in ("Choose whether to deduct", "deduct it: refund 0.00 USD", "No: refund 9.99 USD"):
+        assert text in page
+    form = manager.opens(
+        step(request, "accept"), refund_shipping="on", deduct="yes", says="Continue"
+    )
+    assert "Accept and refund 4.95 USD" in form.send().text
+    form.fields["says"] = "Accept and refund 4.95 USD"
+    assert "4.95 USD refunded" in form.send().text
+    assert "Nothing was done twice" in form.send().text
+
+
+def test_the_form_asks_if_the_deduction_matters_only_for_fewer_units(acme):
+    order_id, manager = shipped_items(acme), member_of(acme, "manager")
+    acme.ask(order_id, "refund", {"shipping_amount": 495})
+    acme.ask(order_id, "refund", {"amount": 400})
+    accept = step(requested(acme, order_id, 3, 1), "accept")
+
+    assert "decline the return" in manager.do(accept, received_0="0", received_1="0")
+    assert "No: refund 20.00 USD" in manager.do(accept, received_0="0")
+    assert "20.00 USD refunded" in manager.do(accept, received_0="0", deduct="no")

@@ -68,7 +68,7 @@ ROUTES = {
         f"{REQUEST}/{verb}": Route(
             "POST", f"{M}/orders/{{order}}/requests/{{request}}/{verb}", {MERCHANT}, own, 404, 404
         )
-        for verb, own in (("decline", 200), ("accept", 409))
+        for verb, own in (("decline", 200), ("accept", 409), ("approve", 409))
     },
     **{
         f"merchants/<merchant:merchant_id>/orders/<order:order_id>/{verb}": Route(
@@ -141,6 +141,7 @@ OPEN_TO_ALL = {
     "onboarding/return",  # a static page
     r"^pay/(?P<link>\w+)(?P<returning>/return)?$",  # the link is the buyer's secret
     r"^buyer(?:/(?P<link>[\s\S]*))?$",  # likewise
+    r"^buyer/address/(?P<request_id>\w+)_secret_(?P<secret>[0-9a-f]+)$",  # likewise
     r"^buyer/(?P<link>\w+)/requests$",  # likewise
     r"^buyer/(?P<link>\w+)/receipt$",  # likewise
     r"^buyer/(?P<link>\w+)/end-authentication$",  # likewise

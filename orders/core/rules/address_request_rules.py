@@ -1,0 +1,33 @@
+"""Which orders can go to another address, and when that needs the buyer."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from orders.base.addresses import place_of
+from orders.base.erased import is_known_address
+from orders.core.order_units import digital_lines
+from orders.core.shipments import paid_option
+from orders.models import Order, OrderRequest
+
+OTHER_COUNTRY = (
+    "The order's tax and shipping were priced for another country. Cancel it and order again."
+)
+
+
+def address_obstacle(order: Order, address: Mapping[str, str] | None = None) -> str:
+    """Return why the order cannot be sent to `address`, or to any other; "" if it can."""
+    current, option = order.shipping_address, paid_option(order.checkout)
+    if (option and option.pickup) or len(digital_lines(order)) == len(order.line_items):
+        return "The order is not delivered to an address."
+    if not all(map(is_known_address, filter(None, [current, dict(address or {})]))):
+        return "The buyer's personal data was erased."
+    country = place_of(current).get("country")
+    return OTHER_COUNTRY if address and country not in (None, place_of(address)["country"]) else ""
+
+
+def needs_buyer(request: OrderRequest) -> bool:
+    """Whether it would send the order to a place that the buyer has not approved."""
+    if request.type != OrderRequest.Type.ADDRESS or request.confirmed_at:
+        return False
+    return place_of(request.shipping_address) != place_of(request.order.shipping_address)

@@ -1,0 +1,148 @@
+"""A buyer or an assistant asks for another address."""
+
+import pytest
+from django.test import Client
+
+from orders.core.address_books import read_book
+from orders.core.address_confirmations import confirmation_path
+from orders.models import Order
+from orders.models.address_books import address_id_of
+from orders.webhooks.publish import publish_events
+from tests.budgets import Assistant, stocked
+from tests.buyer import ADDRESS as HOME
+from tests.buyer_accounts import a_buyer, sign_in
+from tests.order_requests import OFFICE, ask_for_address, current, decide, requested
+from tests.orders.erasure.scans import erase, everything, places
+from tests.orders.order_requests.test_pages import link_of, requests_of, step
+from tests.people import filled_in, member_of
+from tests.protocols.models import StrictModel
+from tests.vat_shop import ADDRESS, BUYER, buy_items
+
+pytestmark = pytest.mark.slow
+
+
+def answer(request, action="confirm"):
+    response = Client().post(confirmation_path(request["id"]), {"action": action})
+    return Client().get(response["Location"])
+
+
+def paid_order(assistant, mugs, address):
+    cart = assistant.cart(mugs, shipping_address=address)
+    assert not assistant.buyer_pays(cart)["error"]
+    return Order.objects.get(checkout=cart).id
+
+
+@pytest.mark.fast
+def test_a_new_address_needs_the_buyer_and_then_the_merchant(acme):
+    order_id = buy_items(acme)
+    request = ask_for_address(acme, order_id).json()
+    assert ask_for_address(acme, order_id).json()["id"] == request["id"]
+    path = confirmation_path(request["id"])
+    assert "7 Wharf Road" in Client().get(path).text
+    assert Client().post(f"{path}0", {"action": "confirm"}).status_code == 404
+    assert path not in Client().get(link_of(order_id)).text
+    assert (request["waiting_for"], decide(acme, request, "accept").status) == ("buyer", 409)
+
+    assert "You have confirmed" in answer(request).text
+    assert acme.order(order_id)["shipping_address"] == ADDRESS
+    assert [decide(acme, request, "accept").json()["status"] for _ in range(2)] == ["accepted"] * 2
+
+    order = acme.order(order_id)
+    assert (order["shipping_address"], order["amount_refunded"]) == (ADDRESS | OFFICE, 0)
+    entries = [entry["mutation_type"] for entry in acme.mutations(order_id=order_id)]
+    assert entries.count("update_shipping") == 1
+
+
+def test_an_assistant_needs_no_confirmation_of_an_approved_address(acme):
+    assistant, other = Assistant.of(stocked(acme)), HOME | {"line1": "9 Pier Street"}
+    paid_order(assistant, 1, other)
+    order_id = paid_order(assistant, 3, HOME)
+
+    results = [
+        assistant.call("request_address_change", order_id=order_id, shipping_address=address)
+        for address in (HOME | {"line1": "1 New Street"}, other)
+    ]
+
+    assert [result["request"]["waiting_for"] for result in results] == ["buyer", "merchant"]
+
+
+def test_the_order_page_confirms_an_address_only_in_its_buyers_session(acme):
+    assistant, browser = Assistant.of(stocked(acme)), Client()
+    order_id, buyer = paid_order(assistant, 1, HOME), assistant.connection.buyer
+    link, new = link_of(order_id, assistant.connection.actor), HOME | {"line1": "9 Pier Street"}
+
+    def send(**headers):
+        form = filled_in(browser.get(link).text) | new | {"type": "address"}
+        assert browser.post(f"{link}/requests", form, headers=headers).status_code == 303
+        return requests_of(acme, order_id)[0]
+
+    assert send()["waiting_for"] == "buyer"
+    sign_in(browser, a_buyer(acme, "other@example.com"))
+    assert send()["waiting_for"] == "buyer"
+    sign_in(browser, buyer)
+    assert send(sec_fetch_site="same-site")["waiting_for"] == "buyer"
+    assert decide(acme, send(), "accept").status == 200
+    assert address_id_of(new) not in read_book(buyer.id).entries
+
+
+def test_a_confirmation_is_for_one_address(acme):
+    order_id = buy_items(acme)
+    first, second = (ask_for_address(acme, order_id, line1=f"{n} Quay").json() for n in (1, 2))
+
+    assert "is closed" in answer(first).text
+    assert current(acme, second)["waiting_for"] == "buyer"
+    answer(second)
+    assert ask_for_address(acme, order_id, line1="3 Quay").status == 409
+    assert "is closed" in answer(second, "reject").text
+    assert decide(acme, second, "accept").status == 409
+
+
+def test_address_requests_never_block_a_cancellation(acme):
+    order_id = buy_items(acme)
+    replies = [ask_for_address(acme, order_id, line1=f"{n} Quay") for n in range(6)]
+    assert [reply.status for reply in replies] == [201] * 5 + [409]
+
+    assert decide(acme, requested(acme, order_id), "accept").json()["amount"] == 5492
+    assert current(acme, replies[4].json())["status"] == "closed"
+
+
+def test_the_address_must_be_usable_and_in_time(acme):
+    order_id = buy_items(acme)
+    assert "another country" in ask_for_address(acme, order_id, country="FR").json()["detail"]
+    assert ask_for_address(acme, order_id, postal_code="1").status == 400
+    assert ask_for_address(acme, order_id, **ADDRESS).status == 409
+    assert acme.ask(order_id, "requests", {"type": "address"}).status == 400
+    model = StrictModel(acme)
+    result = model.call("request_address_change", order_id=order_id, shipping_address=OFFICE)
+    assert "Contact the merchant to confirm" in result["next_step"]
+    answer(result["request"])
+
+    acme.ask(order_id, "ship")
+
+    assert decide(acme, result["request"], "accept").status == 409
+    assert "has shipped" in ask_for_address(acme, order_id).json()["detail"]
+
+
+def test_without_email_the_merchant_asks_the_buyer_and_corrects_the_order(acme):
+    order_id, shipper = buy_items(acme), member_of(acme, "shipper")
+    request = ask_for_address(acme, order_id).json()
+    assert "has not confirmed" in shipper.see(f"/orders/{order_id}")
+
+    acme.ask(order_id, "shipping", {"shipping_address": ADDRESS | OFFICE})
+
+    assert "has the new address" in shipper.do(step(request, "accept"))
+
+
+@pytest.mark.usefixtures("alone")
+def test_the_address_is_erased_everywhere(acme):
+    order_id, words = buy_items(acme), ["Heron Yard", "E8 3PH"]
+    request = ask_for_address(acme, order_id, line1=words[0], postal_code=words[1]).json()
+    acme.ask(order_id, "ship")
+    while publish_events():
+        pass
+    assert "orders_orderrequest.shipping_address" in places(everything(), words)
+
+    erase(acme.id, "--email", BUYER["email"], "--yes")
+
+    assert places(everything(), words) == set()
+    assert current(acme, request)["status"] == "closed"

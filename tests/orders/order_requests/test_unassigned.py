@@ -1,0 +1,101 @@
+"""Accepting a request when some of the order's money names no units."""
+
+import pytest
+import stripe as sdk
+
+from tests.order_requests import current, decide, requested, shipped_items
+from tests.vat_shop import units
+
+pytestmark = pytest.mark.slow
+
+ITEMS = [
+    {"name": "Beans", "quantity": 2, "unit_amount": 1500},
+    {"name": "Mug", "quantity": 2, "unit_amount": 900},
+]
+
+
+def captured(shop, stripe, way="amount", amount=3000):
+    order_id = shop.bought(capture="manual", line_items=ITEMS, shipping_amount=0)
+    if way == "dashboard":
+        client = sdk.StripeClient(shop.account, base_addresses={"api": stripe.base_url})
+        payment = shop.order(order_id)["payment"]["reference"]
+        client.v1.payment_intents.capture(payment, {"amount_to_capture": amount})
+        shop.hear_all(stripe)
+    else:
+        body = {"amount": amount} if way == "amount" else {"line_items": units(2)}
+        assert shop.ask(order_id, "capture", body).status == 200
+    assert shop.order(order_id)["amount_captured"] == amount
+    return order_id
+
+
+def ship_beans(shop, order_id):
+    assert shop.ask(order_id, "ship", {"line_items": units(2)}).status == 200
+
+
+@pytest.mark.parametrize(
+    "way", [pytest.param("amount", marks=pytest.mark.fast), "item", "dashboard"]
+)
+def test_a_cancellation_refunds_no_unit_that_was_not_charged(acme, stripe, way):
+    order_id = captured(acme, stripe, way)
+    request = requested(acme, order_id)
+    ship_beans(acme, order_id)
+
+    decide(acme, request, "accept")
+
+    order = acme.order(order_id)
+    assert (order["amount_refunded"], order["status"]) == (0, "shipped")
+    assert decide(acme, requested(acme, order_id, 2), "accept").json()["amount"] == 3000
+
+
+def test_a_return_of_paid_units_is_not_reduced_by_the_uncaptured_rest(acme, stripe):
+    order_id = captured(acme, stripe)
+    ship_beans(acme, order_id)
+
+    assert decide(acme, requested(acme, order_id, 2), "accept").json()["amount"] == 3000
+
+
+def test_a_cancellation_refunds_the_part_that_was_charged(acme, stripe):
+    order_id = captured(acme, stripe, amount=3900)
+    ship_beans(acme, order_id)
+
+    assert decide(acme, requested(acme, order_id), "accept").json()["amount"] == 900
+
+
+def test_cancelling_before_any_parcel_refunds_the_capture(acme, stripe):
+    request = requested(acme, captured(acme, stripe))
+
+    assert decide(acme, request, "accept").json()["amount"] == 3000
+
+
+@pytest.mark.fast
+def test_the_merchant_is_asked_whether_to_deduct_a_refund_by_amount(acme):
+    request = requested(acme, shipped_items(acme), 1)
+    acme.ask(request["order_id"], "refund", {"amount": 1000})
+
+    refused = decide(acme, request, "accept")
+
+    assert (refused.status, current(acme, request)["status"]) == (409, "pending")
+    assert (refused.json()["amount_in_full"], refused.json()["amount_if_deducted"]) == (999, 0)
+    assert decide(acme, request, "accept", deduct_unassigned=False).json()["amount"] == 999
+
+
+@pytest.mark.parametrize("amount", [599, 999])
+def test_an_expected_amount_answers_the_question(acme, amount):
+    request = requested(acme, shipped_items(acme), 1)
+    acme.ask(request["order_id"], "refund", {"amount": 400})
+
+    assert decide(acme, request, "accept", expected_amount=amount).json()["amount"] == amount
+
+
+@pytest.mark.parametrize(("deduct", "amounts"), [(True, [599, 999]), (False, [999, 599])])
+def test_a_resend_keeps_the_choice_and_a_refund_is_deducted_once(acme, stripe, deduct, amounts):
+    order_id = shipped_items(acme)
+    request = requested(acme, order_id, 1)
+    acme.ask(order_id, "refund", {"amount": 400})
+    stripe.fault("rate_limited", account=acme.account, path="/v1/refunds", method="POST")
+    assert decide(acme, request, "accept", deduct_unassigned=deduct).status == 503
+
+    first = decide(acme, request, "accept")
+    second = decide(acme, requested(acme, order_id, 1), "accept", deduct_unassigned=True)
+
+    assert [first.json()["amount"], second.json()["amount"]] == amounts
