@@ -9,6 +9,7 @@ from typing import Any
 
 from django.db import connection
 
+from orders.anomalies.current_holds import holds_of
 from orders.api.capacity import slow_request
 from orders.api.mcp import checkout_results
 from orders.api.mcp.instructions import END, RETRIES, START
@@ -18,13 +19,18 @@ from orders.api.protocols.shops import shop_of
 from orders.checkouts.offers import QUOTE_TIMEOUT
 from orders.checkouts.pricing import changed_cart
 from orders.checkouts.terms import default_mandate
-from orders.models import CheckoutSession, Merchant
+from orders.core.purchase_status.flags import Sign
+from orders.core.shipping_holds import HOLDS, Code
+from orders.fulfilment.overrides import refuse_if_held
+from orders.models import CheckoutSession, Merchant, Order
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart
 from orders.stores.registry import storefront_for
 from orders.stores.transport import time_limit
 
 ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
+BEING_REFUNDED = str(HOLDS[Code.REFUND_PENDING])
+SHIPPABLE = (Sign.TO_SHIP,)
 MAX_ESTIMATES = 20
 PRECISION = Decimal("0.0001")
 NULLABLE = ("shipping_address", "shipping_option")
@@ -65,3 +71,27 @@ def estimate_options(
         quote = storefront.quote(changed_cart(Cart(items=()), changes))
         return [asdict(rate) for rate in quote.shipping_options[:MAX_ESTIMATES]]
     return []
+
+
+def refuse_while_refunded(order: Order, *, despite_refund: bool) -> None:
+    if order.is_being_refunded and not despite_refund:
+        refuse_if_held(order, [HOLDS[Code.REFUND_PENDING]], despite=())
+
+
+def refuse_if_charged_back(order: Order) -> None:
+    if order.amount_disputed and not order.amount_undisputed:
+        refuse_if_held(order, [HOLDS[Code.DISPUTED]], despite=())
+
+
+def refuse_if_capture_failed(order: Order) -> None:
+    if order.capture_failed:
+        refuse_if_held(order, [HOLDS[Code.CAPTURE_FAILED]], despite=())
+
+
+def difference(order: Order) -> str:
+    advice = HOLDS[Code.DIFFERS_AT_PROVIDER].advice
+    return f"The provider's record differs from the order: {order.provider_differs}. {advice}"
+
+
+def refund_that_waits(order: Order) -> str:
+    return "".join(str(hold) for hold in holds_of(order) if hold.code == Code.REFUND_TO_APPROVE)

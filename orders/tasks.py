@@ -12,6 +12,7 @@ from django.utils import timezone
 from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.buyers import saved_methods
 from orders.cards.sync import sync_due
+from orders.fulfilment.announce_holds import announce_holds
 from orders.merchants.go_live import update_modes
 from orders.order_requests.close_requests import close_overtaken
 from orders.payments import look_up
@@ -91,6 +92,12 @@ def roll_up_attempts() -> None:
 def close_requests() -> None:
     """Close the buyers' requests that no longer apply to their orders."""
     close_overtaken(now=timezone.now())
+
+
+@shared_task(name="orders.announce_holds", ignore_result=True)
+def announce_changed_holds() -> None:
+    """Send an event for each order whose shipping holds have changed unannounced."""
+    announce_holds(at_most=A_WHILE)
 
 
 @shared_task(name="orders.watch_anomalies", ignore_result=True)

@@ -182,6 +182,7 @@ CELERY_BEAT_SCHEDULE = {
     "roll up payment attempts": {"task": "orders.roll_up_attempts", "schedule": 60.0},
     "reconcile stores": {"task": "orders.reconcile_stores", "schedule": 30.0},
     "close overtaken requests": {"task": "orders.close_requests", "schedule": 60.0},
+    "announce shipping holds": {"task": "orders.announce_holds", "schedule": 30.0},
     "write down the anomalies": {
         "task": "orders.watch_anomalies",
         "schedule": crontab(minute="*/5"),

@@ -12,6 +12,7 @@ from django.db.models import Exists, F, OuterRef, Q, QuerySet, Value, prefetch_r
 from orders.anomalies.likely_duplicates import unresolved_duplicates
 from orders.base.inline import Inline
 from orders.base.statements import ids_parameter, rows_of
+from orders.core.order_account import account_of
 from orders.core.owed_units import may_be_for_goods
 from orders.core.pending import IS_UNKNOWN
 from orders.core.purchase_status.warnings import duplicate_warning, fraud_warning
@@ -32,28 +33,28 @@ from orders.models import (
 from orders.search.merchant_scope import IsAnyOf
 
 
-def current_holds(orders: Iterable[Order]) -> dict[str, list[Hold]]:
+def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[str, list[Hold]]:
     """Return each order's holds by its id. Orders that have shipped or ended cost no query."""
     rows = list(orders)
-    found, holds = find_holds(rows), {}
+    found, holds = find_holds(rows, resending=resending), {}
     for order in rows:
         if order.status in Order.UNSHIPPED and order.merchant.restored_since:
             found[order.id][Code.RESTORING] = ""
         holds[order.id] = [
             replace(hold, detail=hold.detail or _detail(hold.code, order))
-            for hold in shipping_holds(order, found[order.id])
+            for hold in shipping_holds(order, found[order.id], resending=resending)
         ]
     return holds
 
 
-def holds_of(order: Order) -> list[Hold]:
-    return current_holds([order])[order.id]
+def holds_of(order: Order, *, resending: bool = False) -> list[Hold]:
+    return current_holds([order], resending=resending)[order.id]
 
 
-def find_holds(orders: Sequence[Order]) -> dict[str, dict[str, str]]:
+def find_holds(orders: Sequence[Order], *, resending: bool = False) -> dict[str, dict[str, str]]:
     """Return the codes that other tables give for each order, with their details."""
     found: dict[str, dict[str, str]] = defaultdict(dict)
-    by_id = {order.id: order for order in orders if order.status in Order.UNSHIPPED}
+    by_id = {order.id: order for order in orders if resending or order.status in Order.UNSHIPPED}
     if not by_id:
         return found
     prefetch_related_objects(list(by_id.values()), "merchant", "checkout")
@@ -120,6 +121,9 @@ def _detail(code: Code, order: Order) -> str:
     if code == Code.DISPUTED:
         money = format_amount(order.amount_disputed, order.currency)
         return f"The buyer's bank disputes this payment and has withdrawn {money}."
+    if code == Code.AMOUNT_UNASSIGNED:
+        money = format_amount(account_of(order).amount_unassigned, order.currency)
+        return f"{money} was refunded or not captured without naming any items."
     if code == Code.DIFFERS_AT_PROVIDER:
         return f"The provider's record differs from the order: {order.provider_differs}."
     return ""

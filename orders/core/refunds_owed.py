@@ -64,7 +64,7 @@ class UncoveredRefunds(Func):
     )"""
 
 
-_KEPT = (
+AMOUNT_KEPT = (
     F("amount_captured")
     - F("amount_refunded")
     - F("amount_refund_pending")
@@ -73,8 +73,8 @@ _KEPT = (
 )
 # An order that was closed as refunded owes whatever the merchant still has.
 AMOUNT_OWED = Case(
-    When(status=Order.Status.REFUNDED, then=_KEPT),
-    default=Least(_KEPT, UncoveredRefunds("pk"), output_field=BigIntegerField()),
+    When(status=Order.Status.REFUNDED, then=AMOUNT_KEPT),
+    default=Least(AMOUNT_KEPT, UncoveredRefunds("pk"), output_field=BigIntegerField()),
     output_field=BigIntegerField(),
 )
 

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from orders.base.erased import is_known_address
+from orders.core.order_account import account_of
 from orders.core.order_units import digital_lines, units_of
 from orders.core.owed_units import is_only_owed
 from orders.core.shipments import paid_option
@@ -158,19 +159,23 @@ BINDING = {Code.TEST_ORDER, Code.RESTORING}
 REQUEST_HOLDS: dict[tuple[str, str], Code] = {
     (OrderRequest.Type.CANCEL, OrderRequest.Status.PENDING): Code.CANCELLATION_REQUESTED,
     (OrderRequest.Type.CANCEL, OrderRequest.Status.ACCEPTED): Code.CANCELLATION_ACCEPTED,
-    ("address", OrderRequest.Status.PENDING): Code.ADDRESS_REQUESTED,
+    (OrderRequest.Type.ADDRESS, OrderRequest.Status.PENDING): Code.ADDRESS_REQUESTED,
 }
 
 
-def shipping_holds(order: Order, found: Mapping[str, str] | None = None) -> list[Hold]:
+def shipping_holds(
+    order: Order, found: Mapping[str, str] | None = None, *, resending: bool = False
+) -> list[Hold]:
     """Return the reasons not to ship what is left of an order, most severe first.
 
     `found` maps the codes that other tables give to their details. It defaults to the noted ones.
+    A shipped order has none, unless the question is about `resending` a parcel.
     """
-    if order.status not in Order.UNSHIPPED:
+    if order.status not in Order.UNSHIPPED and not resending:
         return []
     if found is None:
         found = dict.fromkeys(order.noted_holds or (), "")
+    is_paid_in_part = 0 < order.amount_kept - order.amount_refunded_offline < order.amount_total
     applies = {
         Code.TEST_ORDER: order.is_excluded,
         Code.REFUND_PENDING: order.is_being_refunded,
@@ -180,6 +185,7 @@ def shipping_holds(order: Order, found: Mapping[str, str] | None = None) -> list
         Code.DIFFERS_AT_PROVIDER: order.provider_differs and not order.capture_failed,
         Code.FRAUD_WARNING: order.fraud_warning,
         Code.REFUND_FAILED: is_only_owed(order),
+        Code.AMOUNT_UNASSIGNED: is_paid_in_part and account_of(order).may_ship_unpaid,
         Code.ADDRESS_MISSING: _lacks_address(order),
     }
     return [
@@ -190,7 +196,7 @@ def shipping_holds(order: Order, found: Mapping[str, str] | None = None) -> list
 
 
 def _lacks_address(order: Order) -> bool:
-    address, checkout = order.shipping_address, order.checkout
+    address, checkout = order.shipping_address or {}, order.checkout
     if is_known_address(address) and address.get("line1"):
         return False
     if checkout.pricing is None:

@@ -24,7 +24,7 @@ def onboard_merchant(
         ValidationError: a value is not one that a merchant can have.
         AlreadyThere: another merchant has the ID.
     """
-    merchant.refuses_repeats = True
+    merchant.refuses_repeats = merchant.enforces_all_holds = True
     try:
         with transaction.atomic(durable=True):
             insert_merchant(merchant)

@@ -36,6 +36,7 @@ BUYER_UPDATES, NEW_ORDER_EMAILS = "buyer_updates", "new_order_emails"
 # Boolean settings: the merchant's field, and the choices for false and true.
 SWITCHES = {
     "repeats": ("refuses_repeats", ("warn", "refuse")),
+    "shipping_holds": ("enforces_all_holds", ("payment", "all")),
     CONFIRMATIONS: ("requires_confirmation", ("optional", "required")),
     RECEIPTS: ("sends_receipts", ("manual", "automatic")),
     BUYER_UPDATES: ("sends_updates", ("off", "on")),
@@ -48,6 +49,7 @@ SETTINGS = (
     "idempotency",
     "order_payments",
     "repeats",
+    "shipping_holds",
     "time_zone",
     CONFIRMATIONS,
     "support_email",

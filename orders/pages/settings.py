@@ -17,7 +17,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods, require_POST, require_safe
 
 from orders.handlers.registry import configured_handlers, label_of
-from orders.merchants.set_merchant import set_merchant
+from orders.merchants.set_merchant import SWITCHES, set_merchant
 from orders.merchants.users import hold_account, password_changed
 from orders.models import Member
 from orders.pages.permissions import actor_of, for_managers, for_members, viewer_of
@@ -113,16 +113,27 @@ def change_emails(request: HttpRequest, member: Member) -> HttpResponse:
 @for_managers
 def change_repeats(request: HttpRequest, member: Member) -> HttpResponse:
     """Set whether an API key's repeated purchase is refused."""
-    choice = request.POST.get("repeats")
-    if choice not in ("warn", "refuse"):
+    return _set_switch(request, member, "repeats", "Setting for repeated purchases saved.")
+
+
+@require_POST
+@for_managers
+def change_shipping_holds(request: HttpRequest, member: Member) -> HttpResponse:
+    """Set which shipping holds stop the API."""
+    return _set_switch(request, member, "shipping_holds", "Setting for shipping holds saved.")
+
+
+def _set_switch(request: HttpRequest, member: Member, name: str, message: str) -> HttpResponse:
+    choice, (_, choices) = request.POST.get(name, ""), SWITCHES[name]
+    if choice not in choices:
         raise BadRequest("not a choice of this form")
     set_merchant(
         merchant_id=member.merchant_id,
-        changes={"repeats": choice},
+        changes={name: choice},
         actor=actor_of(member),
         now=timezone.now(),
     )
-    messages.success(request, "Setting for repeated purchases saved.")
+    messages.success(request, message)
     return redirect("pages:settings")
 
 

@@ -126,11 +126,16 @@ RARE: dict[Sign, Callable[[], list[Ids]]] = {
 
 
 def orders_in(
-    rows: QuerySet[Order], signs: Iterable[Sign], *, merchants: Sequence[str] | None
+    rows: QuerySet[Order],
+    signs: Iterable[Sign],
+    *,
+    merchants: Sequence[str] | None,
+    for_shipping: bool = False,
 ) -> QuerySet[Order]:
     """Return the orders among `rows` that are shown in one of these states.
 
     `merchants` says whose the rows are, or None for everybody's; it never widens `rows`.
+    `for_shipping` disregards a failed refund of part of the payment.
     """
     signs = [sign for sign in signs if sign in ORDER_SIGNS]
     if not signs:
@@ -140,11 +145,11 @@ def orders_in(
         if not ids:
             return rows.none()
         rows = rows.filter(is_among("pk", ids))
-    return rows.filter(_is_in(signs))
+    return rows.filter(_is_in(signs, for_shipping))
 
 
-def _is_in(signs: Iterable[Sign]) -> Q:
-    return reduce(or_, [has_state(sign) for sign in signs])
+def _is_in(signs: Iterable[Sign], for_shipping: bool) -> Q:
+    return reduce(or_, [has_state(sign, for_shipping=for_shipping) for sign in signs])
 
 
 def rare_ids(signs: Sequence[Sign], merchants: Merchants) -> list[str] | None:
@@ -168,22 +173,28 @@ def _candidates(merchants: Merchants, *signs: Sign) -> Ids:
     return first.union(*others, all=True) if others else first
 
 
-def count_orders_in(sign: Sign, *others: Sign, merchants: Sequence[str] | None, limit: int) -> int:
+def count_orders_in(
+    sign: Sign,
+    *others: Sign,
+    merchants: Sequence[str] | None,
+    limit: int,
+    for_shipping: bool = False,
+) -> int:
     """Count the orders shown in one of these states, up to a limit."""
     signs = [each for each in (sign, *others) if each in ORDER_SIGNS]
     ids = rare_ids(signs, merchants) if signs else []
     if ids is None:
-        return count_of(_shown_in, merchants, *signs, limit=limit)
+        return count_of(_shown_in, merchants, for_shipping, *signs, limit=limit)
     return count_of(_shown_among, None, *signs, limit=limit, ids=ids) if ids else 0
 
 
-def _shown_in(merchants: Merchants, *signs: Sign) -> Ids:
+def _shown_in(merchants: Merchants, for_shipping: bool, *signs: Sign) -> Ids:
     return (
-        of_merchants(Order.objects.filter(IS_COUNTED, _is_in(signs)), merchants)
+        of_merchants(Order.objects.filter(IS_COUNTED, _is_in(signs, for_shipping)), merchants)
         .order_by()
         .values("pk")
     )
 
 
 def _shown_among(merchants: Merchants, *signs: Sign) -> Ids:
-    return _shown_in(merchants, *signs).filter(IsAnyOf(F("pk"), ids_parameter("ids")))
+    return _shown_in(merchants, False, *signs).filter(IsAnyOf(F("pk"), ids_parameter("ids")))

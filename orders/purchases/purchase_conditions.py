@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from django.db.models import Exists, F, OuterRef, Q, QuerySet
 from django.db.models.functions import Now
-from django.db.models.lookups import GreaterThan
+from django.db.models.lookups import GreaterThan, GreaterThanOrEqual
 
 from orders.base.inline import Inline
 from orders.core.mode_filters import IS_TEST
 from orders.core.pending import IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.progress import HAS_NOTHING_TO_SHIP
-from orders.core.refunds_owed import AMOUNT_OWED, UncoveredRefunds
+from orders.core.refunds_owed import AMOUNT_KEPT, AMOUNT_OWED, UncoveredRefunds
 from orders.handlers.base import BY_HAND
 from orders.models import (
     CheckoutSession,
@@ -33,6 +33,8 @@ IS_BACK_OR_PENDING = Q(
     + F("amount_refunded_offline"),
 )
 OWES_REFUND = Q(GreaterThan(AMOUNT_OWED, 0))
+# A refund of less than this leaves items that are paid for.
+OWES_EVERYTHING = OWES_REFUND & Q(GreaterThanOrEqual(AMOUNT_OWED, AMOUNT_KEPT))
 
 
 def _has_operation(condition: Q, **of: OuterRef) -> Q:
@@ -127,6 +129,11 @@ ORDER_SIGNS: dict[Sign, Q] = {
     Sign.PARTIALLY_REFUNDED: Q(status=Order.Status.SHIPPED)
     & (Q(amount_refunded__gt=0) | Q(amount_refunded_offline__gt=0)),
     Sign.SHIPPED: Q(status=Order.Status.SHIPPED),
+}
+# The failed refund of some items does not take an order out of the queue to ship.
+SHIPPING_SIGNS = ORDER_SIGNS | {
+    Sign.DISPUTE_LOST: Q(amount_disputed__gt=Inline(0)),
+    Sign.REFUND_FAILED: OWES_EVERYTHING,
 }
 
 _CHARGES = Operation.objects.filter(type=Type.CHARGE, checkout=OuterRef("pk"))

@@ -59,7 +59,12 @@ from orders.models import (
     OrphanCharge,
     RefundRequest,
 )
-from orders.purchases.purchase_conditions import CHECKOUT_SIGNS, IS_TEST_CHECKOUT, ORDER_SIGNS
+from orders.purchases.purchase_conditions import (
+    CHECKOUT_SIGNS,
+    IS_TEST_CHECKOUT,
+    ORDER_SIGNS,
+    SHIPPING_SIGNS,
+)
 
 Row = TypeVar("Row", Order, CheckoutSession)
 Operations = Mapping[str, list[Operation]]
@@ -77,9 +82,9 @@ class _Mode(NamedTuple):
     is_excluded: bool
 
 
-def has_state(sign: Sign) -> Q:
+def has_state(sign: Sign, *, for_shipping: bool = False) -> Q:
     """Return the condition that an order is shown in a state."""
-    return _first_true(sign, ORDER_SIGNS)
+    return _first_true(sign, SHIPPING_SIGNS if for_shipping else ORDER_SIGNS)
 
 
 def checkout_has_state(sign: Sign) -> Q:

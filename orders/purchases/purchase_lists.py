@@ -95,6 +95,10 @@ class PurchaseFilters:
         return bool(self._state_choices) and not self.signs
 
     @property
+    def is_for_shipping(self) -> bool:
+        return self.queue is not None and Sign.TO_SHIP in self.queue.signs
+
+    @property
     def _state_choices(self) -> list[tuple[Sign, ...]]:
         state, queue = (self.state,) if self.state else (), self.queue.signs if self.queue else ()
         return [signs for signs in (state, queue, self.without_order) if signs]
@@ -186,7 +190,9 @@ def count_queue(
         number = count_of(_among_checkouts, None, limit=limit, ids=ids) if ids else 0
         return _capped(number, at_most)
     filters = PurchaseFilters(merchants=merchants, is_staff=is_staff, queue=queue)
-    number = count_orders_in(*queue.signs, merchants=merchants, limit=limit)
+    number = count_orders_in(
+        *queue.signs, merchants=merchants, limit=limit, for_shipping=filters.is_for_shipping
+    )
     others = (rows.order_by()[:limit].count() for rows in (*_tries(filters), *_lost(filters)))
     return _capped(number + sum(others), at_most)
 
@@ -287,7 +293,9 @@ def _orders(filters: PurchaseFilters) -> QuerySet[Order]:
         return Order.objects.none()
     rows = _narrowed(Order.objects.filter(filters.orders), filters, amount="amount_total")
     if filters.signs:
-        rows = orders_in(rows, filters.signs, merchants=filters.merchants)
+        rows = orders_in(
+            rows, filters.signs, merchants=filters.merchants, for_shipping=filters.is_for_shipping
+        )
     if filters.matches is not None:
         rows = rows.filter(filters.matches.orders.condition)
     return rows.select_related("checkout", "merchant")

@@ -54,6 +54,7 @@ ORDER_COLUMNS = {
     "tracking_url": "tracking_url",
     "delivered_at": "delivered_at",
     "shipments": "shipments",
+    "shipping_holds": "shipping_holds",
 }
 OPERATION_COLUMNS = {
     "operation_id": "id",

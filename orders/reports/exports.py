@@ -136,7 +136,9 @@ def purchase_cells(
     states |= states_of_checkouts(checkouts, zone=spelling.zone) if checkouts else {}
     for purchase in purchases:
         row = purchase.order or _without_order(purchase)
-        values = {"state.word": states[row.id or row.checkout_id].word, **_items(row.line_items)}
+        state = states[row.id or row.checkout_id]
+        holds = "; ".join(hold.code for hold in state.holds)
+        values = {"state.word": state.word, "shipping_holds": holds, **_items(row.line_items)}
         yield _cells(row, columns, spelling, values | shipping_cells(purchase, spelling.zone))
 
 

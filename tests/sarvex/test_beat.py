@@ -51,6 +51,7 @@ class TestQueues:
             "orders.read_balances": "long",
             "orders.roll_up_attempts": "long",
             "orders.close_requests": "long",
+            "orders.announce_holds": "long",
             "orders.prune": "long",
         }
 

@@ -299,16 +299,11 @@ def to_confirm(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 
 def to_ship(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     progress = facts.progress
-    returned = facts.amount_refunded + facts.amount_refund_pending + facts.amount_refunded_offline
     advice = "Ship the order."
     if (left := progress.to_ship - progress.owed) < progress.ordered:
         advice = f"Ship the remaining {count_items(left)}."
     if progress.is_pickup:
         advice = f"Choose “Mark collected” when the buyer has collected {count_items(left)}."
-    if 0 < facts.amount_captured < facts.amount_total:
-        advice = "Ship the items that were paid for."
-    if returned > progress.amount_itemised:
-        advice = "Check which items are still wanted, and ship those."
     return Words(
         progress.label or ("To collect" if progress.is_pickup else "To ship"),
         _fulfilment(facts),

@@ -6,17 +6,16 @@ from dataclasses import dataclass
 
 from django.db.models import BooleanField, Func, Q
 
+from orders.core.order_units import units_of
+from orders.core.owed_units import owed_units
 from orders.core.replacements import deliveries
 from orders.core.shipments import is_pickup
-from orders.base.order_items import BOUNCED
-from orders.core.order_units import parcels_of, units_of
-from orders.core.owed_units import owed_units
 from orders.models import Order
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Progress:
-    """Units over all lines. `amount_itemised` is what refunds by item cover, pending or not."""
+    """Units over all lines."""
 
     ordered: int = 0
     shipped: int = 0
@@ -24,7 +23,6 @@ class Progress:
     to_ship: int = 0
     owed: int = 0  # the part of `to_ship` whose refund has failed
     refunded: int = 0
-    amount_itemised: int = 0
     is_pickup: bool = False
 
     @property
@@ -74,11 +72,6 @@ def progress_of(order: Order) -> Progress:
         to_ship=sum(line.to_ship for line in lines),
         owed=sum(owed_units(order).values()),
         refunded=sum(line.refunded for line in lines),
-        amount_itemised=sum(
-            refund["shipping_amount"] + sum(line["amount"] for line in refund["lines"])
-            for refund in order.item_refunds or ()
-            if refund["status"] != BOUNCED
-        ),
     )
 
 

@@ -11,7 +11,7 @@ from orders.core.rules.transitions import LEADS_TO, checks, obstacles
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.handlers.registry import amounts_of, handler_for
-from orders.models import ExternalMovement, Operation, Order, ProviderEvent
+from orders.models import ExternalMovement, Operation, Order
 
 UNDER_WAY = [
     Operation.Status.ACCEPTED,
@@ -79,65 +79,6 @@ def refuse_other_disputed(order: Order, expected: int | None) -> None:
         preconditions=[{"name": "dispute_as_expected", "passed": False}],
         violations=[f"The order's disputed amount is {money}, not {other}."],
     )
-
-
-def refuse_while_refunded(order: Order, *, despite_refund: bool) -> None:
-    """Raise `BeingRefunded` during a full refund, unless `despite_refund` is set.
-
-    This includes refunds made in the provider's dashboard and refunds with an unknown outcome.
-    """
-    if despite_refund or not order.is_being_refunded:
-        return
-    violation = "The order's entire remaining amount is being refunded, or may have been."
-    raise BeingRefunded(
-        f"{violation} The order was not changed.",
-        order=order,
-        preconditions=[{"name": "not_being_refunded", "passed": False}],
-        violations=[violation],
-    )
-
-
-def has_waiting_dispute(order: Order) -> bool:
-    """Whether a verified event about an undecided or lost dispute has yet to be applied."""
-    events = ProviderEvent.objects.filter(
-        merchant=order.merchant_id,
-        handler=order.payment_handler,
-        payment=order.payment_reference,
-        processed_at=None,
-        # Braintree reports every new dispute as at least an inquiry.
-        pending__reversal_status__in=("inquiry", "open", "lost"),
-    )
-    return bool(order.payment_reference) and events.exists()
-
-
-def refuse_if_charged_back(order: Order) -> None:
-    """Raise `InvalidTransition` if a dispute covers, or may cover, the whole remaining payment."""
-    if order.amount_disputed and not order.amount_undisputed:
-        disputed = format_amount(order.amount_disputed, order.currency)
-        violation = f"A dispute of {disputed} covers the entire remaining payment."
-    elif has_waiting_dispute(order):
-        violation = WAITING_DISPUTE
-    else:
-        return
-    raise InvalidTransition(
-        f"The order cannot be shipped. {violation} To ship anyway, set despite_dispute to true.",
-        order=order,
-        preconditions=[{"name": "undisputed", "passed": False}],
-        violations=[violation],
-    )
-
-
-def refuse_if_capture_failed(order: Order) -> None:
-    """Raise `InvalidTransition` if the provider has failed the order's capture."""
-    if order.capture_failed:
-        violation = "The provider failed the capture, so the order is not paid."
-        raise InvalidTransition(
-            f"The order cannot be shipped. {violation} To ship anyway, set despite_failed_capture"
-            " to true.",
-            order=order,
-            preconditions=[{"name": "capture_not_failed", "passed": False}],
-            violations=[violation],
-        )
 
 
 def refuse_unless_allowed(order: Order, verb: str) -> None:

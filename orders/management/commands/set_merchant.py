@@ -93,6 +93,11 @@ class Command(BaseCommand):
             help="whether an API key needs repeat_of to buy the same for a buyer within 24 hours",
         )
         parser.add_argument(
+            "--shipping-holds",
+            choices=["payment", "all"],
+            help="which shipping holds stop the API's ship requests; the pages ask about all",
+        )
+        parser.add_argument(
             "--time-zone", help=("time zone for dates and daily totals, such as Europe/Berlin")
         )
         parser.add_argument(

@@ -9,6 +9,7 @@ from django.db.models import Q
 
 from orders.base.order_items import BOUNCED, PENDING, RELEASED, SUCCEEDED, ItemRefund, restocked
 from orders.core.order_account import OFFLINE, uncaptured_reference
+from orders.core.owed_units import keep_owed
 from orders.core.refund_records import read_account
 from orders.core.refunds_owed import UncoveredRefunds
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
@@ -185,6 +186,7 @@ def _follow_assigned(order: Order, reference: str, *, is_paid: bool) -> bool:
         elif items["paid"]:  # its own refund stands, and the rest is owed by amount
             _replace(order, items, {**items, "covers": others})
         elif is_held:
+            keep_owed(order)
             _release(order, items)
         else:
             _replace(order, items, {**items, "status": BOUNCED})

@@ -9,6 +9,8 @@ from idempotency.rows import Rows
 from orders.core import audit_lines, events, mail_events
 from orders.core.api_objects.documents import operation_and_order_document
 from orders.core.audit_lines import Origin
+from orders.core.noted_holds import note_failed_refund
+from orders.core.owed_units import keep_owed
 from orders.handlers.base import AMOUNT_NOT_ALLOWED, BY_HAND, Handler, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest
 from orders.models import ExternalMovement, Operation, Order
@@ -67,15 +69,19 @@ def fail(operation: Operation, outcome: Outcome | None, *, now: datetime) -> Row
     If the provider declined the refund or has no record of it, the merchant may have refunded in
     the provider's dashboard, so a sync of the payment is scheduled.
     """
-    order = locked_order(operation)
+    order, origin = locked_order(operation), origin_of(operation, now=now)
+    is_owed = outcome is not None and outcome.code != AMOUNT_NOT_ALLOWED
+    if is_owed and "items" in operation.handler_request:
+        keep_owed(order)
     refunded_items.failed(operation, order)
-    rows = balance.refund_failed(order, operation.amount, origin=origin_of(operation, now=now))
+    rows = balance.refund_failed(order, operation.amount, origin=origin)
     needs_sync = outcome is not None and (
         (outcome.result is Result.DECLINED and outcome.code != BY_HAND)
         or outcome.absent_at is not None
     )
     sync_events = [events.payment_check(operation)] if needs_sync else []
-    if outcome is not None and outcome.code != AMOUNT_NOT_ALLOWED:
+    if is_owed:
+        rows += note_failed_refund(order, operation.amount, origin=origin)
         rows += mail_events.refund_failed(operation, order)
     return [*rows, tell(operation, order), *sync_events]
 
@@ -88,6 +94,7 @@ def turn_back(operation: Operation, order: Order, *, reason: str = "", origin: O
     operation.save(update_fields=["reversed_at", "reversal_reason"])
     refunded_items.bounced(operation, order)
     balance_rows = balance.refund_reversed(order, operation.amount, origin=origin)
+    balance_rows += note_failed_refund(order, operation.amount, origin=origin)
     entry = audit_lines.reversed_refund(operation, now=origin.now)
     notice = mail_events.refund_failed(operation, order)
     return [entry, *balance_rows, tell(operation, order), *notice]

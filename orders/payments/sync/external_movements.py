@@ -12,6 +12,7 @@ from idempotency.rows import Rows
 from orders.base.id_formats import OPERATION_ID
 from orders.core import audit_lines, budget_events, events, mail_events
 from orders.core.audit_lines import Origin
+from orders.core.noted_holds import note_failed_refund
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import UNDER_WAY
 from orders.handlers.base import Reversal
@@ -85,6 +86,7 @@ def apply_external(
     balance_rows = balance.count_external(order, origin=origin)
     if has_changed_items and not balance_rows:
         balance_rows = balance.items_changed(order, origin=origin)
+    balance_rows += _follow_failure(movement, order, origin) if counted_before else []
     order.event_sequence += 1
     event = events.external_event(movement, order, traceparent=origin.traceparent)
     entry = audit_lines.moved_externally(movement, order, from_status=from_status, origin=origin)
@@ -93,6 +95,13 @@ def apply_external(
     )
     pause = budget_events.movement_changed(movement, reason=reversal.reason)
     return [order, entry, *balance_rows, event, *notice, *pause]
+
+
+def _follow_failure(movement: ExternalMovement, order: Order, origin: Origin) -> Rows:
+    if movement.status != ExternalMovement.Status.FAILED:
+        return []
+    rows = note_failed_refund(order, movement.amount, origin=origin)
+    return rows
 
 
 def apply_dispute_terms(order: Order, reversals: Iterable[Reversal], *, origin: Origin) -> Rows:

@@ -34,6 +34,7 @@ CHECKBOXES = {code: f"despite_{code}" for code in Code if code not in BINDING} |
     Code.LIKELY_DUPLICATE: "despite_duplicate",
 }
 FINGERPRINTED = (Code.DISPUTED, Code.REFUND_PENDING, Code.FRAUD_WARNING, Code.CAPTURE_FAILED)
+_UNASKED = forms.BooleanField(required=False, widget=forms.HiddenInput)
 
 
 def units_version(order: Order) -> str:
@@ -76,6 +77,9 @@ class ShipForm(ParcelForm):
     """
 
     tracking_url = link_field()
+    # Always in the form, so that sending it again has the same fingerprint.
+    despite_dispute = despite_refund = despite_failed_capture = _UNASKED
+    despite_fraud_warning = despite_duplicate = _UNASKED
     seen_disputed = SeenAmount()
     seen_units = forms.CharField(widget=forms.HiddenInput, required=False, max_length=32)
 
@@ -92,8 +96,6 @@ class ShipForm(ParcelForm):
             if code in held or optional.get(code):
                 self.fields[name] = hold_checkbox(HOLDS[code])
                 self.fields[name].required = code in held
-            elif code in FINGERPRINTED:
-                self.fields[name] = forms.BooleanField(required=False, widget=forms.HiddenInput)
         self.fields["seen_disputed"].required = False
         names = [QUANTITY.format(line.index) for line in lines]
         if not self.is_bound or any(name in self.data for name in names):
@@ -135,6 +137,11 @@ class Ship(OrderStep):
     @cached_property
     def holds(self) -> list[Hold]:
         return holds_of(self.row)
+
+    @property
+    def duplicate_notice(self) -> str:
+        """A released name."""
+        return "".join(hold.detail for hold in self.holds if hold.code == Code.LIKELY_DUPLICATE)
 
     def facts(self) -> list[tuple[str, Any]]:
         facts = [*super().facts(), *self.shipping_facts()]

@@ -7,6 +7,7 @@ from typing import Any
 
 from orders.core.order_account import account_of
 from orders.core.order_units import Units
+from orders.core.owed_units import owed_units
 from orders.core.paid_amounts import paid_amounts
 from orders.core.price_rows import PriceLine, price_rows
 from orders.core.shipments import is_pickup
@@ -30,7 +31,11 @@ def goods_context(purchase: Purchase) -> dict[str, Any]:
     account = account_of(order) if order else None
     lines = account.lines if account else []
     counts = [
-        _counts(units, order, is_free=not paid[units.index].total) for units in lines if order
+        _counts(
+            units, order, is_held=bool(purchase.state.holds), is_free=not paid[units.index].total
+        )
+        for units in lines
+        if order
     ]
     unassigned = account.amount_unassigned if account else 0
     rows = [
@@ -53,19 +58,20 @@ def goods_context(purchase: Purchase) -> dict[str, Any]:
     }
 
 
-def _counts(units: Units, order: Order, *, is_free: bool) -> list[str]:
+def _counts(units: Units, order: Order, *, is_held: bool, is_free: bool) -> list[str]:
     """Return text such as "1 shipped" for each state that some of a line's units are in."""
-    is_held = order.must_not_ship or order.is_being_refunded or order.is_excluded
-    is_due = order.status == Order.Status.CONFIRMED and not (is_held or order.fraud_warning)
+    owed = owed_units(order).get(units.index, 0)
+    left = (units.to_ship - owed) * (order.status in Order.UNSHIPPED)
+    is_due = order.status == Order.Status.CONFIRMED and not is_held
     done, due = ("collected", "to collect") if is_pickup(order) else ("shipped", "to ship")
     counts = (
         (units.shipped, done),
-        (units.to_ship * (order.status in Order.UNSHIPPED), due if is_due else f"not {done}"),
+        (left, due if is_due else f"not {done}"),
         (units.released, "not charged"),
         (units.returned, "returned"),
         (units.refunded, "taken off" if is_free else "refunded"),
         (units.pending, "being refunded"),
-        (units.bounced, "with a failed refund"),
+        (units.bounced + owed, "with a failed refund"),
     )
     return [f"{number} {label}" for number, label in counts if number]
 

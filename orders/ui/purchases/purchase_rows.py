@@ -10,11 +10,12 @@ from django.utils.safestring import SafeString
 
 from orders.core.line_items import line_name
 from orders.core.purchase_status.flags import PurchaseFacts, Sign
-from orders.core.purchase_status.states import PurchaseState, state_of
+from orders.core.purchase_status.states import EXPLAINS, PurchaseState, state_of
 from orders.core.shipments import paid_option
+from orders.core.shipping_holds import Code, Hold
 from orders.currencies import format_amount
 from orders.models import CheckoutSession, Order
-from orders.purchases.purchase_facts import facts_of_checkouts, facts_of_orders
+from orders.purchases.purchase_facts import facts_of_checkouts, facts_with_holds
 from orders.purchases.purchase_lists import ListedPurchase
 from orders.ui.viewer import Viewer
 
@@ -32,6 +33,7 @@ class PurchaseRow:
     shipping_option: str
     state: PurchaseState
     note: str
+    holds: str
     money: str
     refunded: str
     order_id: str
@@ -41,7 +43,7 @@ def purchase_rows(purchases: Sequence[ListedPurchase], viewer: Viewer) -> list[P
     """Return the lines of a list, in its order."""
     orders = [purchase.order for purchase in purchases if purchase.order]
     facts = {
-        **facts_of_orders(orders),
+        **facts_with_holds(orders),
         **facts_of_checkouts(each.checkout for each in purchases if each.order is None),
     }
     return [
@@ -81,9 +83,10 @@ def _row(purchase: ListedPurchase, facts: PurchaseFacts, viewer: Viewer) -> Purc
         or _deadline(facts, state, viewer)
         or _captured_in_part(facts)
         or _hidden_status(facts, state),
+        holds=", ".join(hold.noun for hold in _other_holds(state)).capitalize(),
         money=format_amount(source.amount_total, source.currency),
         refunded=format_amount(back, source.currency) if is_part else "",
-        order_id=order.id if order and state.code == Sign.TO_SHIP and not state.is_excluded else "",
+        order_id=order.id if order and _awaits_shipping(facts, state) else "",
     )
 
 
@@ -91,6 +94,17 @@ def address_of(purchase: ListedPurchase, viewer: Viewer) -> str:
     """Return where the purchase's page is."""
     purchase_id = purchase.order.id if purchase.order else purchase.checkout.id
     return viewer.address("purchase", purchase_id=purchase_id)
+
+
+def _other_holds(state: PurchaseState) -> list[Hold]:
+    """Return the shipping holds that the status does not name."""
+    named = (state.code, EXPLAINS.get(Sign(state.code)), Code.TEST_ORDER)
+    return [hold for hold in state.holds if hold.code not in named]
+
+
+def _awaits_shipping(facts: PurchaseFacts, state: PurchaseState) -> bool:
+    has_units = Sign.TO_SHIP in facts.signs and facts.progress.to_ship > facts.progress.owed
+    return has_units and state.code in (Sign.TO_SHIP, Sign.REFUND_FAILED) and not state.is_excluded
 
 
 def _top_up(facts: PurchaseFacts) -> str:

@@ -3,7 +3,8 @@
 import pytest
 from django.utils import timezone
 
-from orders.core.rules.order_rules import InvalidTransition, has_waiting_dispute
+from orders.anomalies.current_holds import holds_of
+from orders.core.rules.order_rules import InvalidTransition
 from orders.fulfilment.ship_order import ship_order
 from orders.models import Order, ProviderEvent
 from tests.orders.payouts.steps import staff_claim
@@ -22,7 +23,7 @@ def test_a_reported_dispute_holds_shipping_although_the_user_saw_none(acme):
 
     for status, holds in {"won": False, "inquiry": True, "open": True, "lost": True}.items():
         ProviderEvent.objects.filter(id=event.id).update(pending={"reversal_status": status})
-        assert has_waiting_dispute(order) == holds, status
+        assert bool(holds_of(order)) == holds, status
 
     with pytest.raises(InvalidTransition, match="dispute"):
         ship_order(

@@ -1,0 +1,38 @@
+"""Keep `Order.noted_holds` current in the transaction that changes them. Makes no query.
+
+The order must be locked. `orders.fulfilment.announce_holds` notes every other change.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from idempotency.rows import Rows
+from orders.core.audit_lines import Origin
+from orders.core.events import order_updated
+from orders.core.owed_units import may_be_for_goods
+from orders.core.shipping_holds import REQUEST_HOLDS, Code, shipping_holds
+from orders.models import Order, OrderRequest
+
+
+def note_holds(order: Order, codes: Iterable[str], *, origin: Origin) -> Rows:
+    """Replace the noted codes. Return the order, with an event if its holds have changed."""
+    before = shipping_holds(order)
+    order.noted_holds = sorted(map(str, codes)) or None
+    return [order] if shipping_holds(order) == before else order_updated(order, origin=origin)
+
+
+def note_request(request: OrderRequest, *, origin: Origin) -> Rows:
+    """Follow a request that is new or has just been decided."""
+    codes = set(request.order.noted_holds or ())
+    codes.discard(REQUEST_HOLDS.get((request.type, OrderRequest.Status.PENDING)))
+    if code := REQUEST_HOLDS.get((request.type, request.status)):
+        codes.add(code)
+    return note_holds(request.order, codes, origin=origin)
+
+
+def note_failed_refund(order: Order, amount: int, *, origin: Origin) -> Rows:
+    """Hold the order at once, or the failure's own event would say that everything can ship."""
+    if not may_be_for_goods(order, amount):
+        return []
+    return note_holds(order, {*(order.noted_holds or ()), Code.REFUND_FAILED}, origin=origin)
