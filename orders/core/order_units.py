@@ -48,6 +48,11 @@ class Units:
         return max(self.unshipped - self.removing, 0)
 
     @property
+    def fulfilled(self) -> int:
+        """Units that the buyer has been given, and that no refund by item has taken back."""
+        return max(self.ordered - self.removed - self.returned - self.unshipped, 0)
+
+    @property
     def refundable(self) -> int:
         return max(self.ordered - self.released - self.refunded - self.pending, 0)
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.tracking_links import with_link
 from orders.core.line_items import line_name
-from orders.core.order_units import parcels_of
+from orders.core.order_units import parcels_of, units_of
 from orders.models import CheckoutSession, Order
 
 
@@ -53,6 +53,12 @@ def shipped_word(order: Order) -> str:
 def shipments_of(order: Order) -> list[Parcel]:
     """Return the parcels, with links also for those from a store or an earlier release."""
     return [with_link(parcel) for parcel in parcels_of(order)]
+
+
+def removed_names(order: Order) -> list[str]:
+    """Name the units that were taken off the order before they shipped."""
+    lines = (line for line in units_of(order) if line.removed)
+    return item_names(order, [{"index": line.index, "quantity": line.removed} for line in lines])
 
 
 def item_names(order: Order, items: Iterable[ItemQuantity], *, times: str = "×") -> list[str]:

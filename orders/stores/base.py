@@ -7,7 +7,15 @@ from datetime import timedelta
 from typing import ClassVar, Protocol, runtime_checkable
 
 from orders.stores.quotes import Cart, ProductPage, Quote
-from orders.stores.records import Changes, Note, OrderSnapshot, Refund, ShippingUpdate, StoredOrder
+from orders.stores.records import (
+    Changes,
+    ItemsUpdate,
+    Note,
+    OrderSnapshot,
+    Refund,
+    ShippingUpdate,
+    StoredOrder,
+)
 
 
 class StoreError(Exception):
@@ -132,6 +140,17 @@ class ShippingUpdates(Protocol):
         self, order: OrderSnapshot, stored: StoredOrder, update: ShippingUpdate
     ) -> StoredOrder:
         """Write the update, but keep what the store's staff changed. Repeating this is harmless."""
+        ...
+
+
+@runtime_checkable
+class ItemsUpdates(Protocol):
+    """An optional method of a `Connector` whose copies have an `items_reference`."""
+
+    def record_items(
+        self, order: OrderSnapshot, stored: StoredOrder, update: ItemsUpdate
+    ) -> StoredOrder:
+        """Apply the removals that are new to the store. Repeating this is harmless."""
         ...
 
 

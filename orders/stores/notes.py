@@ -1,4 +1,4 @@
-"""Private notes for a store's staff: about their own refunds, and about Sarvex's parcels."""
+"""Private notes for a store's staff: about their own refunds, and about changes in Sarvex."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.core.line_items import line_name
 from orders.core.replacements import parcel_purpose
-from orders.currencies import format_amount
+from orders.currencies import format_amount, row_of
 from orders.stores.compare import is_closed
 from orders.stores.records import Note, OrderSnapshot, StoredOrder, StoredStatus
 
@@ -19,6 +19,8 @@ def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
     notes = (
         note_for(order, stored),
         *_replaced_refunds(order, stored),
+        *(item_notes(order) if stored.items_reference is None else ()),
+        _used_codes(order, stored),
         _parcels(order),
         *_replacements(order),
     )
@@ -74,6 +76,54 @@ def _replaced_refunds(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Not
                 f" entered here. Check that the entry {' and '.join(checks)}."
             )
             yield Note(reference=f"entered {refund.reference}", text=text)
+
+
+def item_notes(order: OrderSnapshot) -> Iterator[Note]:
+    """Tell staff what to do by hand if their store takes no `ItemsUpdate`."""
+    if order.items is None:
+        return
+    for removal in order.items.removals:
+        sentences = []
+        for sentence, counts in (
+            ("Do not pack {}.", [line.unshipped for line in removal.lines]),
+            ("Put {} back in stock by hand.", [line.restocked for line in removal.lines]),
+        ):
+            pairs = zip(removal.lines, counts, strict=True)
+            if units := [ItemQuantity(index=line.index, quantity=n) for line, n in pairs if n]:
+                sentences.append(sentence.format(_items(order, units)))
+        if sentences:
+            text = f"Items were taken off the order. {' '.join(sentences)} Enter no refund."
+            yield Note(reference=f"removed {removal.id}", text=text)
+    written, assigned = (
+        sum(part.tax for refund in refunds for part in refund.parts)
+        for refunds in (order.refunds, order.items.refunds)
+    )
+    rounding = row_of(order.currency).step * (len(order.line_items) + 1)
+    if abs(written - assigned) > rounding:
+        before, after = (format_amount(tax, order.currency) for tax in (written, assigned))
+        text = (
+            f"The refunds so far were written to the store with {before} of tax. For the items that"
+            f" they were assigned to, their tax is {after}. Sarvex's reports have that amount."
+        )
+        yield Note(reference=f"refunded tax {before} to {after}", text=text)
+
+
+def _used_codes(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
+    """WooCommerce returns a coupon's use for a cancelled order, but not for a refunded one."""
+    if not (order.is_cancelled_unshipped and order.quote):
+        return None
+    codes = ", ".join(
+        discount.code
+        for discount in order.quote.discounts
+        if (discount.uses_left, discount.buyer_uses_left) != (None, None)
+    )
+    if not codes or stored.status in (StoredStatus.CANCELLED, StoredStatus.SHIPPED):
+        return None
+    text = (
+        f"The order was cancelled before it shipped, but the store still counts its use of {codes}."
+        " To let the buyer have the discount again, raise the usage limit or send a new code."
+    )
+    return Note(reference="used codes", text=text)
 
 
 def _parcels(order: OrderSnapshot) -> Note | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
+from hashlib import sha256
 from typing import Any
 
 from orders.base.order_items import Parcel
@@ -27,6 +28,39 @@ class Refund:
     amount: int
     reason: str = ""
     parts: tuple[RefundPart, ...] = field(default=(), compare=False)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RemovedUnits:
+    """Units of the line at `index`. `unshipped` of them must not be packed."""
+
+    index: int
+    quantity: int
+    unshipped: int
+    restocked: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Removal:
+    """Units that left the order without a refund of their own. It never changes."""
+
+    id: str
+    lines: tuple[RemovedUnits, ...]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ItemsUpdate:
+    """What the store's refunds lack. `refunds` are the same ones, split as they were assigned."""
+
+    removals: tuple[Removal, ...]
+    refunds: tuple[Refund, ...]
+
+    @property
+    def reference(self) -> str:
+        """Changes whenever there is something new to write."""
+        splits = [(r.reference, [(p.amount, p.quantity) for p in r.parts]) for r in self.refunds]
+        facts = [removal.id for removal in self.removals], splits
+        return sha256(repr(facts).encode()).hexdigest()[:16]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -90,6 +124,8 @@ class OrderSnapshot:
     kept: int = 0
     refunded: int = 0
     shipping: ShippingUpdate | None = None
+    items: ItemsUpdate | None = None
+    is_cancelled_unshipped: bool = False  # after it was paid
 
 
 class StoredStatus(StrEnum):
@@ -110,6 +146,7 @@ class StoredOrder:
     difference in it is not reported. Each of `problems` is a sentence for the merchant about
     something else that is wrong with the copy, and how to end it. `shipping_reference` is that of
     the last `ShippingUpdate` written: empty before the first, and None if the store takes none.
+    `items_reference` is the same for an `ItemsUpdate`.
     `address` has the store's values for `ADDRESS_FIELDS`, if it gives them.
     """
 
@@ -127,6 +164,7 @@ class StoredOrder:
     is_tax_exact: bool = field(default=True, compare=False)
     problems: tuple[str, ...] = ()
     shipping_reference: str | None = field(default=None, compare=False)
+    items_reference: str | None = field(default=None, compare=False)
     address: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
 
     @property

@@ -5,13 +5,13 @@ from __future__ import annotations
 from datetime import datetime
 
 from orders.base.erased import ERASED
-from orders.core.order_units import parcels_of
-from orders.core.refund_records import read_account
+from orders.core.order_units import is_cancelled_unshipped, parcels_of
 from orders.core.shipments import is_pickup
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
+from orders.stores.item_updates import refunds_and_items
 from orders.stores.quotes import Quote
-from orders.stores.records import AddressCorrection, OrderSnapshot, Refund, ShippingUpdate
+from orders.stores.records import AddressCorrection, OrderSnapshot, ShippingUpdate
 
 PARCEL_FIELDS = {"carrier", "tracking_number", "tracking_url"}
 
@@ -23,7 +23,7 @@ def snapshot_of(order: Order, *, shipping: ShippingUpdate | None = None) -> Orde
     """
     checkout, captured = order.checkout, order.amount_captured
     uncaptured = max(order.amount_total - captured, 0) if captured else 0
-    account = read_account(order)
+    refunds, items = refunds_and_items(order)
     return OrderSnapshot(
         order_id=order.id,
         currency=order.currency,
@@ -41,10 +41,9 @@ def snapshot_of(order: Order, *, shipping: ShippingUpdate | None = None) -> Orde
         created_at=order.created_at,
         is_paid=is_captured(order) and not order.capture_failed,
         is_cancelled=order.status == Order.Status.CANCELLED,
-        refunds=tuple(
-            Refund(reference=r.reference, amount=r.amount, reason=r.reason, parts=r.parts)
-            for r in filter(None, [account.uncaptured, *account.refunds])
-        ),
+        is_cancelled_unshipped=is_cancelled_unshipped(order),
+        refunds=refunds,
+        items=items,
         kept=captured - order.amount_refunded,
         refunded=order.amount_refunded + uncaptured,
         shipping=shipping,

@@ -1,7 +1,7 @@
 """Bring a store's copy of one order up to date, writing nothing twice.
 
 A sync reads the copy and writes only what it lacks: the order, then its payment or cancellation,
-then its refunds, its shipping and any notes. Each write is announced in the database first. If its
+then refunds, items, shipping and any notes. Each write is announced in the database first. If its
 outcome stays unknown, the next sync looks for it, and does not take its absence as proof while it
 could still be running.
 """
@@ -19,6 +19,7 @@ from audit.masking import error_line
 from orders.stores import results, writes
 from orders.stores.base import (
     Connector,
+    ItemsUpdates,
     OrderNotes,
     ShippingUpdates,
     StoreError,
@@ -92,7 +93,16 @@ class _Sync:
             self._write(name, partial(connector.record_refund, order, stored, refund))
             stored = self.stored = replace(stored, refunds=(*stored.refunds, refund))
         copy = connector.read_order(order.order_id, stored.id) if refunds else stored
-        return copy and self._update_shipping(copy)
+        return copy and self._update_shipping(self._update_items(copy))
+
+    def _update_items(self, stored: StoredOrder) -> StoredOrder:
+        connector, update = self._connector, self.order.items
+        if update is None or stored.items_reference in (None, update.reference):
+            return stored
+        if stored.status == StoredStatus.DELETED or not isinstance(connector, ItemsUpdates):
+            return stored
+        send = partial(connector.record_items, self.order, stored, update)
+        return self._write(f"items {update.reference}", send)
 
     def _update_shipping(self, stored: StoredOrder) -> StoredOrder:
         connector, update = self._connector, self.order.shipping
@@ -169,7 +179,7 @@ def _preference(copy: StoredOrder) -> tuple[bool, bool]:
 
 def _visible_writes(stored: StoredOrder) -> set[str]:
     names = {writes.CREATE, *(f"refund {refund.reference}" for refund in stored.refunds)}
-    names.add(f"shipping {stored.shipping_reference}")
+    names |= {f"shipping {stored.shipping_reference}", f"items {stored.items_reference}"}
     if stored.is_paid:
         names.add(writes.PAY)
     return names | {"cancel"} if stored.status == StoredStatus.CANCELLED else names

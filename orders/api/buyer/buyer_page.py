@@ -21,6 +21,7 @@ from orders.api.buyer.tickets import begin_visit
 from orders.base.actor_names import connection_id_of
 from orders.checkouts.delivery import destinations
 from orders.core.buyer_links import BuyerLink, account_path, read_link
+from orders.core.shipments import removed_names
 from orders.mails.receipts import receipt
 from orders.models import CheckoutSession, Order
 from orders.printing.contents import Dates, parcel_rows, refund_rows
@@ -105,6 +106,7 @@ def _order_details(order: Order, link: BuyerLink) -> dict[str, Any]:
         "granted_budget": budget_confirmation(order),
         "destinations": places,
         "parcels": parcel_rows(order, dates),
+        "removed": removed_names(order),
         "refunds": refund_rows(order, dates),
         "receipt_path": f"{link.path}/receipt",
         "is_unpaid": bool(unpaid_notice(order)),

@@ -13,6 +13,7 @@ from orders.core.access import Principal
 from orders.core.buyer_links import buyer_url
 from orders.core.purchase_status.flags import PurchaseFacts, Sign
 from orders.core.purchase_status.states import state_of
+from orders.core.shipments import removed_names
 from orders.models import Order
 from orders.purchases.buyer_status import order_status
 from orders.purchases.purchase_facts import facts_of_orders
@@ -37,7 +38,9 @@ def status_of(principal: Principal, order: Order, facts: PurchaseFacts) -> Order
     zone = ZoneInfo(order.merchant.time_zone)
     if principal.is_agent:
         status = order_status(facts, zone)
-        return OrderStatus(status.code, status.title, f"{status.message} {status.advice}".strip())
+        removed = ", ".join(removed_names(order)) if status.code not in ENDED else ""
+        sentences = status.message, removed and f"Will not be sent: {removed}.", status.advice
+        return OrderStatus(status.code, status.title, " ".join(filter(None, sentences)))
     state = state_of(facts, zone=zone)
     return OrderStatus(state.code, state.word, state.headline.strip())
 

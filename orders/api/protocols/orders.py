@@ -16,11 +16,12 @@ from audit.models import MutationAttempt
 from audit.snapshot import one_moment
 from orders.api.protocols.sessions import Session
 from orders.base.json_documents import time_text
-from orders.base.order_items import PENDING as REFUND_PENDING
 from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.tracking_links import custom_link
 from orders.core.buyer_links import buyer_url
-from orders.core.order_units import digital_lines, units_of
+from orders.core.order_account import Account, uncaptured_reference
+from orders.core.order_units import units_of
+from orders.core.refund_records import read_account
 from orders.core.replacements import parcel_purpose
 from orders.core.shipments import shipments_of
 from orders.models import ExternalMovement, Operation, Order
@@ -29,6 +30,8 @@ from orders.stores.quotes import Quote
 PENDING, COMPLETED, FAILED = "pending", "completed", "failed"
 REFUND, DISPUTE, CANCELLATION = "refund", "dispute", "cancellation"
 PRICE_ADJUSTMENT = "price_adjustment"
+
+Assigned = dict[str, dict[int, int]]
 
 # From the buyer's side: a dispute that the merchant won has failed.
 EXTERNAL_STATUSES: dict[str, str] = {
@@ -54,7 +57,7 @@ class Adjustment:
 
 
 class LineProgress(NamedTuple):
-    """A line's units. Those that were refunded by item are neither `current` nor `fulfilled`."""
+    """A line's units. Those taken off the order are neither `current` nor `fulfilled`."""
 
     current: int
     fulfilled: int
@@ -133,37 +136,43 @@ def placed_order(order_id: str, *, base_url: str, reader: str = "") -> PlacedOrd
     with one_moment():
         order = Order.objects.select_related("checkout").get(id=order_id)
         operations = list(order.operations.order_by("retry_count"))
+        account = read_account(order)
+        assigned = _assigned_units(order, account)
         adjustments = [
-            *_payment_changes(order, operations),
-            *_refunds(operations),
-            *_external_movements(order),
+            *_payment_changes(order, operations, assigned),
+            *_refunds(operations, assigned),
+            *_external_movements(order, assigned),
             *_offline_refunds(order),
         ]
         shipments = [_shipment(order, *entry) for entry in enumerate(shipments_of(order))]
     url = buyer_url(order.checkout_id, actor=reader or order.actor, base_url=base_url)
-    checkout = order.checkout
+    checkout, is_open = order.checkout, order.status in Order.UNSHIPPED
     session = Session(checkout=checkout, status=checkout.status, buyer=order.buyer, buyer_url=url)
     return PlacedOrder(
         order=order,
         quote=session.quote,  # a checkout cannot be changed once it has had an order
         permalink_url=url,
-        lines=list(_progress(order)),
+        lines=[
+            LineProgress(units.fulfilled + units.unshipped * is_open, units.fulfilled)
+            for units in account.lines
+        ],
         shipments=shipments,
         adjustments=sorted(adjustments, key=lambda change: (change.occurred_at, change.id)),
     )
 
 
-def _progress(order: Order) -> Iterator[LineProgress]:
-    """A refund by amount removes no unit that has shipped: the buyer may be keeping it."""
-    kept = [item["quantity"] for item in order.line_items]
-    for refund in order.item_refunds or ():
-        for line in refund["lines"] if refund["status"] != REFUND_PENDING else ():
-            kept[line["index"]] -= line["quantity"] - line["repeated"]
-    needs_no_parcel = digital_lines(order) if order.status == Order.Status.SHIPPED else []
-    for units in units_of(order):
-        waiting = 0 if units.index in needs_no_parcel else units.unshipped
-        fulfilled = max(kept[units.index] - waiting, 0)
-        yield LineProgress(fulfilled + waiting * (order.status in Order.UNSHIPPED), fulfilled)
+def _assigned_units(order: Order, account: Account) -> Assigned:
+    """Return units by the reference of their refund or uncaptured amount.
+
+    A full refund by amount names none: the buyer may be keeping what has shipped.
+    """
+    entries = order.item_refunds or ()
+    named = {name for entry in entries for name in (entry["refund"], *entry.get("covers", ()))}
+    return {
+        refund.reference: {i: part.quantity for i, part in enumerate(refund.parts) if part.quantity}
+        for refund in filter(None, [account.uncaptured, *account.refunds])
+        if refund.reference in named
+    }
 
 
 def _shipment(order: Order, position: int, parcel: Parcel) -> Shipment:
@@ -193,7 +202,9 @@ def _quantities(items: Iterable[ItemQuantity]) -> dict[int, int]:
     return {item["index"]: item["quantity"] for item in items}
 
 
-def _payment_changes(order: Order, operations: list[Operation]) -> Iterator[Adjustment]:
+def _payment_changes(
+    order: Order, operations: list[Operation], assigned: Assigned
+) -> Iterator[Adjustment]:
     if order.status == Order.Status.CANCELLED:
         released = (operation.released_at for operation in operations if operation.released_at)
         at = next(released, order.updated_at)
@@ -202,10 +213,11 @@ def _payment_changes(order: Order, operations: list[Operation]) -> Iterator[Adju
     elif order.amount_captured not in (0, order.amount_total):
         uncaptured = order.amount_total - order.amount_captured
         at = order.captured_at or order.created_at
-        yield _adjustment(PRICE_ADJUSTMENT, order.id, COMPLETED, uncaptured, at)
+        change = _adjustment(PRICE_ADJUSTMENT, order.id, COMPLETED, uncaptured, at)
+        yield replace(change, quantities=assigned.get(uncaptured_reference(order), {}))
 
 
-def _refunds(operations: list[Operation]) -> Iterator[Adjustment]:
+def _refunds(operations: list[Operation], assigned: Assigned) -> Iterator[Adjustment]:
     """Yield one adjustment for all attempts of a refund. An unknown outcome is pending."""
     first: dict[str, Operation] = {}
     last: dict[str, Operation] = {}
@@ -218,10 +230,10 @@ def _refunds(operations: list[Operation]) -> Iterator[Adjustment]:
         status = COMPLETED if is_paid else FAILED if refund.is_final else PENDING
         change = _adjustment(REFUND, root_id, status, refund.amount, first[root_id].created_at)
         lines = refund.handler_request.get("items", {}).get("lines", ())
-        yield replace(change, quantities=_quantities(lines))
+        yield replace(change, quantities=_quantities(lines) or assigned.get(root_id, {}))
 
 
-def _external_movements(order: Order) -> Iterator[Adjustment]:
+def _external_movements(order: Order, assigned: Assigned) -> Iterator[Adjustment]:
     """Yield those that are or were part of the order's amounts."""
     movements = order.external_movements.filter(
         operation=None, currency=order.currency, amount__gt=0, status__in=EXTERNAL_STATUSES
@@ -232,7 +244,9 @@ def _external_movements(order: Order) -> Iterator[Adjustment]:
         kind = DISPUTE if movement.kind == ExternalMovement.Kind.DISPUTE else REFUND
         at = movement.withdrawn_at or movement.made_at or movement.created_at
         source = f"{order.id}:{movement.reference}"
-        yield _adjustment(kind, source, EXTERNAL_STATUSES[movement.status], movement.amount, at)
+        change = _adjustment(kind, source, EXTERNAL_STATUSES[movement.status], movement.amount, at)
+        reference = movement.operation_name or movement.reference
+        yield replace(change, quantities=assigned.get(reference, {}))
 
 
 def _offline_refunds(order: Order) -> Iterator[Adjustment]:

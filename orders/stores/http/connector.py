@@ -17,7 +17,14 @@ from orders.stores.http import copies, pricing, product_search
 from orders.stores.http.client import Client, ReadRejected, signing_key
 from orders.stores.http.fields import Fields, Malformed
 from orders.stores.quotes import Cart, ProductPage, Quote
-from orders.stores.records import Changes, OrderSnapshot, Refund, ShippingUpdate, StoredOrder
+from orders.stores.records import (
+    Changes,
+    ItemsUpdate,
+    OrderSnapshot,
+    Refund,
+    ShippingUpdate,
+    StoredOrder,
+)
 from orders.stores.search_terms import Query
 
 VERSION = 1
@@ -121,6 +128,16 @@ class HttpStore:
             {"order_id": order.order_id, "refund": copies.refund_document(order, refund)},
             partial(copies.confirm_refund, order_id=order.order_id, reference=refund.reference),
             idempotency_key=_key(order.order_id, "refund", refund.reference),
+        )
+
+    def record_items(
+        self, order: OrderSnapshot, stored: StoredOrder, update: ItemsUpdate
+    ) -> StoredOrder:
+        return self._client.call(
+            "order.update_items",
+            {"order_id": order.order_id, "items": copies.items_document(order, update)},
+            partial(copies.confirm_items, order_id=order.order_id, reference=update.reference),
+            idempotency_key=_key(order.order_id, "items", update.reference),
         )
 
     def record_shipping(

@@ -13,6 +13,7 @@ from orders.stores.quotes import Quote, QuotedLine
 from orders.stores.records import (
     ADDRESS_FIELDS,
     Changes,
+    ItemsUpdate,
     OrderSnapshot,
     Refund,
     ShippingUpdate,
@@ -61,6 +62,30 @@ def refund_document(order: OrderSnapshot, refund: Refund) -> dict[str, Any]:
         "shipping_amount": refund.parts[-1].amount if refund.parts else 0,
         "shipping_tax": refund.parts[-1].tax if refund.parts else 0,
     }
+
+
+def items_document(order: OrderSnapshot, update: ItemsUpdate) -> dict[str, Any]:
+    """Return the `items` of order.update_items. Only its removals restock."""
+    removals = [
+        {
+            "id": removal.id,
+            "line_items": [
+                {
+                    **_line_key(order, line.index),
+                    "quantity": line.quantity,
+                    "unshipped": line.unshipped,
+                    "restock": line.restocked,
+                }
+                for line in removal.lines
+            ],
+        }
+        for removal in update.removals
+    ]
+    refunds = [refund_document(order, refund) for refund in update.refunds]
+    for refund in refunds:
+        for line in refund["line_items"]:
+            del line["restock"]
+    return {"reference": update.reference, "removals": removals, "refunds": refunds}
 
 
 def shipping_document(order: OrderSnapshot, update: ShippingUpdate) -> dict[str, Any]:
@@ -148,6 +173,13 @@ def confirm_refund(body: Fields, *, order_id: str, reference: str) -> None:
         raise body.error("order.refunds", "must include the refund's reference")
 
 
+def confirm_items(body: Fields, *, order_id: str, reference: str) -> StoredOrder:
+    copy = parse_copy(body, order_id=order_id)
+    if copy.items_reference != reference:
+        raise body.error("order.items_reference", "must be the update's reference")
+    return copy
+
+
 def confirm_shipping(body: Fields, *, order_id: str, reference: str) -> StoredOrder:
     copy = parse_copy(body, order_id=order_id)
     if copy.shipping_reference != reference:
@@ -182,11 +214,14 @@ def _copy(order: Fields) -> StoredOrder:
         refunds=tuple(map(_refund, order.objects("refunds"))),
         carrier=order.text("carrier", most=100, required=False) or None,
         tracking_number=order.text("tracking_number", most=200, required=False) or None,
-        shipping_reference=order.added("shipping_reference", "")
-        if order.has("shipping_reference")
-        else None,
+        shipping_reference=_reference(order, "shipping_reference"),
+        items_reference=_reference(order, "items_reference"),
         address={name: str(address[name] or "") for name in ADDRESS_FIELDS if name in address},
     )
+
+
+def _reference(order: Fields, name: str) -> str | None:
+    return order.added(name, "") if order.has(name) else None
 
 
 def _refund(refund: Fields) -> Refund:

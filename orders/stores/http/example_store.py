@@ -169,6 +169,22 @@ def refund_order(db: Db, request: Json) -> Json:
     return get_order(db, request)
 
 
+def update_items(db: Db, request: Json) -> Json:
+    """Keep the update for the packers and the books, and restock each removal once."""
+    found = db.execute("SELECT * FROM orders WHERE order_id = :order_id", request).fetchone()
+    if found is None:
+        raise Rejected("unknown_order", "There is no such order.")
+    details = json.loads(found["details"]) | {"items": request["items"]}
+    applied = details.setdefault("removal_ids", [])
+    for removal in request["items"]["removals"]:
+        if removal["id"] not in applied:
+            applied.append(removal["id"])
+            lines = removal["line_items"]
+            db.executemany("UPDATE products SET stock = stock + :restock WHERE sku = :sku", lines)
+    db.execute("UPDATE orders SET details = ? WHERE id = ?", [json.dumps(details), found["id"]])
+    return changed(db, request["order_id"])
+
+
 def update_shipping(db: Db, request: Json) -> Json:
     """Apply only what differs from the last update, so that later changes by staff stay."""
     found = db.execute("SELECT * FROM orders WHERE order_id = :order_id", request).fetchone()
@@ -242,6 +258,7 @@ def describe(db: Db, row: sqlite3.Row) -> Json:
         "refunds": [dict(refund) for refund in refunds],
         "carrier": row["carrier"],
         "tracking_number": row["tracking_number"],
+        "items_reference": details.get("items", {}).get("reference", ""),
         "shipping_reference": details.get("shipping", {}).get("reference", ""),
     }
 
@@ -267,6 +284,7 @@ ACTIONS: dict[str, Callable[[Db, Json], Json]] = {
     "order.pay": pay_order,
     "order.cancel": cancel_order,
     "order.refund": refund_order,
+    "order.update_items": update_items,
     "order.update_shipping": update_shipping,
     "orders.changes": list_changes,
 }

@@ -127,9 +127,10 @@ def _settling(viewer: Viewer, checkout: CheckoutSession) -> list[Offer]:
     """Return where staff settle a payment whose records here were lost."""
     if not viewer.is_staff:
         return []
+    may_settle = viewer.may("orders.resolve_operation")
     return [
         Offer(
-            words="Create order or release payment",
+            words="Create order or release payment" if may_settle else "View payment",
             address=reverse("admin:orders_orphancharge_change", args=[charge.id]),
             is_main=True,
         )

@@ -8,7 +8,9 @@ from django.utils import timezone
 
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED
 from orders.models import Finding, Order
+from orders.stores.notes import item_notes
 from orders.stores.retry import writes_again
+from orders.stores.snapshots import snapshot_of
 from orders.ui.stores.retry_step import PERMISSION
 from orders.ui.stores.sync_status import store_orders, sync_status
 from orders.ui.viewer import Viewer
@@ -24,6 +26,7 @@ def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
     return {
         "sync": status,
         "doubled": doubled,
+        "item_notes": list(item_notes(snapshot_of(order))) if order.item_refunds else [],
         "has_store_problem": status.has_problem or bool(doubled),
         "may_retry": viewer.may(PERMISSION),
         "retry_writes_again": writes_again(row, order),

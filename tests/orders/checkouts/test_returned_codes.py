@@ -44,7 +44,7 @@ def test_an_accepted_cancellation_returns_the_use(acme, percent_off):
 def test_the_cancel_form_returns_the_use(acme):
     code = add_code(acme)
 
-    member_of(acme, "manager").do(f"/orders/{buy(acme)}/cancel-order", reason="other", note="Asked.")
+    member_of(acme, "manager").do(f"/orders/{buy(acme)}/cancel-order")
 
     assert times_used(acme, code) == 0
 

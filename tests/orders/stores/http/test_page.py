@@ -11,7 +11,14 @@ import pytest
 from orders.core.order_account import RefundPart
 from orders.stores.http.example_store import ACTIONS
 from orders.stores.quotes import CartItem
-from orders.stores.records import AddressCorrection, Refund, ShippingUpdate
+from orders.stores.records import (
+    AddressCorrection,
+    ItemsUpdate,
+    Refund,
+    Removal,
+    RemovedUnits,
+    ShippingUpdate,
+)
 from sarvex.dev.servers import CHECKOUT
 from tests.orders.stores.http.samples import ADDRESS, DAY, a_cart, a_snapshot
 
@@ -41,6 +48,9 @@ def test_shows_a_real_exchange_for_every_action(http_store):
     parts = shirt, RefundPart(amount=0, tax=0)
     refund = Refund(reference="op_1", amount=2430, reason="Too small", parts=parts)
     connector.record_refund(order, stored, refund)
+    removed = RemovedUnits(index=0, quantity=1, unshipped=1, restocked=1)
+    removals = (Removal(id="9f2c", lines=(removed,)),)
+    connector.record_items(order, stored, ItemsUpdate(removals=removals, refunds=(refund,)))
     parcel = {"id": "shp_1", "line_items": [{"index": 0, "quantity": 1}], "tracking_url": None}
     moved = ADDRESS | {"line1": "2 Main St"}
     update = ShippingUpdate(

@@ -1,0 +1,67 @@
+"""An order's refunds as its store records them, and the units that those refunds do not name.
+
+A store cannot change a refund, and may get it before or after its amount is assigned. So a refund
+is always written as it was made, and an `ItemsUpdate` brings what was decided later.
+"""
+
+from __future__ import annotations
+
+from copy import copy
+
+from orders.base.order_items import PENDING, ItemRefund, restocked
+from orders.core.order_account import uncaptured_reference
+from orders.core.refund_records import read_account
+from orders.models import Operation, Order
+from orders.stores.records import ItemsUpdate, Refund, Removal, RemovedUnits
+
+
+def refunds_and_items(order: Order) -> tuple[tuple[Refund, ...], ItemsUpdate | None]:
+    """Return the refunds to write, and the update if they do not say everything."""
+    refunds, entries = _refunds(order), order.item_refunds or []
+    at_capture = entries[:1] if _was_captured_by_item(order) else []
+    later = entries[len(at_capture) :]
+    # 0.4.0 stored no `paid`, and left such units to the store's staff.
+    unlisted = (entry for entry in later if entry.get("paid") == 0 and entry["status"] != PENDING)
+    removals = tuple(removal for removal in map(_removal, unlisted) if removal.lines)
+    as_made = refunds
+    if any(entry.get("covers") for entry in later):
+        unassigned = copy(order)
+        unassigned.item_refunds = [*at_capture, *({**entry, "covers": {}} for entry in later)]
+        as_made = _refunds(unassigned)
+    is_restated = [refund.parts for refund in refunds] != [refund.parts for refund in as_made]
+    update = ItemsUpdate(removals=removals, refunds=refunds)
+    return as_made, update if removals or is_restated else None
+
+
+def _refunds(order: Order) -> tuple[Refund, ...]:
+    account = read_account(order)
+    return tuple(
+        Refund(reference=r.reference, amount=r.amount, reason=r.reason, parts=r.parts)
+        for r in filter(None, [account.uncaptured, *account.refunds])
+    )
+
+
+def _was_captured_by_item(order: Order) -> bool:
+    """Whether the capture itself wrote the order's first entry."""
+    covers = order.item_refunds[0].get("covers", {}) if order.item_refunds else {}
+    if uncaptured_reference(order) not in covers:
+        return False
+    return order.operations.filter(
+        status=Operation.Status.SUCCEEDED,
+        amount=order.amount_captured,
+        handler_request__has_key="captured_items",
+    ).exists()
+
+
+def _removal(entry: ItemRefund) -> Removal:
+    stock = restocked(entry)
+    lines = (
+        RemovedUnits(
+            index=line["index"],
+            quantity=line["quantity"] - line["repeated"],
+            unshipped=line["unshipped"],
+            restocked=stock.get(line["index"], 0),
+        )
+        for line in entry["lines"]
+    )
+    return Removal(id=entry["id"], lines=tuple(line for line in lines if line.quantity))

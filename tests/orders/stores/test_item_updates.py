@@ -1,0 +1,132 @@
+"""Units that leave an order without a refund of their own, from the API to the store."""
+
+import pytest
+
+from tests.http_store import http_store  # noqa: F401
+from tests.orders.stores.test_following import buy, do, notes, shop, sync  # noqa: F401
+from tests.orders.stores.woocommerce.samples import net_tax
+from tests.people import member_of
+from tests.stores import items
+from tests.vat_shop import units
+
+pytestmark = pytest.mark.slow
+
+BY_AMOUNT = pytest.mark.parametrize("verb", ["refund", "capture"])
+
+
+def take_amount(merchant, verb, line_items=None):
+    """Buy, then refund or leave uncaptured the price of the second line, by amount."""
+    order_id = buy(merchant, line_items, capture="manual" if verb == "capture" else "automatic")
+    total = merchant.order(order_id)["amount_total"]
+    price = merchant.order(order_id)["line_items"][1]["amount_total"]
+    do(merchant, order_id, verb, amount=price if verb == "refund" else total - price)
+    return order_id
+
+
+def assign(merchant, order_id):
+    do(merchant, order_id, "assign", line_items=units(0, 1), restock=True)
+
+
+@pytest.mark.usefixtures("shop")
+class TestWooCommerce:
+    def test_gets_the_units_that_a_capture_left_out(self, acme, woo):
+        order_id = buy(acme, capture="manual")
+        sync(order_id)
+
+        do(acme, order_id, "capture", line_items=units(3), restock=True)
+        sync(order_id)
+
+        assert (woo.stock("MUG"), woo.stock("TEE"), notes(woo)) == (7, 10, [])
+
+    @BY_AMOUNT
+    @pytest.mark.parametrize("is_recorded", [True, False])
+    def test_gets_one_note_for_an_assignment_and_later_refunds(self, acme, woo, verb, is_recorded):
+        woo.edit_product("TEE", name="Tee")
+        order_id = take_amount(acme, verb)
+        if is_recorded:
+            sync(order_id)
+
+        assign(acme, order_id)
+        sync(order_id)
+        do(acme, order_id, "refund", line_items=units(3), restock=True)
+        sync(order_id)
+        do(acme, order_id, "refund")
+        sync(order_id)
+
+        [note] = notes(woo)
+        assert "Do not pack 1 × Tee. Put 1 × Tee back in stock by hand." in note
+        assert (woo.stock("MUG"), woo.stock("TEE")) == (10, 9)
+        assert net_tax(woo) == {"State": 0, "City": 0}
+
+    def test_is_told_the_tax_of_the_assigned_items(self, acme, woo):
+        woo.edit_product("TEE", tax_status="none")
+        order_id = take_amount(acme, "refund")
+        sync(order_id)
+
+        assign(acme, order_id)
+        sync(order_id)
+
+        assert "their tax is 0.00 USD" in notes(woo)[-1]
+
+    def test_is_told_not_to_pack_a_free_sample(self, acme, woo):
+        woo.add_product("SAMPLE", "0", name="Sample")
+        order_id = buy(acme, items(MUG=1, SAMPLE=1))
+        sync(order_id)
+
+        do(acme, order_id, "refund", line_items=units(0, 1))
+        sync(order_id)
+
+        [note] = notes(woo)
+        assert "Do not pack 1 × Sample." in note
+        assert "stock" not in note
+        assert woo.refunds() == []
+
+    def test_is_told_that_a_cancelled_order_still_uses_its_coupon(self, acme, woo):
+        woo.add_coupon("once", "10", usage_limit=1)
+        order_id = buy(acme, discount_codes=["once"])
+
+        do(acme, order_id, "refund")
+        sync(order_id)
+
+        assert "still counts its use of once" in notes(woo)[-1]
+
+
+class TestHttpStore:
+    @pytest.fixture
+    def store(self, alone, acme, http_store):  # noqa: F811
+        http_store.connect(acme)
+        return http_store
+
+    @BY_AMOUNT
+    def test_restocks_assigned_units_once_and_gets_the_refund_by_item(self, acme, store, verb):
+        order_id = take_amount(acme, verb, items(MUG=2, POSTER=1))
+        sync(order_id)
+        store.drop("order.update_items", after=True)
+
+        assign(acme, order_id)
+        sync(order_id)
+        do(acme, order_id, "refund", line_items=units(2))
+        sync(order_id)
+
+        first, second = (request["items"] for request in store.received("order.update_items"))
+        assert first["removals"] == second["removals"]
+        assert first["removals"][0]["line_items"] == [
+            {"index": 1, "sku": "POSTER", "quantity": 1, "unshipped": 1, "restock": 1}
+        ]
+        lines = [line for refund in second["refunds"] for line in refund["line_items"]]
+        assert [(line["sku"], line["amount"]) for line in lines] == [("POSTER", 972), ("MUG", 2592)]
+        assert store.stock("POSTER") == 3
+
+    def test_without_the_action_gets_refunds_that_fit_its_lines(self, acme, store):
+        store.edit("order.", lambda body: body["order"].pop("items_reference", ""), times=100)
+        order_id = take_amount(acme, "refund", items(MUG=2, POSTER=1))
+        sync(order_id)
+
+        assign(acme, order_id)
+        do(acme, order_id, "refund", line_items=units(2))
+        sync(order_id)
+
+        refunds = [request["refund"] for request in store.received("order.refund")]
+        assert sum(refund["line_items"][0]["amount"] for refund in refunds) == 2592
+        assert store.received("order.update_items") == []
+        assert "Do not pack 1 × Poster." in member_of(acme, "shipper").see(f"/orders/{order_id}")
