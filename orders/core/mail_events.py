@@ -9,6 +9,7 @@ from django.conf import settings
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
+from orders.base.order_items import Parcel
 from orders.core.rules.address_request_rules import needs_buyer
 from orders.models import (
     Card,
@@ -75,6 +76,15 @@ def budget_granted(consent: Consent) -> Rows:
 def parcel_shipped(order: Order, parcel_id: str, *, traceparent: str) -> Rows:
     """Queue the buyer's notice of a parcel."""
     return _update(Mail.Kind.SHIPMENT, order, {"parcel_id": parcel_id}, traceparent=traceparent)
+
+
+def tracking_changed(order: Order, parcel: Parcel, mutation_id: str, *, traceparent: str) -> Rows:
+    """Queue the buyer's notice of new tracking details, unless there is nothing to track."""
+    number = parcel["tracking_number"]
+    if parcel["delivered_at"] or not (number or parcel["tracking_url"]):
+        return []
+    details = {"parcel_id": parcel["id"], "correction": mutation_id, "tracking_number": number}
+    return _update(Mail.Kind.SHIPMENT, order, details, traceparent=traceparent)
 
 
 def refund_succeeded(refund: Operation, order: Order) -> Rows:

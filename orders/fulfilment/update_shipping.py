@@ -12,7 +12,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
 from orders.base.order_items import Parcel
-from orders.core import audit_lines, events
+from orders.core import audit_lines, events, mail_events
 from orders.core.address_books import correct_address
 from orders.core.api_objects.documents import order_document
 from orders.core.audit_lines import Origin
@@ -161,7 +161,14 @@ def _record(
         actor=origin.actor,
         created_at=origin.now,
     )
-    return [entry, correction, *events.order_updated(order, origin=origin)]
+    rows: Rows = [entry, correction, *events.order_updated(order, origin=origin)]
+    if changed.keys() & {*PARCEL_FIELDS, "tracking_url"} and (
+        parcel := named_parcel(order, changed)
+    ):
+        rows += mail_events.tracking_changed(
+            order, parcel, entry.mutation_id, traceparent=origin.traceparent
+        )
+    return rows
 
 
 def _record_refusal(claim: Claim, error: Refusal, *, now: datetime) -> None:

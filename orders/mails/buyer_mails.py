@@ -11,6 +11,7 @@ from django.utils.module_loading import import_string
 from orders.core.buyer_links import buyer_url
 from orders.core.order_units import parcels_of
 from orders.core.rules import request_rules
+from orders.core.shipments import shipments_of
 from orders.mails import order_updates, request_updates
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter, link
@@ -40,6 +41,8 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
         return (order_updates.placed(order), f"placed:{order.id}") if is_open else None
     if kind == Kind.REQUEST_DECIDED:
         return _request(order, payload)
+    if kind == Kind.SHIPMENT and "correction" in payload:
+        return _new_tracking(order, payload)
     if kind == Kind.SHIPMENT:
         return _shipment(order, payload["parcel_id"])
     if _store_emails_buyer(order):
@@ -76,10 +79,21 @@ def _shipment(order: Order, parcel_id: str) -> Due | None:
     # The store reports the completed order, but without Sarvex's tracking.
     is_last = order.status == Order.Status.SHIPPED and parcel == parcels[-1]
     is_tracked = parcel["tracking_number"] or parcel["tracking_url"]
-    is_known = parcel.get("source") == "store" or (is_last and not is_tracked)
+    is_known = parcel.get("source") == "store" or (
+        is_last and not is_tracked and "replaces" not in parcel
+    )
     if is_known and _store_emails_buyer(order):
         return None
     return order_updates.shipped(order, parcel), f"parcel:{parcel_id}"
+
+
+def _new_tracking(order: Order, payload: dict[str, Any]) -> Due | None:
+    """A number that was corrected again is not sent: the later correction has its own email."""
+    for parcel in shipments_of(order):
+        is_current = parcel["tracking_number"] == payload["tracking_number"]
+        if parcel["id"] == payload["parcel_id"] and is_current:
+            return order_updates.new_tracking(order, parcel), f"tracking:{payload['correction']}"
+    return None
 
 
 def _refund(order: Order, refund: Operation) -> Due | None:

@@ -8,7 +8,7 @@ from typing import Any
 from orders.base.order_items import ItemRefund, Parcel
 from orders.core.order_units import digital_lines, units_of
 from orders.core.rules.item_rules import quantities_of
-from orders.core.shipments import item_names
+from orders.core.shipments import is_pickup, item_names
 from orders.currencies import format_amount
 from orders.mails.receipts import receipt
 from orders.mails.write import Letter
@@ -35,27 +35,38 @@ def shipped(order: Order, parcel: Parcel) -> Letter:
         for line in [line for line in lines if line.index not in digital] or lines
     )
     what = "Your order" if has_everything else "Part of your order"
-    details = {"Carrier": parcel["carrier"], "Tracking number": parcel["tracking_number"]}
-    paragraphs = [f"{label}: {value}" for label, value in details.items() if value]
-    is_posted = paragraphs or parcel["tracking_url"] or _has_delivery(order)
-    state = "has shipped" if is_posted else "has been fulfilled"
+    note = ""
+    if "replaces" in parcel:
+        what, note = "A replacement for your order", " There is nothing more to pay."
+    elif not parcel["line_items"]:
+        what = "Another box of your order"
+    is_posted = parcel["carrier"] or parcel["tracking_number"] or parcel["tracking_url"]
+    has_address = (order.shipping_address or {}).get("line1")
+    state = "has shipped" if is_posted or has_address else "has been fulfilled"
+    if is_pickup(order, parcel):
+        state = "has been collected"
     subject = f"{what} {order.name} from {order.merchant.name} {state}"
+    return _parcel_letter(order, parcel, subject, f"{subject}.{note}")
+
+
+def new_tracking(order: Order, parcel: Parcel) -> Letter:
+    shop = order.merchant.name
+    subject = f"New tracking details for your order {order.name} from {shop}"
+    summary = f"{shop} has updated the tracking details for a parcel of your order {order.name}."
+    return _parcel_letter(order, parcel, subject, summary)
+
+
+def _parcel_letter(order: Order, parcel: Parcel, subject: str, summary: str) -> Letter:
+    details = {"Carrier": parcel["carrier"], "Tracking number": parcel["tracking_number"]}
     return _letter(
         Mail.Kind.SHIPMENT,
         order,
         subject,
-        summary=f"{subject}.",
+        summary=summary,
         items=item_names(order, parcel["line_items"]),
-        paragraphs=paragraphs,
+        paragraphs=[f"{label}: {value}" for label, value in details.items() if value],
         tracking_url=parcel["tracking_url"],
     )
-
-
-def _has_delivery(order: Order) -> bool:
-    """Whether it goes to an address, unlike a pickup or a download."""
-    pricing = order.checkout.pricing
-    is_pickup = pricing and pricing["quote"]["shipping_option"] in pricing.get("pickup_options", ())
-    return bool((order.shipping_address or {}).get("line1")) and not is_pickup
 
 
 def refunded(order: Order, amount: int, currency: str, items: ItemRefund | None) -> Letter:

@@ -21,6 +21,7 @@ from orders.core.operation_messages import (
     pending_message,
 )
 from orders.core.purchase_status.labels import BANKS_TAKE, NO_MONEY_TAKEN, reason_of_refusal
+from orders.core.shipments import is_pickup
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.handlers.base import BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
@@ -277,6 +278,8 @@ def _progress_title(line: MutationAttempt, order: Order | None) -> str:
     facts, is_last = line.handler_response, line.to_status == Order.Status.SHIPPED
     if line.mutation_type == "ship":
         place = " in the store" if line.actor == STORE else ""
+        if order and is_pickup(order):
+            return f"{'Order' if is_last else 'Items'} collected{place}"
         return f"{'Order' if is_last else 'Parcel'} shipped{place}"
     if is_last and order and order.item_refunds:
         return "Nothing left to ship: the other items were refunded"

@@ -1,0 +1,89 @@
+"""The wording of a pickup, and the buyer's notice of a corrected tracking number."""
+
+import pytest
+
+from orders.base.tracking_links import carrier_link
+from orders.core.buyer_links import buyer_url
+from orders.models import Order, ShippingOption
+from tests.orders.fulfilment.test_parcels import UPS, UPS_LINK, now_text, ship
+from tests.orders.mails.conftest import mails  # noqa: F401
+from tests.orders.mails.test_buyer_updates import new_mails
+from tests.people import member_of
+from tests.shop import new_key
+from tests.stores import items, open_cart
+from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves
+
+pytestmark = pytest.mark.slow
+
+
+def buy_for_pickup(shop):
+    stock_shelves(shop)
+    option = ShippingOption.objects.create(merchant_id=shop.id, name="Shop", amount=0, pickup=True)
+    cart = open_cart(
+        shop, items(MUG=2), buyer=BUYER, shipping_address=ADDRESS, shipping_option=option.id
+    )
+    return shop.complete(cart, new_key()).json()["order_id"]
+
+
+def buyer_page(client, order_id):
+    order = Order.objects.get(id=order_id)
+    return client.get(
+        buyer_url(order.checkout_id, actor=order.actor, base_url=""), follow=True
+    ).text
+
+
+def test_a_pickup_is_collected(acme, mails, client):  # noqa: F811
+    order_id, manager = buy_for_pickup(acme), member_of(acme, "manager")
+    path = f"/orders/{order_id}"
+    ship(acme, order_id, 1)
+    assert "Partially collected" in manager.see("/orders/")
+    new_mails(acme, mails)
+    assert "Mark as collected" in manager.see(f"{path}/ship")
+
+    page = manager.do(f"{path}/ship", quantity_0="1")
+
+    assert acme.order(order_id)["status"] == "shipped"
+    assert "Mark delivered" not in page
+    [mail] = new_mails(acme, mails)
+    for text in (page, mail, buyer_page(client, order_id), manager.see(f"{path}/packing-slip")):
+        assert "collected" in text
+        assert [line for line in text.lower().splitlines() if "shipped" in line] == []
+
+
+def test_a_pickup_that_is_posted_after_all_is_shipped(acme, client):
+    order_id = buy_for_pickup(acme)
+
+    acme.ask(order_id, "ship", UPS)
+
+    assert "Order shipped" in buyer_page(client, order_id)
+
+
+def test_a_corrected_tracking_number_is_mailed_once(acme, mails):  # noqa: F811
+    order_id = buy_items(acme)
+    acme.ask(order_id, "ship", UPS)
+    new_mails(acme, mails)
+
+    for numbers in (["1Z2", "1Z3", "1Z3"], ["1Z1"]):
+        for number in numbers:
+            acme.ask(order_id, "shipping", {"tracking_number": number})
+        [mail] = new_mails(acme, mails)
+        assert mail.startswith("[Test] New tracking details for your order #1001")
+        assert f"{UPS_LINK}{numbers[-1]}" in mail
+
+    for change in ({"tracking_number": None}, {"delivered_at": now_text()}, UPS):
+        acme.ask(order_id, "shipping", change)
+        assert new_mails(acme, mails) == []
+
+
+@pytest.mark.parametrize(
+    ("carrier", "link"),
+    [
+        ("DPD Classic", "https://tracking.dpd.de/status/en_US/parcel/0123"),
+        ("DPD (UK)", "https://track.dpd.co.uk/search?reference=0123"),
+        ("GLS Germany", "https://gls-group.com/EU/en/parcel-tracking?match=0123"),
+        ("GLS US", None),
+        ("DPD Local", None),
+    ],
+)
+def test_dpd_and_gls_have_links(carrier, link):
+    assert carrier_link(carrier, "0123") == link
