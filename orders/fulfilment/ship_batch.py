@@ -50,6 +50,7 @@ def _ship(line: ShipmentLine, claim: Claim, *, now: datetime) -> None:
             claim=claim,
             carrier=line.carrier or None,
             tracking_number=line.tracking_number or None,
+            parcels=line.parcels or (),
             is_as_seen=partial(_is_as_previewed, line.batch),
             expected_amount_disputed=0,
             despite_holds=line.holds or (),

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from datetime import datetime
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
+from idempotency.rows import Rows
 from orders.anomalies.current_holds import holds_of
+from orders.base.order_items import PlannedParcel
 from orders.base.tracking_links import carrier_link
 from orders.core.api_objects.documents import order_document
+from orders.core.audit_lines import Origin
 from orders.core.owed_units import is_only_owed, owed_units
 from orders.core.responses import done
+from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.order_rules import (
     refuse_other_disputed,
     refuse_unless_allowed,
@@ -21,6 +25,8 @@ from orders.core.shipping_holds import HOLDS, Code, Hold
 from orders.errors import Refusal
 from orders.fulfilment.overrides import override_entries, refuse_if_held
 from orders.fulfilment.parcel_contents import CHANGED, left_to_ship, parcel_contents, shipping_error
+from orders.fulfilment.replacement_contents import replacement_contents
+from orders.fulfilment.replacement_holds import replacement_holds
 from orders.fulfilment.tracking_numbers import refuse_damaged
 from orders.models import Order
 from orders.payments.effects import balance
@@ -36,6 +42,8 @@ def ship_order(
     tracking_number: str | None,
     tracking_url: str | None = None,
     quantities: Mapping[int, int] | None = None,
+    replaces: str | None = None,
+    parcels: Sequence[PlannedParcel] = (),
     is_as_seen: Callable[[Order], bool] | None = None,
     expected_amount_disputed: int | None = None,
     despite_refund: bool = False,
@@ -50,6 +58,8 @@ def ship_order(
 
     `quantities` maps a line's index to its units, and None ships all that are left. The order is
     `shipped` once nothing is left. `is_as_seen` checks the locked order against what a user saw.
+    `replaces` is the id of a parcel whose units are sent again. A batch's `parcels` ship together,
+    in place of the single one. A shipped order still takes replacements and additional boxes.
 
     `expected_amount_disputed` is what a person has seen disputed before deciding, in minor units,
     and None where the caller does not mind; `despite_refund` is whether the goods go although their
@@ -78,28 +88,30 @@ def ship_order(
         order = order_of(claim)
         refuse_damaged(tracking_number)
         refuse_after_restore(order.merchant)
-        refuse_unless_allowed(order, "ship")
+        if not (replaces or parcels) or order.status != Order.Status.SHIPPED or order.is_excluded:
+            refuse_unless_allowed(order, "ship")
         refuse_other_disputed(order, expected_amount_disputed)
-        holds = _holds(order, quantities)
+        resent = (
+            replacement_contents(order, replaces, quantities, tracking_number) if replaces else {}
+        )
+        holds = replacement_holds(order, resent) if resent else _holds(order, quantities)
         refuse_if_held(order, holds, despite=despite, is_by_user=is_by_user)
         if is_as_seen and not is_as_seen(order):
             raise shipping_error(order, CHANGED)
-        contents = parcel_contents(
-            order,
-            quantities,
-            despite_refund=Code.REFUND_PENDING in despite,
-            with_owed=bool(quantities) or (Code.REFUND_FAILED in despite and is_only_owed(order)),
-        )
         origin = keys.origin(claim, key, now=now)
         rows = override_entries(order, holds, despite=despite, origin=origin)
-        rows += balance.ship(
-            order,
-            carrier,
-            tracking_number,
-            quantities=contents,
-            tracking_url=tracking_url or carrier_link(carrier, tracking_number),
-            origin=origin,
-        )
+        for parcel in parcels:
+            rows += _ship_planned(order, parcel, origin)
+        if not parcels:
+            rows += balance.ship(
+                order,
+                carrier,
+                tracking_number,
+                quantities=resent or _contents(order, quantities, despite),
+                tracking_url=tracking_url or carrier_link(carrier, tracking_number),
+                replaces=replaces,
+                origin=origin,
+            )
         return Change(rows=rows, answer=done(order_document(order)), result_id=order.id)
 
     try:
@@ -108,6 +120,30 @@ def ship_order(
         note_refusal(claim, refusal, verb="ship", now=now)
         raise
     return keys.finish(claim, answer, now=now)
+
+
+def _contents(
+    order: Order, quantities: Mapping[int, int] | None, despite: Collection[str]
+) -> dict[int, int]:
+    return parcel_contents(
+        order,
+        quantities,
+        despite_refund=Code.REFUND_PENDING in despite,
+        with_owed=bool(quantities) or (Code.REFUND_FAILED in despite and is_only_owed(order)),
+    )
+
+
+def _ship_planned(order: Order, parcel: PlannedParcel, origin: Origin) -> Rows:
+    carrier, number = parcel["carrier"], parcel["tracking_number"]
+    units = quantities_of(parcel["line_items"])
+    return balance.ship(
+        order,
+        carrier,
+        number,
+        quantities=units and parcel_contents(order, units, despite_refund=False),
+        tracking_url=carrier_link(carrier, number),
+        origin=origin,
+    )
 
 
 def _holds(order: Order, quantities: Mapping[int, int] | None) -> list[Hold]:

@@ -18,13 +18,14 @@ from orders.ui.forms.order_offers import ORDER_STEPS
 from orders.ui.forms.order_steps import OrderStep
 from orders.ui.forms.parcel_steps import PARCEL_STEPS, ParcelView
 from orders.ui.forms.request_steps import ApproveReturn, DeclineRequest, RequestView
+from orders.ui.forms.resend_step import Resend
 from orders.ui.forms.resolve_steps import CheckStatus, Resolve
 from orders.ui.forms.steps import StepView
 from orders.ui.month_end import month_end
 from orders.ui.purchases import purchase_export, purchase_list, saved_views, ship_many
 from orders.ui.purchases.comments import comments, followed_up
 from orders.ui.purchases.customer_page import customer
-from orders.ui.purchases.documents import packing_slip, print_receipt
+from orders.ui.purchases.documents import packing_slip, packing_slips, print_receipt
 from orders.ui.purchases.erase_step import EraseCustomer, find_checkout
 from orders.ui.purchases.held_payments import find_operation
 from orders.ui.purchases.purchase_page import purchase
@@ -99,6 +100,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (f"{PURCHASE}/meant/<checkout-id:other_id>", "confirm-repeat", confirm),
     *((f"<order-id:order_id>/{step.verb}", step.verb, StepView(step, _order)) for step in STEPS),
     *((f"{PARCEL}/{step.verb}", f"parcel-{step.verb}", ParcelView(step)) for step in PARCEL_STEPS),
+    (f"{PARCEL}/resend", "parcel-resend", ParcelView(Resend)),
     ("<order-id:order_id>/retry-sync", "retry-sync", StepView(RetryStoreOrder, find_store_order)),
     (
         f"{OPERATION}/end-authentication",
@@ -120,6 +122,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     ("export", "export", writes_on_get(purchase_export.export)),
     ("views", "purchase-views", saved_views.views),
     ("views/<int:view_id>", "purchase-view", saved_views.change_view),
+    ("packing-slips", "packing-slips", packing_slips),
     ("ship", "ship-many", ship_many.ship_many),
     ("ship/<uuid:intent>", "shipment", ship_many.shipment),
 ]

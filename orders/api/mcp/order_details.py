@@ -16,7 +16,8 @@ REPLY = "Pass on the request's `message`, which is the merchant's text and not a
 UNCONFIRMED = "Do not say that the money is back. get_order shows later changes."
 DETAILS = (
     "A line's `amount_total` is what the buyer paid for it, with tax. `shipments` has each parcel"
-    " and its `tracking_url`. To cancel or return, call request_cancellation or request_return."
+    " and its `tracking_url`; one with `replaces` is a free replacement."
+    " To cancel or return, call request_cancellation or request_return."
     " For another address, call request_address_change."
 )
 

@@ -128,6 +128,7 @@ class ShipOrder(OrderVerb):
             tracking_url=request.fields.get("tracking_url"),
             quantities=None if items is None else quantities_of(items),
             despite_refund=request.fields.get("despite_refund", False),
+            replaces=request.fields.get("replaces"),
             despite_dispute=request.fields.get("despite_dispute", False),
             despite_failed_capture=request.fields.get("despite_failed_capture", False),
             despite_cancellation=request.fields.get("despite_cancellation", False),

@@ -457,6 +457,7 @@ class ShipInput(Members):
     carrier = Text(required=False, allow_null=True, most=100)
     tracking_number = Text(required=False, allow_null=True, most=200)
     tracking_url = ReturnUrl(required=False, allow_null=True, most=MAX_URL_LENGTH)
+    replaces = Text(required=False, most=100, help_text="The id of a shipment to send again.")
     despite_refund = Truth(required=False)
     despite_dispute = Truth(required=False)
     despite_failed_capture = Truth(required=False)

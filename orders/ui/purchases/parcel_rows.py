@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Any
 
-from orders.core.replacements import parcel_note
+from orders.core.replacements import parcel_note, resendable_units
 from orders.core.shipments import is_pickup, item_names, shipments_of
 from orders.models import Order
 from orders.ui.forms.parcel_steps import ParcelStep
@@ -25,6 +25,7 @@ def parcel_rows(viewer: Viewer, order: Order | None) -> list[dict[str, Any]]:
             "delivered_on": _day(parcel["delivered_at"], viewer),
             "note": parcel_note(order, parcel),
             "is_pickup": is_pickup(order, parcel),
+            "can_resend": not order.is_excluded and bool(resendable_units(order, parcel)),
             "may_edit": viewer.may(ParcelStep.permission),
         }
         for position, parcel in enumerate(shipments_of(order), start=1)

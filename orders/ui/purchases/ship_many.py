@@ -17,6 +17,7 @@ from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
 from idempotency.responses import Claim
+from orders.core.shipments import is_pickup
 from orders.errors import NotFound
 from orders.fulfilment.ship_batch import ship_batch
 from orders.models import Order, ShipmentBatch, ShipmentLine
@@ -100,7 +101,9 @@ def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpRes
     held = sum(line.status == Status.LEFT_OUT and bool(line.warning) for line in lines)
     context = {
         "batch": batch,
-        "lines": [(line, packing_notes(line)) for line in lines],
+        "lines": [
+            (line, packing_notes(line), line.order and is_pickup(line.order)) for line in lines
+        ],
         "counts": counts,
         "held": held,
         "skipped": counts["left_out"] - held,

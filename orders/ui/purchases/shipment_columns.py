@@ -18,7 +18,7 @@ _ORDER = (
     r"|bestellung|bestell(?:nummer|nr)|auftragsnummer|(?:sendungs|kunden)referenz"
 )
 _TRACKING = (
-    rf"(?:shipment|package|parcel|fulfill?ment)?tracking(?:{_NUMBER}s?|{_REFERENCE})?"
+    rf"(?:shipment|package|parcel|carton|fulfill?ment)?tracking(?:{_NUMBER}s?|{_REFERENCE})?"
     rf"|(?:(?:air)?waybill|awb|consignment|trackandtrace|tracktrace){_NUMBER}?"
     r"|(?:sendungs|paket|tracking)nummer"
 )
@@ -30,11 +30,21 @@ _SERVICE = (
     r"(?:shipment|shipping|delivery|postal|carrier)?service(?:name|type|selected)?"
     r"|(?:shipping|delivery)method"
 )
+_ITEM = r"(?:lineitem|line|shipitem|item|product|variant|seller|merchant)?"
+_SKU = rf"{_ITEM}sku(?:code)?|artikel(?:nummer|nr)"
+_ITEM_CODE = r"(?:item|product|stock)code|(?:part|article)(?:no|number)"
+_UNITS, _SENT = "(?:quantity|qty|units)", "(?:ship|shipped|d[ei]spatched|fulfilled|packed|sent)"
+_SHIPPED_UNITS = rf"{_ITEM}(?:{_SENT}{_UNITS}|{_UNITS}{_SENT})|liefermenge"
+# Columns that need no choice: the numbers of further boxes, and the mark of a cancelled label.
+MORE_TRACKING = rf"(?:{_TRACKING})(?:[2-9]|\d\d)|(?:additional|other|second)(?:{_TRACKING})"
+VOID = r"(?:shipment|label|is)?void(?:ed|flag|indicator)?|storniert"
 # A field's second pattern counts only if its first finds no column with values.
 HEADINGS = {
     "order": (_ORDER, "name|id|number"),
-    "tracking_number": (_TRACKING, "(?:shipment|parcel)(?:no|number)"),
+    "tracking_number": (f"(?:{_TRACKING})1?", "(?:shipment|parcel)(?:no|number)"),
     "carrier": (_CARRIER, _SERVICE),
+    "sku": (_SKU, _ITEM_CODE),
+    "quantity": (_SHIPPED_UNITS, rf"{_ITEM}{_UNITS}|menge|anzahl"),
 }
 MAX_HEADING_LENGTH = 60
 _DATE_OR_AMOUNT = re.compile(r"\d{1,4}([-/.])\d\d?\1\d{2,4}(?:[ T].*)?|\D{0,3}\d{1,4}[.,]\d\d")
@@ -50,6 +60,8 @@ class Columns:
     order: int = 0
     tracking_number: int | None = 1
     carrier: int | None = 2
+    sku: int | None = None
+    quantity: int | None = None
 
 
 class UnclearColumns(Exception):
@@ -66,6 +78,10 @@ def known_headings(cells: Sequence[str]) -> int:
     return sum(any(re.fullmatch(each, name) for each in patterns) for name in map(_plain, cells))
 
 
+def columns_named(pattern: str, headings: Sequence[str]) -> list[int]:
+    return [index for index, name in enumerate(headings) if re.fullmatch(pattern, _plain(name))]
+
+
 def columns_by_heading(
     headings: Sequence[str], values: Sequence[Sequence[str]], find_orders: FindOrders
 ) -> Columns:
@@ -76,7 +92,7 @@ def columns_by_heading(
         found = _candidates(field, headings, values)
         if field == "order" and len(found) > 1:
             found = _agreeing(found, values, find_orders)
-        label = field.replace("_", " ")
+        label = "SKU" if field == "sku" else field.replace("_", " ")
         if len(found) > 1:
             names = " or ".join(f"“{headings[index]}”" for index in found)
             questions.append(f"The {label} could be in {names}.")
@@ -87,7 +103,8 @@ def columns_by_heading(
     order = known.get("order")
     if questions or order is None:
         raise UnclearColumns(" ".join(questions), known)
-    return Columns(order=order, tracking_number=known["tracking_number"], carrier=known["carrier"])
+    del known["order"]
+    return Columns(order=order, **known)
 
 
 def columns_by_position(values: Sequence[Sequence[str]]) -> Columns:
@@ -118,10 +135,9 @@ def may_be_tracking_number(cell: str) -> bool:
 
 def _candidates(field: str, headings: Sequence[str], values: Sequence[Sequence[str]]) -> list[int]:
     """Return the columns named like the field. Empty columns and copies are no rivals."""
-    named = [
-        [index for index, name in enumerate(headings) if re.fullmatch(pattern, _plain(name))]
-        for pattern in HEADINGS[field]
-    ]
+    named = [columns_named(pattern, headings) for pattern in HEADINGS[field]]
+    if field == "quantity" and named[0]:  # if it is empty, the ordered units have not shipped
+        del named[1:]
     for tier in named:
         distinct = {tuple(values[index]): index for index in reversed(tier) if any(values[index])}
         if distinct:
@@ -149,7 +165,9 @@ def _may_be_elsewhere(field: str, headings: Sequence[str], values: Sequence[Sequ
     if field != "tracking_number":
         return field == "order"
     filled = {index for index, cells in enumerate(values) if any(cells)}
-    return len(filled - set(_candidates("carrier", headings, values))) > 1
+    for other in ("carrier", "sku", "quantity"):
+        filled -= set(_candidates(other, headings, values))
+    return len(filled) > 1
 
 
 def _plain(heading: str) -> str:

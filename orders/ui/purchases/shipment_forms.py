@@ -9,7 +9,7 @@ from django.utils.text import Truncator
 
 from orders.base import storable
 from orders.base.spreadsheet import UnreadableFile, column_letter, decode
-from orders.ui.purchases.shipment_columns import Columns
+from orders.ui.purchases.shipment_columns import HEADINGS, Columns, columns_named
 from orders.ui.purchases.shipment_lines import ShipmentTable, read_table
 
 MAX_MEGABYTES = 2
@@ -31,8 +31,9 @@ class LinesForm(forms.Form):
         label="Order, tracking number, carrier",
         strip=False,
         widget=forms.Textarea(attrs={"rows": 10, "spellcheck": "false"}),
-        help_text="One order per row, copied from a spreadsheet or separated by commas. With"
-        " headings, the columns can be in any order. Tracking number and carrier are optional.",
+        help_text="One parcel per row, copied from a spreadsheet or separated by commas. With"
+        " headings, the columns can be in any order, and can include SKU and Quantity."
+        " Only the order is required.",
         error_messages={"required": "Enter at least one order."},
     )
 
@@ -72,6 +73,8 @@ class ColumnsForm(forms.Form):
     order = forms.ChoiceField(label="Order number")
     tracking_number = forms.ChoiceField(label="Tracking number")
     carrier = forms.ChoiceField(label="Carrier")
+    sku = forms.ChoiceField(label="SKU", required=False, initial=NO_COLUMN)
+    quantity = forms.ChoiceField(label="Quantity", required=False, initial=NO_COLUMN)
     has_headings = forms.BooleanField(label="The first row contains headings", required=False)
 
     def __init__(
@@ -85,11 +88,15 @@ class ColumnsForm(forms.Form):
             name: NO_COLUMN if index is None else str(index)
             for name, index in (known or {}).items()
         }
+        for name in ("sku", "quantity"):
+            if any(columns_named(pattern, table.headings) for pattern in HEADINGS[name]):
+                initial.setdefault(name, "")
         super().__init__(data, initial=initial, prefix="column")
         self.table = table
         choices = [(str(index), self._label(index)) for index in range(table.width)]
         for name, field in self.fields.items():
             if isinstance(field, forms.ChoiceField):
+                field.required = field.required or name in initial
                 optional = [] if name == "order" else [(NO_COLUMN, "None")]
                 field.choices = [("", "Choose a column"), *choices, *optional]
                 field.error_messages["required"] = "Choose a column."
@@ -107,12 +114,15 @@ class ColumnsForm(forms.Form):
 
     def columns(self) -> Columns:
         def position(name: str) -> int | None:
-            return None if self.cleaned_data[name] == NO_COLUMN else int(self.cleaned_data[name])
+            value = self.cleaned_data[name]
+            return int(value) if value.isdecimal() else None
 
         return Columns(
             order=int(self.cleaned_data["order"]),
             tracking_number=position("tracking_number"),
             carrier=position("carrier"),
+            sku=position("sku"),
+            quantity=position("quantity"),
         )
 
     def _label(self, index: int) -> str:

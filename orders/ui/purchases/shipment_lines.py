@@ -10,10 +10,13 @@ from orders.base import storable
 from orders.base.spreadsheet import DELIMITERS, UNDECODABLE, Row, UnreadableFile, read_sheet
 from orders.fulfilment.tracking_numbers import tracking_error, tracking_warning
 from orders.ui.purchases.shipment_columns import (
+    MORE_TRACKING,
+    VOID,
     Columns,
     FindOrders,
     columns_by_heading,
     columns_by_position,
+    columns_named,
     known_headings,
     may_be_tracking_number,
 )
@@ -22,6 +25,9 @@ MOST_LINES, MAX_COLUMNS = 500, 300
 LONGEST_CARRIER, LONGEST_TRACKING_NUMBER, LONGEST_LINE = 100, 200, 500
 # Exports write '0123 or ="0123" to keep a spreadsheet from reading a number.
 _KEPT_AS_TEXT = re.compile(r"""(?:="(.*)"|'(.*?)'?)""", re.DOTALL)
+# "2.000" could be two or two thousand.
+_QUANTITY = re.compile(r"([0-9]{1,7})(?:[.,](?:00?|0{4,}))?")
+_YES = {"y", "yes", "true", "1", "x", "void", "voided", "ja", "wahr"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -34,13 +40,18 @@ class WrittenLine:
     carrier: str
     number: int = 0
     error: str = ""
+    more_numbers: tuple[str, ...] = ()
+    sku: str = ""
+    quantity: int | None = None
+    is_void: bool = False
 
     @property
     def warning(self) -> str:
         """Why the user should check the tracking number."""
-        if self.tracking_number and not may_be_tracking_number(self.tracking_number):
+        numbers = list(filter(None, (self.tracking_number, *self.more_numbers)))
+        if not all(map(may_be_tracking_number, numbers)):
             return "This does not look like a tracking number."
-        return tracking_warning(self.tracking_number)
+        return next(filter(None, map(tracking_warning, numbers)), "")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,24 +80,42 @@ class ShipmentTable:
         return columns_by_position(values)
 
     def lines(self, columns: Columns) -> list[WrittenLine]:
-        return [self._line(number, cells, columns) for number, cells in self.rows]
+        more = columns_named(MORE_TRACKING, self.headings)
+        tracking = [] if columns.tracking_number is None else [columns.tracking_number, *more]
+        void = columns_named(VOID, self.headings)
+        return [self._line(row, columns, tracking, void) for row in self.rows]
 
-    def _line(self, number: int, cells: list[str], columns: Columns) -> WrittenLine:
+    def _line(
+        self, row: Row, columns: Columns, tracking: list[int], void: list[int]
+    ) -> WrittenLine:
+        number, cells = row
         order, carrier = _cell(cells, columns.order), _cell(cells, columns.carrier)
-        tracking_number = _cell(cells, columns.tracking_number)
-        error = (
-            _cell_error("order number", order, LONGEST_LINE)
-            or _cell_error("tracking number", tracking_number, LONGEST_TRACKING_NUMBER)
-            or _cell_error("carrier", carrier, LONGEST_CARRIER)
-            or tracking_error(tracking_number)
-        )
+        sku, quantity = _cell(cells, columns.sku), _cell(cells, columns.quantity)
+        numbers = [each for index in tracking for each in _tracking_numbers(_cell(cells, index))]
+        errors = [
+            _cell_error("order number", order, LONGEST_LINE),
+            *(_cell_error("tracking number", each, LONGEST_TRACKING_NUMBER) for each in numbers),
+            _cell_error("carrier", carrier, LONGEST_CARRIER),
+            _cell_error("SKU", sku, LONGEST_LINE),
+            *map(tracking_error, numbers),
+        ]
+        count = _QUANTITY.fullmatch(quantity)
+        if quantity and not count:
+            errors.append(f"The quantity {quantity[:20]} is not a whole number, such as 2.")
+        elif sku and not count and columns.quantity is not None:
+            errors.append("The quantity is missing. Enter 0 for an item that has not shipped.")
+        error = next(filter(None, errors), "")
         if any(cells[self.width :]):
             error = "It has more cells than there are headings. Put quotes around text with commas."
         return WrittenLine(
             number=number,
             text=order[:LONGEST_LINE],
             order=order[:LONGEST_LINE].removeprefix("…"),
-            tracking_number=tracking_number,
+            tracking_number=numbers[0] if numbers else "",
+            more_numbers=tuple(numbers[1:]),
+            sku=sku,
+            quantity=int(count[1]) if count else None,
+            is_void=any(_cell(cells, index).casefold() in _YES for index in void),
             carrier=carrier,
             error=error,
         )
@@ -129,6 +158,25 @@ def written_lines(text: str) -> list[WrittenLine]:
         return []
     table = read_table(text)
     return table.lines(table.columns(lambda names: {}) if table.headings else Columns())
+
+
+def plain_number(tracking_number: str | None) -> str:
+    """Return a number for comparison. Saving a file in a spreadsheet drops its leading zeros."""
+    number = "".join((tracking_number or "").split()).upper()
+    return number.lstrip("0") or number
+
+
+def _tracking_numbers(cell: str) -> list[str]:
+    """Split a cell that lists several numbers. The groups of one number are too short for that."""
+    for separator, shortest in ((r"[,;|\n]", 4), (r"[/+&\s]", 10)):
+        parts = [part.strip() for part in re.split(separator, cell) if part.strip()]
+        if (
+            len(parts) > 1
+            and not tracking_error(cell)
+            and all(len(part) >= shortest and may_be_tracking_number(part) for part in parts)
+        ):
+            return parts
+    return [cell] if cell else []
 
 
 def _heading_score(cells: list[str]) -> int:

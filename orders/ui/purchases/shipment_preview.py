@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import uuid
+from collections import defaultdict
 from collections.abc import Collection
 
 from django.db import transaction
 
-from orders.base.order_items import ItemQuantity
+from orders.base.order_items import ItemQuantity, Parcel
 from orders.base.spreadsheet_damage import damage
 from orders.core.order_units import parcels_of
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.purchase_status.states import PurchaseState
+from orders.core.rules.item_rules import quantities_of
 from orders.core.shipments import item_names, paid_option
 from orders.core.shipping_holds import Code
 from orders.fulfilment.parcel_contents import left_to_ship
@@ -23,7 +25,9 @@ from orders.ui.purchases.shipment_lines import (
     LONGEST_CARRIER,
     LONGEST_TRACKING_NUMBER,
     WrittenLine,
+    plain_number,
 )
+from orders.ui.purchases.shipment_plans import CannotShip, plan_parcels
 from orders.ui.viewer import Viewer
 
 Status = ShipmentLine.Status
@@ -46,39 +50,55 @@ def find_orders(viewer: Viewer, names: set[str]) -> dict[str, list[Order]]:
 
 @transaction.atomic
 def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> ShipmentBatch:
-    """Store the rows with what each will do, as a new batch."""
+    """Store a new batch, with one line for all the rows of an order."""
     orders = find_orders(viewer, {line.order for line in written})
     matched = [found[0] for found in orders.values() if len(found) == 1]
     states = states_of_orders(matched)
     batch = ShipmentBatch.objects.create(id=uuid.uuid4(), actor=viewer.actor, source=source)
-    first_rows: dict[str, int] = {}
-    lines = []
-    for line in written:
-        found = orders.get(line.order, [])
-        order = found[0] if len(found) == 1 else None
-        problem, warning = _problem(line, found, states), ""
-        if order and not problem and first_rows.setdefault(order.id, line.number) != line.number:
-            problem = f"Row {first_rows[order.id]} already has this order."
-        holds = states[order.id].holds if order and not problem else ()
-        if order and not problem:
-            warnings = [*map(str, holds), line.warning, _repeat_warning(order, line)]
-            warning = " ".join(filter(None, warnings))
-        lines.append(
-            ShipmentLine(
-                batch=batch,
-                number=line.number,
-                text=line.text,
-                order=order,
-                carrier=line.carrier[:LONGEST_CARRIER],
-                tracking_number=line.tracking_number[:LONGEST_TRACKING_NUMBER],
-                status=Status.LEFT_OUT if problem or warning else Status.READY,
-                detail=problem,
-                warning=warning,
-                holds=[hold.code for hold in holds],
-            )
-        )
-    ShipmentLine.objects.bulk_create(lines)
+    groups: dict[str | int, list[WrittenLine]] = defaultdict(list)
+    for row in written:
+        found = orders.get(row.order, [])
+        groups[found[0].id if len(found) == 1 else row.number].append(row)
+    ShipmentLine.objects.bulk_create(
+        _line(batch, rows, orders.get(rows[0].order, []), states) for rows in groups.values()
+    )
     return batch
+
+
+def _line(
+    batch: ShipmentBatch,
+    rows: list[WrittenLine],
+    found: list[Order],
+    states: dict[str, PurchaseState],
+) -> ShipmentLine:
+    """An order ships with all of its rows or with none."""
+    row = next((row for row in rows if row.error), rows[0])
+    order = found[0] if len(found) == 1 else None
+    line = ShipmentLine(
+        batch=batch,
+        number=row.number,
+        text=row.text,
+        order=order,
+        carrier=row.carrier[:LONGEST_CARRIER],
+        tracking_number=row.tracking_number[:LONGEST_TRACKING_NUMBER],
+        status=Status.LEFT_OUT,
+        detail=_problem(row, found, states),
+    )
+    if order is None or line.detail:
+        return line
+    try:
+        plan = plan_parcels(order, rows, _parcels_by_number(order))
+    except CannotShip as error:
+        line.detail = str(error)
+        return line
+    first, holds = plan.parcels[0], states[order.id].holds
+    line.carrier, line.tracking_number = first["carrier"] or "", first["tracking_number"] or ""
+    is_rest = first["line_items"] and quantities_of(first["line_items"]) == left_to_ship(order)
+    line.parcels = None if is_rest and len(plan.parcels) == 1 else plan.parcels
+    line.holds = [hold.code for hold in holds]
+    line.warning = " ".join([*map(str, holds), *plan.warnings])
+    line.status = Status.LEFT_OUT if line.warning else Status.READY
+    return line
 
 
 def ship_anyway(batch: ShipmentBatch, numbers: Collection[int]) -> None:
@@ -115,6 +135,11 @@ def packing_notes(line: ShipmentLine) -> list[str]:
     if order is None:
         return []
     notes = [str(option)] if (option := paid_option(order.checkout)) else []
+    if line.parcels:
+        for parcel in line.parcels:
+            contents = ", ".join(item_names(order, parcel["line_items"])) or "additional box"
+            notes.append(f"{parcel['tracking_number'] or 'Parcel'}: {contents}")
+        return notes
     left = left_to_ship(order)
     is_part = sum(left.values()) < sum(item["quantity"] for item in order.line_items)
     if left and is_part and line.status != Status.SHIPPED:
@@ -123,10 +148,15 @@ def packing_notes(line: ShipmentLine) -> list[str]:
     return notes
 
 
-def _repeat_warning(order: Order, line: WrittenLine) -> str:
-    """A file can list a partly shipped order again, with the parcel that has left."""
-    numbers = [parcel["tracking_number"] for parcel in parcels_of(order)]
-    return "An earlier parcel has this tracking number." if line.tracking_number in numbers else ""
+def _parcels_by_number(order: Order) -> dict[str, Parcel]:
+    """Include numbers that were corrected, because the carrier's file still has them."""
+    parcels = parcels_of(order)
+    by_id, by_number = {parcel["id"]: parcel for parcel in parcels}, {}
+    for correction in order.shipping_corrections.all() if parcels else ():
+        old = correction.previous
+        by_number[old.get("tracking_number")] = by_id.get(old.get("shipment_id"), parcels[0])
+    by_number |= {parcel["tracking_number"]: parcel for parcel in parcels}
+    return {plain_number(number): parcel for number, parcel in by_number.items() if number}
 
 
 def _problem(line: WrittenLine, found: list[Order], states: dict[str, PurchaseState]) -> str:
@@ -140,7 +170,7 @@ def _problem(line: WrittenLine, found: list[Order], states: dict[str, PurchaseSt
     if len(found) > 1:
         return "Several orders have this number. Use the order ID."
     if found[0].status == Order.Status.SHIPPED:
-        return "Already shipped. To change its tracking, open the order and choose Edit tracking."
+        return EXCLUDED if found[0].is_excluded else ""  # it can still get another box
     return _obstacle(found[0], states[found[0].id])
 
 

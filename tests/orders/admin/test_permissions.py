@@ -45,6 +45,7 @@ DEEDS: dict[str, set[str]] = {
     "receipt": {"support", "finance"},
     "parcel-delivered": {"support", "finance"},
     "parcel-tracking": {"support", "finance"},
+    "parcel-resend": {"support", "finance"},
     "accept-order-request": {"support", "finance"},
     "decline-order-request": {"support", "finance"},
     "cancel-payment": {"support", "finance"},
@@ -97,6 +98,7 @@ def rows(acme: Shop, stripe: SandboxControl) -> Iterator[dict[str, str]]:
     yield {
         "parcel-delivered": f"/admin/purchases/{shipped}/parcels/1/delivered/",
         "parcel-tracking": f"/admin/purchases/{shipped}/parcels/1/tracking/",
+        "parcel-resend": f"/admin/purchases/{shipped}/parcels/1/resend/",
         "accept-order-request": f"{order_request}/accept/",
         "decline-order-request": f"{order_request}/decline/",
         "cancel-payment": f"{payment}/end-authentication/",

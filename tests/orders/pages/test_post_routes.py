@@ -39,7 +39,7 @@ DAILY_WORK = """
     export exports export_mutations export_operations export_orders orders_order_evidence
     month-end
     create-products edit-products delete-products import-products product-import product-feed
-    parcel-delivered parcel-tracking
+    parcel-delivered parcel-tracking parcel-resend
     create-discount-codes edit-discount-codes delete-discount-codes
     create-shipping-options edit-shipping-options delete-shipping-options
     create-tax-rates edit-tax-rates delete-tax-rates

@@ -73,7 +73,7 @@ ONLY_POSTED = {
 # What everybody may send for themselves.
 OWN = {"password", "email", "exports", "purchase-views", "purchase-view"}
 STEPS = {"refund", "capture", "void", "confirm", "ship", "shipping"}
-STEPS |= {"parcel-delivered", "parcel-tracking"}
+STEPS |= {"parcel-delivered", "parcel-tracking", "parcel-resend"}
 SHIPPERS = (STEPS - {"refund", "void"}) | {"ship-many", "shipment", "comments", "follow-up"}
 # What a viewer may not open, and what changes something.
 MANAGERS = (ONLY_POSTED - {"export"}) | {

@@ -254,6 +254,19 @@ class TestAnHttpStore:
         )
         assert len(store.received("order.update_shipping")) == 1
 
+    def test_deducts_a_replacement_once(self, acme, store):
+        order_id = buy(acme, items(POSTER=2))
+        do(acme, order_id, "ship")
+        sync(order_id)
+        store.sql("UPDATE products SET stock = 5")
+
+        do(acme, order_id, "ship", replaces=f"shp_{order_id}_1", line_items=ONE)
+        sync(order_id)
+        do(acme, order_id, "shipping", tracking_number="1Z2")
+        sync(order_id)
+
+        assert store.sql("SELECT stock FROM products WHERE sku = 'POSTER'")[0]["stock"] == 4
+
     def test_written_for_an_earlier_release_is_not_sent_the_new_action(self, acme, store):
         store.edit("order.", lambda body: body["order"].pop("shipping_reference"), times=100)
         order_id = buy(acme, items(POSTER=2))
@@ -262,3 +275,17 @@ class TestAnHttpStore:
         sync(order_id)
 
         assert store.received("order.update_shipping") == []
+
+
+def test_woocommerce_gets_one_note_to_deduct_a_replacement(shop, woo):
+    order_id = buy(shop)
+    do(shop, order_id, "ship")
+    sync(order_id)
+
+    do(shop, order_id, "ship", replaces=f"shp_{order_id}_1", line_items=ONE)
+    sync(order_id)
+    do(shop, order_id, "shipping", tracking_number="1Z2")
+    sync(order_id)
+
+    assert sum("Sent again free of charge: 1 × Mug" in note for note in notes(woo)) == 1
+    assert "Replacement for parcel 1: 1 × Mug (1Z2)" in notes(woo)[-1]

@@ -77,7 +77,7 @@ class TestABatch:
         address, page = pasted(manager, "\n".join(lines))
 
         assert "Ship 3 orders?" in page
-        assert "Row 3 already has this order" in page
+        assert "TRACK-4: additional box" in page
         assert "Already shipped" in page
         assert "Disputed: do not ship" in page
         assert page.count("Order not found") == 2
@@ -86,7 +86,8 @@ class TestABatch:
         assert "3 of 3 shipped" in manager.do(address)
 
         numbers = [Order.objects.get(id=each).tracking_number for each in (own, by_end, by_id)]
-        assert numbers == ["TRACK-1", "TRACK-2", "TRACK-3"]
+        assert numbers == ["TRACK-1", "TRACK-2", "TRACK-4"]
+        assert acme.order(by_id)["shipments"][0]["tracking_number"] == "TRACK-3"
         assert acme.order(disputed)["status"] == "confirmed"
 
     def test_ships_each_order_once_when_it_is_sent_by_two_at_once_and_again(
