@@ -22,6 +22,7 @@ from orders.models import Order
 from orders.ui.forms.fields import SeenAmount
 from orders.ui.forms.order_steps import OrderStep
 from orders.ui.forms.parcel_form import ParcelForm, link_field
+from orders.ui.purchases.advice import fit_advice
 
 QUANTITY = "quantity_{}"
 MAX_QUANTITY = 1_000_000
@@ -169,7 +170,7 @@ class Ship(OrderStep):
         return ["You cannot undo this, but you can edit the tracking later."]
 
     def notice(self) -> str:
-        return " ".join(map(str, self.holds))
+        return fit_advice(" ".join(map(str, self.holds)), self.viewer)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
         seen = form_data["seen_units"]

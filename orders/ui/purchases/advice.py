@@ -27,6 +27,7 @@ ACTIONS = {
     "void the order": VOID,
     "Confirm the order": Action("orders.confirm_order", "support"),
     "Ship the": SHIP,
+    "Choose “Mark collected”": SHIP,
     "Add it with “Edit shipping”": SHIP,
     "Assign it to items": Action("orders.refund_order_without_limit"),
     "Decide on the request": REFUND,
@@ -42,10 +43,13 @@ _PHRASE = re.compile("|".join(map(re.escape, ACTIONS)))
 
 
 def advice_for(state: PurchaseState, viewer: Viewer) -> str:
-    """Return the state's advice, with words such as "ask finance to" where they are needed."""
     actions = ACTIONS | {UNDO_DUPLICATE: VOID} if state.code == Sign.AUTHORISED else ACTIONS
-    sentences = state.advice.split(". ")
-    return ". ".join(_delegated(sentence, actions, viewer) for sentence in sentences)
+    return fit_advice(state.advice, viewer, actions)
+
+
+def fit_advice(advice: str, viewer: Viewer, actions: dict[str, Action] = ACTIONS) -> str:
+    """Return the advice, with words such as "ask finance to" where they are needed."""
+    return ". ".join(_delegated(sentence, actions, viewer) for sentence in advice.split(". "))
 
 
 def _delegated(sentence: str, actions: dict[str, Action], viewer: Viewer) -> str:

@@ -1,7 +1,12 @@
 """Advice names only actions that its reader can take."""
 
+from inspect import getsource
+
 import pytest
 
+from orders.core import shipping_holds
+from orders.core.purchase_status import labels, states
+from orders.ui.purchases.advice import ACTIONS
 from tests.people import member_of, staff_of
 from tests.vat_shop import BUYER
 
@@ -28,3 +33,18 @@ def test_a_shipper_is_told_to_capture_but_not_to_void(acme):
 
     assert "Capture the payment" in page
     assert "or ask a manager to void the order" in page
+
+
+def test_a_shipper_is_told_who_can_assign_an_amount(acme):
+    order_id, shipper = acme.bought(), member_of(acme, "shipper")
+    acme.ask(order_id, "refund", {"amount": 2000})
+
+    for page in ("", "/ship", "/packing-slip"):
+        assert "Ask a manager to assign it" in shipper.see(f"/orders/{order_id}{page}"), page
+
+
+@pytest.mark.fast
+def test_reworded_advice_does_not_lose_its_action():
+    advice = "".join(map(getsource, (labels, states, shipping_holds)))
+
+    assert [phrase for phrase in ACTIONS if phrase not in advice] == []
