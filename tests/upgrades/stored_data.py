@@ -64,6 +64,10 @@ def lost_values(before, after):
                 terms = {new["id"]: new["search"] for new in tables[table]}.get(row["id"], "")
                 if set(row["search"].split()) <= set(terms.split()):
                     row["search"] = terms
+            if row.get("item_refunds"):  # an entry may gain keys, but lose none
+                entries = {new["order_id"]: new["item_refunds"] for new in tables[table]}
+                pairs = zip(row["item_refunds"], entries[row["order_id"]], strict=True)
+                row["item_refunds"] = [new | old for old, new in pairs]
             if any(row.items() <= candidate.items() for candidate in tables[table]):
                 continue
             changes = (
