@@ -74,6 +74,7 @@ def ask_requests(shop: Shop, stripe: SandboxControl) -> None:
     current(shop, request)
     shop.get(f"{{m}}/orders/{order}/requests")
     decide(shop, request, "decline")
+    shop.ask(order, "confirm")
     shop.ask(order, "ship")
     decide(shop, requested(shop, order, 1), "approve")
     decide(shop, requested(shop, shop.bought()), "accept")

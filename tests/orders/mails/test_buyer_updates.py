@@ -3,16 +3,12 @@
 from datetime import timedelta
 
 import pytest
-from django.db import transaction
-from django.utils import timezone
 
-from idempotency.rows import write
-from orders.core import mail_events
-from orders.models import Order, OrderRequest, Product, Store, StoreOrder
+from orders.models import Order, Product, Store, StoreOrder
 from orders.stores.sender import sync_due
 from orders.tasks import close_requests
 from tests.http_store import running_store
-from tests.order_requests import requested
+from tests.order_requests import decide, requested, shipped_items
 from tests.orders.erasure.scans import erase
 from tests.orders.mails.servers import text_of
 from tests.orders.mails.test_automatic import deliver_twice
@@ -138,23 +134,13 @@ def test_an_erased_buyer_gets_nothing(acme, mails):
 
 def test_managers_hear_of_a_request_and_the_buyer_of_the_decision(acme, mails):
     manager = with_address(member_of(acme, "manager"))
-    order = Order.objects.get(id=buy_items(acme))
-    request = OrderRequest.objects.create(
-        id="orq_1", merchant_id=acme.id, order=order, type="return", line_items=units(1)
-    )
-    OrderRequest.objects.filter(id=request.id).update(reason="Chipped")
-    with transaction.atomic():
-        write(mail_events.order_request(request, traceparent=""))
+    request = requested(acme, shipped_items(acme), 1, reason="Chipped")
     [notice] = new_mails(acme, mails, manager)
     assert notice.startswith("[Test] Return requested for order #1001")
     assert "1 × The mug" in notice
     assert "Chipped" in notice
 
-    request.decline()
-    request.message, request.decided_at = "It left us whole.", timezone.now()
-    with transaction.atomic():
-        request.save()
-        write(mail_events.order_request(request, traceparent=""))
+    decide(acme, request, "decline", message="It left us whole.")
     [decision] = new_mails(acme, mails)
     assert decision.startswith("[Test] Your return request for order #1001 was declined")
     assert "It left us whole." in decision

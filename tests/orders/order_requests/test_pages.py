@@ -134,5 +134,5 @@ def test_the_form_asks_if_the_deduction_matters_only_for_fewer_units(acme):
     accept = step(requested(acme, order_id, 3, 1), "accept")
 
     assert "decline the return" in manager.do(accept, received_0="0", received_1="0")
-    assert "No: refund 20.00 USD" in manager.do(accept, received_0="0")
-    assert "20.00 USD refunded" in manager.do(accept, received_0="0", deduct="no")
+    assert "No: refund 20.00 USD" in manager.do(accept, received_0="0", received_1="1")
+    assert "20.00 USD refunded" in manager.do(accept, received_0="0", received_1="1", deduct="no")

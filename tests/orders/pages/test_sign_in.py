@@ -93,6 +93,7 @@ MANAGERS = (ONLY_POSTED - {"export"}) | {
     "resolve-payment",
     "accept-order-request",
     "decline-order-request",
+    "approve-return",
     "erase-customer",
     *(route.name for route in AGENTS),
     "connect-provider",
