@@ -97,7 +97,7 @@ def _line(text: str, *, max_length: int) -> str:
 
 def _tax_class(text: str) -> str:
     """Spell "Reduced rate", WooCommerce's `reduced-rate` and `reduced` the same way."""
-    words = re.findall(r"[^\s_-]+", unicodedata.normalize("NFKC", text).lower())
+    words = re.findall(r"[^\s_-]+", unicodedata.normalize("NFKC", text).lower().rstrip(". "))
     name = _text("-".join(words).removesuffix("-rate"), max_length=100)
     return "" if name == "standard" else name
 

@@ -61,6 +61,7 @@ class ShopifyExport(Layout):
     def __init__(self, columns: dict[str, int], *, shop_url: str = "") -> None:
         super().__init__(columns, shop_url=shop_url)
         self._products: SpooledDict[Texts] = SpooledDict()
+        self._tax_classes: SpooledDict[str] = SpooledDict()
 
     def texts(self, cells: list[str]) -> Texts:
         texts = super().texts(cells)
@@ -69,6 +70,8 @@ class ShopifyExport(Layout):
 
     def survey(self, texts: Texts) -> None:
         handle = texts["handle"]
+        if handle and "tax_class" in texts and handle not in self._tax_classes:
+            self._tax_classes[handle] = texts["tax_class"]  # the first row's is the product's
         if handle and (texts.get("name") or texts.get("status") or texts.get("active")):
             known = self._products.get(handle)
             if not known or (texts.get("name") and not known["name"]):
@@ -111,7 +114,9 @@ class ShopifyExport(Layout):
             "image_url": texts.get("variant_image") or parent["image_url"],
             "brand": parent["brand"],
             # Shopify does not export its tax overrides, so merchants add a column for the class.
-            "tax_class": texts.get("tax_class") or parent["tax_class"] or texts.get("tax_code", ""),
+            "tax_class": texts.get("tax_class")
+            or self._tax_classes.get(handle)
+            or texts.get("tax_code", ""),
             "category": category or parent["type"],
             # Several barcodes are written as `ean:…; upc:…`.
             "gtin": re.sub(r"^'?(?:[A-Za-z]+:)?", "", texts.get("gtin", "").partition(";")[0]),
@@ -137,6 +142,6 @@ class ShopifyExport(Layout):
 
 
 def _product_texts(texts: Texts) -> Texts:
-    columns = (*_INHERITED, "gift_card", "tax_class", *(name for name, _ in OPTIONS))
+    columns = (*_INHERITED, "gift_card", *(name for name, _ in OPTIONS))
     product = {column: texts.get(column, "") for column in columns}
     return product | {"description": plain_text(product["description"])}

@@ -75,6 +75,7 @@ WOO = "ID,Type,SKU,Name,Regular price,Tax status,Tax class,Parent\n"
     [
         ("sku,tax_class\nBEANS,\nMUG,Reduced", ["reduced", "reduced"], "keep their tax_class"),
         ("sku;Steuerklasse\nBEANS;Standard\nMUG;Ermäßigt", ["", "ermäßigt"], "has no rate"),
+        ("URL handle,SKU,Tax class\nb,BEANS,Food.\nb,MUG,", ["food", "food"], ""),
         ("sku,name,price\nTEA,Tea,4", ["reduced", "", ""], "without a tax class"),
         (
             (
