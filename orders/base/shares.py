@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from decimal import Decimal
 
 
 def portion(amount: int, part: int, whole: int, step: int = 1) -> int:
@@ -25,3 +26,19 @@ def spread(amount: int, weights: Sequence[int], step: int = 1) -> list[int]:
     for index in by_remainder[: steps - sum(shares)]:
         shares[index] += 1
     return [share * step for share in shares]
+
+
+def fitting_rates(
+    net: int, tax: int, rates: Sequence[Decimal], step: int
+) -> tuple[int, ...] | None:
+    """Return the position of the one rate that gives `tax`, or all if only their sum does.
+
+    `rates` are fractions. None if, to within rounding, no choice fits or several do.
+    """
+    choices = {*((index,) for index in range(len(rates))), tuple(range(len(rates)))}
+    fitting = [
+        choice
+        for choice in choices
+        if abs(net * sum((rates[index] for index in choice), Decimal()) - tax) <= step * len(choice)
+    ]
+    return fitting[0] if len(fitting) == 1 else None

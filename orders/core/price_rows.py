@@ -96,7 +96,7 @@ def price_rows(checkout: CheckoutSession) -> PriceRows:
     ]
     return PriceRows(
         lines=[
-            _line(item, amount, checkout.currency)
+            price_line(item, amount, checkout.currency)
             for item, amount in zip(checkout.line_items, amounts, strict=True)
         ],
         sums=[entry for entry in sums if entry.amount or entry.note],
@@ -107,7 +107,7 @@ def price_rows(checkout: CheckoutSession) -> PriceRows:
     )
 
 
-def _line(item: dict[str, Any], amount: int, currency: str) -> PriceLine:
+def price_line(item: dict[str, Any], amount: int, currency: str) -> PriceLine:
     """A unit price that does not divide the total is rounded up, and reads "about"."""
     quantity, step = item["quantity"], currencies.row_of(currency).step
     is_exact = not amount % quantity

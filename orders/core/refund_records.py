@@ -31,9 +31,14 @@ def read_account(order: Order) -> Account:
 
 def read_accounts(order_ids: Collection[str]) -> dict[str, Account]:
     """Return each order's account, in three queries."""
+    return {order.id: account for order, account in orders_with_accounts(order_ids)}
+
+
+def orders_with_accounts(order_ids: Collection[str]) -> list[tuple[Order, Account]]:
+    """The orders have only the fields that their accounts need."""
     orders = Order.objects.filter(id__in=order_ids).select_related("checkout").only(*NEEDED)
     refunds = _refunds(orders)
-    return {order.id: account_of(order, refunds[order.id]) for order in orders}
+    return [(order, account_of(order, refunds[order.id])) for order in orders]
 
 
 def _refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:

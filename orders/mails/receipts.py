@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import Any
 from zoneinfo import ZoneInfo
 
+from orders.core.charged_prices import charged_prices
 from orders.core.line_items import line_name, line_subtotal
 from orders.core.money import money_position
 from orders.core.operation_messages import (
     payment_method_name,
 )
-from orders.core.price_rows import price_rows
 from orders.core.purchase_status.labels import FREE_ORDER
 from orders.currencies import format_amount
 from orders.mails.write import Letter
@@ -44,7 +44,7 @@ def receipt(order: Order) -> Letter:
             "bought_on": f"{bought_at:%-d %B %Y}",
             "buyer": order.buyer.get("name") or "",
             **basket_lines(order.checkout, order),
-            "prices": price_rows(order.checkout),
+            "prices": charged_prices(order, with_rates=True),
             "paid": [(words, money(amount)) for words, amount in paid if amount],
             "card": FREE_ORDER if order.is_free else _card_of(order),
         },

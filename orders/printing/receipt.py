@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from orders.core.price_rows import price_rows
+from orders.core.charged_prices import charged_prices, charged_rates
+from orders.core.tax_by_rate import UNSTATED
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
 from orders.mails.receipts import receipt
-from orders.models import CheckoutSession, Order
+from orders.models import Order
 from orders.models.orders import CAPTURE_FAILED
 from orders.printing.contents import Dates, payment_method, refund_rows
-from orders.stores.quotes import Quote, TaxLine
 
 
 def receipt_context(order: Order) -> dict[str, Any]:
@@ -26,8 +26,8 @@ def receipt_context(order: Order) -> dict[str, Any]:
         "ordered_on": dates(order.created_at),
         "paid_on": "" if unpaid or order.is_free else dates(order.captured_at or order.created_at),
         "address": address_lines(order.shipping_address),
-        "prices": price_rows(order.checkout),
-        "taxes": _tax_rows(order.checkout),
+        "prices": charged_prices(order),
+        "taxes": _tax_rows(order),
         "method": "" if order.is_free else payment_method(order) or label_of(order.payment_handler),
         "paid": [] if unpaid else receipt(order).context["paid"],
         "refunds": refund_rows(order, dates),
@@ -47,18 +47,14 @@ def unpaid_notice(order: Order) -> str:
     return ""
 
 
-def _tax_rows(checkout: CheckoutSession) -> list[tuple[str, str, str, str]]:
-    """Return each stated rate's name, percentage, base and tax. They add up to the order's tax."""
-    lines = list(Quote.load(checkout.pricing["quote"]).tax_lines) if checkout.pricing else []
-    rest = checkout.tax_amount - sum(line.amount for line in lines)
-    if lines and rest:
-        lines.append(TaxLine(name="Rounding or other tax", amount=rest))
+def _tax_rows(order: Order) -> list[tuple[str, str, str, str]]:
+    """Return each stated rate's name, percentage, base and tax. They add up to the tax charged."""
     return [
         (
-            line.name,
-            f"{line.rate}%" if line.rate else "",
-            "" if line.base is None else format_amount(line.base, checkout.currency),
-            format_amount(line.amount, checkout.currency),
+            "Rounding or other tax" if rate == UNSTATED else rate.name,
+            f"{rate.percentage}%" if rate.percentage else "",
+            format_amount(net, order.currency) if net else "",
+            format_amount(tax, order.currency),
         )
-        for line in lines
+        for rate, (net, tax) in charged_rates(order).items()
     ]

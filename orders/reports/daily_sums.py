@@ -8,19 +8,18 @@ from datetime import date, datetime
 from typing import Any, NamedTuple
 from zoneinfo import ZoneInfo
 
-from django.contrib.postgres.aggregates import ArrayAgg
-from django.db.models import Count, F, Max, Q, QuerySet, Sum, Value
+from django.db.models import Count, Max, Q, QuerySet, Sum, Value
 from django.db.models.functions import TruncDate
 
 from orders.core.mode_filters import counted_for
-from orders.core.refund_records import read_accounts
-from orders.models import Merchant, Order
+from orders.models import Merchant
+from orders.reports.daily_taxes import RateSum, daily_taxes
 
 
 class Entry(NamedTuple):
     """The sum of a day's movements of one kind; `amount` is positive where the merchant gains.
 
-    `tax` is the sales tax in `amount`, or None if that was not summed.
+    `tax` and `tax_by_rate` are the sales tax in `amount`, or None if that was not summed.
     """
 
     day: date
@@ -33,6 +32,7 @@ class Entry(NamedTuple):
     last_at: datetime
     tax: int | None = None
     unknown_fees: int = 0
+    tax_by_rate: list[RateSum] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -58,7 +58,7 @@ class Source:
     def read(
         self, merchant: Merchant, begin: datetime, end: datetime, *, with_tax: bool = False
     ) -> list[Entry]:
-        """Sum the rows from `begin` to before `end`. The tax costs a join."""
+        """Sum the rows from `begin` to before `end`. The tax costs a query with a join."""
         if begin >= end:
             return []
         rows = self.counted(merchant).filter(**{f"{self.at}__gte": begin, f"{self.at}__lt": end})
@@ -67,43 +67,23 @@ class Source:
             rows = rows.filter(**{f"{earliest}__lt": end, f"{latest}__gte": begin})
         day = TruncDate(self.at, tzinfo=ZoneInfo(merchant.time_zone))
         groups = rows.annotate(on_day=day, of_kind=self.kind)
-        sums = groups.values_list("on_day", "currency", self.handler, "of_kind").annotate(
+        columns = ("on_day", "currency", self.handler, "of_kind")
+        sums = groups.values_list(*columns).annotate(
             number=Count("*"),
             total=Sum(self.amount),
             fees=Sum(self.fee) if self.fee else Value(0),
             latest=Max(self.at),
             unstated=Count("pk", filter=Q(is_fee_known=False)) if self.fee else Value(0),
         )
-        if with_tax and self.tax_sign:
-            return _with_tax(sums.order_by(), sign=self.tax_sign)
-        return [Entry(*row)._replace(unknown_fees=unstated) for *row, unstated in sums.order_by()]
+        entries = [
+            Entry(*row)._replace(unknown_fees=unstated) for *row, unstated in sums.order_by()
+        ]
+        if not (entries and with_tax and self.tax_sign):
+            return entries
+        are_disputes = entries[0].kind == "dispute"
+        taxes = daily_taxes(groups, columns, sign=self.tax_sign, are_disputes=are_disputes)
+        return [_with_tax(entry, taxes.get(entry[:4], [])) for entry in entries]
 
 
-def _with_tax(sums: QuerySet[Any, Any], *, sign: int) -> list[Entry]:
-    """Add up the tax of payments or refunds. Only those of part of an order have to be split."""
-    if sums.model is Order:
-        order, is_whole = "", Q(amount_captured__gte=F("amount_total"))
-    else:
-        order = "order__"
-        is_whole = Q(
-            amount=F("order__amount_total"),
-            amount__gte=F("order__amount_refunded"),
-            currency=F("order__currency"),
-        )
-    tax = f"{order}checkout__tax_amount"
-    is_split = ~is_whole & Q(**{f"{tax}__gt": 0})
-    groups = list(
-        sums.annotate(
-            whole_tax=Sum(tax, filter=is_whole, default=0),
-            split_rows=ArrayAgg("pk", filter=is_split, default=[]),
-            split_orders=ArrayAgg(f"{order}pk", filter=is_split, default=[]),
-        )
-    )
-    taxes: dict[str, int] = {}
-    for order_id, account in read_accounts({pk for group in groups for pk in group[-1]}).items():
-        taxes |= {order_id: account.tax_captured, **{each.id: each.tax for each in account.history}}
-    return [
-        # A refund in another currency than its order's is not split, and returns no tax.
-        Entry(*row)._replace(tax=sign * (whole + sum(taxes.get(str(pk), 0) for pk in split_rows)))
-        for *row, _, whole, split_rows, _ in groups
-    ]
+def _with_tax(entry: Entry, rates: list[RateSum]) -> Entry:
+    return entry._replace(tax=sum(rate.tax for rate in rates), tax_by_rate=rates)

@@ -122,12 +122,14 @@ RECORDS = (
         amount=-F("amount"),
         kind=DISPUTE,
         bounds=("created_at", "updated_at"),
+        tax_sign=-1,
     ),
     Source(
         rows=lambda merchant: _disputes(merchant).filter(status=External.WON),
         at="updated_at",
         amount=F("amount"),
         kind=DISPUTE,
+        tax_sign=1,
     ),
 )
 BALANCE = Source(
@@ -206,8 +208,8 @@ def entries(
 
 
 def _without_cheap_untaxed(rolled_up: list[Entry]) -> list[Entry]:
-    """Drop the rollups from the first without tax on, if few enough rows are behind them."""
-    since = min((entry.day for entry in rolled_up if entry.tax is None), default=date.max)
+    """Drop the rollups from the first without tax rates on, if few enough rows are behind them."""
+    since = min((entry.day for entry in rolled_up if entry.tax_by_rate is None), default=date.max)
     if sum(entry.count for entry in rolled_up if entry.day >= since) > MAX_UNTAXED_ROWS:
         return rolled_up
     return [entry for entry in rolled_up if entry.day < since]

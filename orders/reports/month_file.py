@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from orders.handlers.registry import label_of
+from orders.reports import month_report
 from orders.reports.csv_columns import MONTH_COLUMNS
 from orders.reports.exports import Figure, Spelling
 from orders.reports.month_report import FIGURES, Line, MonthReport
+from orders.reports.month_taxes import RateLine
 
 
 def month_rows(report: MonthReport, *, spelling: Spelling) -> Iterator[list[str]]:
-    """Yield the header, then the providers and totals, then what is in none of their figures."""
+    """Yield the header, the providers and totals, what is in none of them, and the tax rates."""
     yield list(MONTH_COLUMNS)
     month = f"{report.period.begin:%Y-%m}"
     for cells in _rows(report, spelling):
@@ -45,17 +47,39 @@ def _rows(report: MonthReport, spelling: Spelling) -> Iterator[dict[str, str]]:
             "invoice_reference": payout.reference,
             "date_local": spelling.local_time(payout.created_at),
         }
+    for currency in report.currencies:
+        for rate in currency.rates:
+            yield {"type": "tax_rate", **_rate_cells(rate, currency.currency, spelling)}
+
+
+def _rate_cells(line: RateLine, currency: str, spelling: Spelling) -> dict[str, str]:
+    return {
+        "country": line.country,
+        "tax_rate": Figure(
+            line.rate.replace(".", ",") if spelling.has_decimal_comma else line.rate
+        ),
+        "notes": line.note,
+        **_figure_cells(month_report.rate_figures(line), currency, spelling),
+    }
 
 
 def _cells(line: Line, spelling: Spelling) -> dict[str, str]:
     return {
         "provider": line.provider,
-        "currency": line.currency.upper(),
         "payments": Figure(line.payments),
+        **_figure_cells({name: line.figures[name] for name in FIGURES}, line.currency, spelling),
+    }
+
+
+def _figure_cells(
+    figures: dict[str, month_report.Figure], currency: str, spelling: Spelling
+) -> dict[str, str]:
+    return {
+        "currency": currency.upper(),
         **{
-            name: spelling.money(figure.amount, line.currency)
-            for name, figure in line.figures.items()
+            name: spelling.money(figure.amount, currency)
+            for name, figure in figures.items()
             if figure.amount is not None
         },
-        "incomplete": " ".join(name for name in FIGURES if not line.figures[name].is_complete),
+        "incomplete": " ".join(name for name, figure in figures.items() if not figure.is_complete),
     }

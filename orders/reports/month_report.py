@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from datetime import date, datetime, timedelta
 from typing import NamedTuple
 
@@ -13,6 +13,7 @@ from orders.handlers.registry import label_of
 from orders.models import BalanceTransaction, Merchant, Payout
 from orders.reports.balance_gaps import BalanceGaps, balance_gaps
 from orders.reports.daily_sums import Entry
+from orders.reports.month_taxes import RATE_FIGURES, RateLine, rate_lines
 from orders.reports.period_totals import (
     Amounts,
     Period,
@@ -32,6 +33,7 @@ FIGURES = {
     "net": "Net",
     "tax_collected": "Tax collected",
     "tax_refunded": "Tax refunded",
+    "tax_disputed": "Tax disputed",
     "tax": "Net tax",
     "bank_payouts": "Bank payouts",
 }
@@ -62,9 +64,12 @@ class Line:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CurrencyReport:
+    """`rates` add up to the tax of `total`."""
+
     currency: str
     providers: list[Line]
     total: Line
+    rates: list[RateLine] = field(default_factory=list)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -82,6 +87,15 @@ class MonthReport:
         return supplier_payouts(self.period.merchant, begin=self.period.begin, end=self.period.end)
 
 
+def rate_figures(line: RateLine) -> dict[str, Figure]:
+    figures = {
+        name: Figure(line.amounts[name], name not in line.incomplete) for name in RATE_FIGURES
+    }
+    return {
+        name: each if each.amount or each.is_complete else UNKNOWN for name, each in figures.items()
+    }
+
+
 def month_report(merchant: Merchant, month: date, *, now: datetime) -> MonthReport:
     """Return the report for a day's month in the merchant's time zone, its own currency first."""
     first = month.replace(day=1)
@@ -95,8 +109,11 @@ def month_report(merchant: Merchant, month: date, *, now: datetime) -> MonthRepo
     for each in totals:
         if providers := [line for line in lines if line.currency == each.currency]:
             total = _sum(providers, is_balance_complete=is_balance_complete)
+            rates = rate_lines(row for row in period.recorded if row.currency == each.currency)
             currencies.append(
-                CurrencyReport(currency=each.currency, providers=providers, total=total)
+                CurrencyReport(
+                    currency=each.currency, providers=providers, total=total, rates=rates
+                )
             )
     return MonthReport(
         period=period,
@@ -118,7 +135,7 @@ def _lines(period: Period, handler: str, gaps: BalanceGaps) -> Iterable[Line]:
         theirs = [entry for entry in reported if entry.currency == currency]
         provider = label_of(handler)
         taxes = _taxes(ours)
-        notes = [] if taxes["tax"].is_complete else [TAX_PENDING]
+        notes = [] if all(entry.tax_by_rate is not None for entry in ours) else [TAX_PENDING]
         if gaps.is_complete and not theirs:
             notes.append(
                 f"{provider} reported nothing in {currency.upper()} for this month. Its fees may"
@@ -163,7 +180,8 @@ def _taxes(recorded: list[Entry]) -> dict[str, Figure]:
     return {
         "tax_collected": tax_in(Kind.CHARGE),
         "tax_refunded": tax_in(Kind.REFUND, sign=-1),
-        "tax": tax_in(Kind.CHARGE, Kind.REFUND),
+        "tax_disputed": tax_in(Kind.DISPUTE, sign=-1),
+        "tax": tax_in(Kind.CHARGE, Kind.REFUND, Kind.DISPUTE),
     }
 
 

@@ -62,7 +62,8 @@ def _extend(merchant: Merchant, source: Source, *, closed_before: datetime) -> b
     until = midnight(closed_before)
     if done_until := rollups.aggregate(at=Max("ends_at"))["at"]:
         begin = min(done_until, until - REDONE)
-        if source.tax_sign and (untaxed := rollups.filter(tax=None).aggregate(on=Min("day"))["on"]):
+        earlier = rollups.filter(tax_by_rate__isnull=True)
+        if source.tax_sign and (untaxed := earlier.aggregate(on=Min("day"))["on"]):
             begin = min(begin, start_of_day(untaxed, zone))  # summed by an earlier release
     else:
         begin = source.counted(merchant).aggregate(at=Min(source.at))["at"] or until

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
 
 from orders.base.inline import Inline
 from orders.base.shares import portion
@@ -30,6 +31,33 @@ def tax_shares(amounts: Sequence[int], *, total: int, tax: int, kept: int = 0) -
         shares.append(tax_on(kept + amount) - tax_on(kept))
         kept += amount
     return shares
+
+
+@dataclass(slots=True)
+class TaxBalance:
+    """A sale's `total` and `tax` after refunds, and how much of them the merchant holds.
+
+    Amounts are positive where the merchant gains.
+    """
+
+    total: int
+    tax: int
+    kept: int = 0
+    kept_tax: int = 0
+
+    @classmethod
+    def paid(cls, total: int, tax: int) -> TaxBalance:
+        return cls(total, tax, total, tax)
+
+    def refund(self, amount: int, tax: int) -> None:
+        self.total, self.tax = max(self.total + amount, 0), max(self.tax + tax, 0)
+        self.kept, self.kept_tax = self.kept + amount, self.kept_tax + tax
+
+    def move(self, amount: int) -> int:
+        """Apply a payment or dispute, and return its share of the tax that is left."""
+        share = tax_shares([self.kept + amount], total=self.total, tax=self.tax)[0] - self.kept_tax
+        self.kept, self.kept_tax = self.kept + amount, self.kept_tax + share
+        return share
 
 
 def tax_by_transaction(
@@ -79,7 +107,7 @@ def _in_sale_currency(
     total = order.amount_captured or order.amount_total
     tax = account.tax_captured if account else order.checkout.tax_amount
     refunds = account.history if account else []
-    kept, kept_tax = (0, 0) if _is_payment(history[0]) else (total, tax)
+    balance = TaxBalance(total, tax) if _is_payment(history[0]) else TaxBalance.paid(total, tax)
     charges = [row.gross for row in history if row.kind == Kind.CHARGE]
     captured, settled = total, sum(charges) or max(charges, default=0)
     # A refund has one row, and a second of the opposite sign if it bounces.
@@ -92,12 +120,11 @@ def _in_sale_currency(
         if row.kind == Kind.REFUND and (refund := _match(row, amount, unmatched[sign], named)):
             unmatched[sign].remove(refund)
             amount, share = sign * refund.amount, sign * refund.tax
-            total, tax = max(total + amount, 0), max(tax + share, 0)
+            balance.refund(amount, share)
         elif amount or not row.gross:
-            share = tax_shares([kept + amount], total=total, tax=tax)[0] - kept_tax
+            share = balance.move(amount)
         else:
             continue
-        kept, kept_tax = kept + amount, kept_tax + share
         yield row, amount, share
 
 

@@ -15,6 +15,7 @@ from django.http import HttpRequest, HttpResponseBase
 from django.utils import timezone
 from django.views.decorators.http import require_http_methods
 
+from orders.base.countries import countries
 from orders.currencies import format_amount
 from orders.models import Merchant, Payout
 from orders.reconciliation.read_balances import read_balance
@@ -22,7 +23,15 @@ from orders.reports.balance_gaps import late_syncs
 from orders.reports.exports import Spelling
 from orders.reports.money_movements import known_until, reading_errors
 from orders.reports.month_file import month_rows
-from orders.reports.month_report import FIGURES, CurrencyReport, Figure, MonthReport, month_report
+from orders.reports.month_report import (
+    FIGURES,
+    CurrencyReport,
+    Figure,
+    MonthReport,
+    month_report,
+    rate_figures,
+)
+from orders.reports.month_taxes import RATE_FIGURES, RateLine
 from orders.reports.totals import start_of_day
 from orders.ui.exports import (
     ASK_FOR,
@@ -166,8 +175,25 @@ def _table(report: CurrencyReport) -> dict[str, Any]:
             )
             for name, label in FIGURES.items()
         ],
+        "rate_labels": RATE_FIGURES.values(),
+        "rates": [_rate_row(line, report.currency) for line in report.rates],
+        "rate_totals": [
+            _cell(name, report.total.figures[name], report.currency)
+            if name in FIGURES
+            else ("", False)
+            for name in RATE_FIGURES
+        ],
         "notes": list(dict.fromkeys(note for line in lines for note in line.notes)),
     }
+
+
+def _rate_row(line: RateLine, currency: str) -> tuple[str, str, list[tuple[str, bool]]]:
+    country = countries().get(line.country)
+    return (
+        country.name if country else line.country or "Unknown",
+        line.note or f"{line.rate}%",
+        [_cell(name, figure, currency) for name, figure in rate_figures(line).items()],
+    )
 
 
 def _cell(name: str, figure: Figure, currency: str) -> tuple[str, bool]:

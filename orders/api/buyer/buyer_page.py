@@ -87,7 +87,7 @@ def _purchase_page(link: BuyerLink) -> HttpResponse:
         "problems": [problem_text(Message(**message)) for message in messages],
         **(requests_context(status.order, link) if status.order else {}),
         **(_order_details(status.order, link) if status.order else {}),
-        **price_context(checkout),
+        **price_context(checkout, order=status.order),
     }
     if status.challenge_id:
         return page("purchase", context, policies=[CHALLENGE_POLICY])

@@ -5,17 +5,21 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from orders.core.charged_prices import charged_prices
 from orders.core.price_rows import PriceRows, price_rows
 from orders.currencies import format_amount
-from orders.models import CheckoutSession
+from orders.models import CheckoutSession, Order
 from orders.stores.quotes import Quote, ShippingRate
 
 
 def price_context(
-    checkout: CheckoutSession, pictures: Mapping[str, str] | None = None
+    checkout: CheckoutSession,
+    pictures: Mapping[str, str] | None = None,
+    *,
+    order: Order | None = None,
 ) -> dict[str, Any]:
     """Return the context of `buyer/prices.html`. `pictures` are URLs by SKU."""
-    prices = price_rows(checkout)
+    prices = charged_prices(order, with_rates=True) if order else price_rows(checkout)
     lines = [(line, (pictures or {}).get(line.sku)) for line in prices.lines]
     return {"prices": prices, "lines": lines, "total": prices.total.text}
 

@@ -8,6 +8,7 @@ from dataclasses import replace
 from decimal import Decimal
 from typing import Any
 
+from orders.base.shares import fitting_rates
 from orders.stores.quotes import PERCENTAGE, Quote, QuotedLine, TaxLine
 from orders.stores.woocommerce.values import plain_text
 
@@ -77,18 +78,11 @@ def _with_bases(lines: list[TaxLine], taxed: Sequence[tuple[int, int]], unit: in
     if not all(line.rate for line in lines):
         return lines
     rates = [Decimal(line.rate) / 100 for line in lines]
-    choices = {*((index,) for index in range(len(lines))), tuple(range(len(lines)))}
     bases = [0] * len(lines)
     for net, tax in taxed:
-        fitting = [
-            choice
-            for choice in choices
-            if abs(net * sum((rates[index] for index in choice), Decimal()) - tax)
-            <= unit * len(choice)
-        ]
-        if len(fitting) != 1:
+        if (fitting := fitting_rates(net, tax, rates, unit)) is None:
             return lines
-        for index in fitting[0]:
+        for index in fitting:
             bases[index] += net
     triples = list(zip(lines, bases, rates, strict=True))
     if any(abs(base * rate - line.amount) > unit * len(taxed) for line, base, rate in triples):

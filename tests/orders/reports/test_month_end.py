@@ -169,7 +169,7 @@ def test_days_rolled_up_by_an_earlier_release_get_their_tax(merchant, monkeypatc
     refund(sold(merchant, june(2)), 700, june(3))
     sold(merchant, june(29))
     roll_up(merchant, now=JULY)
-    DailyRollup.objects.filter(merchant=merchant).update(tax=None)
+    DailyRollup.objects.filter(merchant=merchant).update(tax=None, tax_by_rate=None)
     assert june_at(merchant)["tax"] == (900, True)
 
     monkeypatch.setattr(ledger, "MAX_UNTAXED_ROWS", 0)
@@ -192,7 +192,7 @@ def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):
     order = Order.objects.get(id=order_id)
     taxes = [Decimal(each.tax) / 100 for each in read_account(order).refunds]
 
-    stripe_row, total = downloaded(acme)
+    stripe_row, total, *_ = downloaded(acme)
     movements = lines(taken("viewer", acme, file="money-movements", **ALL_TIME))
 
     assert taxes[0] == 0 < taxes[1]
@@ -225,7 +225,7 @@ def test_supplier_payouts_name_their_payee_and_invoice_apart_from_bank_payouts(a
     assert new_payee(acme).pay("INV-7").status in (200, 201)
     [bank_payout] = stripe.pay_out(acme.account)
 
-    _, total, supplier = downloaded(acme, numbers="comma")
+    _, total, supplier, *_ = downloaded(acme, numbers="comma")
 
     assert int(total["bank_payouts"].replace(",", "")) == bank_payout["amount"]
     assert (supplier["type"], supplier["amount"]) == ("supplier_payout", "25,00")

@@ -85,7 +85,7 @@ def test_the_report_equals_each_providers_books(stripe, monkeypatch):
     for handler in HANDLERS:
         books = books_of(shop, stripe, handler)
         assert len(+books) == 5, handler
-        books["tax"] = 1200
+        books["tax"] = 1400 - 200 - 700
         assert {column: reported(label_of(handler), column) for column in books} == books, handler
         everything.update(books)
     assert {column: reported("All providers", column) for column in everything} == everything

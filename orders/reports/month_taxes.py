@@ -1,0 +1,67 @@
+"""A month's tax by country and rate."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from decimal import Decimal
+
+from orders.core.tax_by_rate import UNSTATED, UNTAXED
+from orders.reports.daily_sums import Entry
+from orders.reports.daily_taxes import RateSum
+
+# Each figure's column in the file, and its label.
+RATE_FIGURES = {
+    "net_sales": "Net sales",
+    "tax": "Net tax",
+    "tax_collected": "Tax collected",
+    "tax_refunded": "Tax refunded",
+    "tax_disputed": "Tax disputed",
+}
+_COLUMNS = {
+    "charge": ("tax_collected", 1),
+    "refund": ("tax_refunded", -1),
+    "dispute": ("tax_disputed", -1),
+}
+_NOTES = {None: UNTAXED.name, "": UNSTATED.name}
+PENDING = "Still being calculated"
+
+
+@dataclass(slots=True)
+class RateLine:
+    """`RATE_FIGURES` in minor units. `note` says why `rate`, a percentage, is empty."""
+
+    country: str
+    rate: str
+    note: str
+    amounts: Counter[str] = field(default_factory=Counter)
+    incomplete: set[str] = field(default_factory=set)
+
+
+def rate_lines(recorded: Iterable[Entry]) -> list[RateLine]:
+    """Sum one currency's entries, by country and highest rate first.
+
+    Sales that all have neither tax nor a country need no lines.
+    """
+    lines: dict[tuple[str, str, str], RateLine] = {}
+    for entry in recorded:
+        column, sign = _COLUMNS[entry.kind]
+        sums, is_pending = entry.tax_by_rate or [], entry.tax_by_rate is None
+        if is_pending:
+            net = 0 if entry.tax is None else entry.amount - entry.tax
+            sums = [RateSum("", "", has_net=True, net=net, tax=entry.tax or 0)]
+        for country, rate, has_net, net, tax in sums:
+            key = country, rate or "", PENDING if is_pending else _NOTES.get(rate, "")
+            line = lines.get(key) or lines.setdefault(key, RateLine(*key))
+            line.amounts.update({"net_sales": net, "tax": tax, column: sign * tax})
+            if entry.tax is None:
+                line.incomplete |= {"net_sales", "tax", column}
+            elif not has_net:
+                line.incomplete.add("net_sales")
+    if all(line.note == UNTAXED.name and not line.country for line in lines.values()):
+        return []
+    return sorted(
+        lines.values(),
+        key=lambda line: (not line.country, line.country, line.note, -Decimal(line.rate or 0)),
+    )

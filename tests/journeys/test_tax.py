@@ -1,0 +1,48 @@
+"""A German shop finds its missing Austrian rates in Setup, sells there, and reads Month end."""
+
+import pytest
+from django.utils import timezone
+
+from tests.german_shop import buy, open_roastery
+from tests.journeys.browser import WIDTHS
+from tests.orders.printing.reading import buyer_path
+from tests.people import member_of
+from tests.vat_shop import units
+
+
+@pytest.mark.parametrize("size", WIDTHS)
+def test_a_shop_files_two_rates_in_two_countries(visit, acme, stripe, size):
+    browser = visit(size=size)
+    browser.act_as(member_of(open_roastery(acme), "manager"))
+
+    def inspect(name, text):
+        browser.see(text)
+        browser.show(f"tax-{name}")
+        browser.examine()
+
+    for tax_class, percentage, warning in (
+        ("", "20", "no tax rate for Austria"),
+        ("Reduced", "10", "has no rate in AT"),
+    ):
+        browser.go("/orders/setup")
+        inspect("setup", warning)
+        browser.follow("Add a tax rate")
+        browser.fill("Country", "at")
+        browser.fill("Tax class (optional)", tax_class)
+        browser.fill("Rate in percent", percentage)
+        for label in ("Prices include this tax", "Tax shipping too"):
+            browser.page.get_by_label(label).check()
+        browser.press("Save")
+    inspect("rates", "AT (reduced)")
+
+    buy(acme)
+    order = buy(acme, "AT", capture="manual", discount_codes=["TEN"])
+    charged = {"line_items": units(2, 1), "shipping_amount": 480}
+    assert acme.ask(order.id, "capture", charged).status == 200
+
+    browser.go(buyer_path(order.id))
+    inspect("order", "10% on 27.28 EUR")
+    browser.go(f"{buyer_path(order.id)}/receipt")
+    inspect("receipt", "27.28 EUR")
+    browser.go(f"/orders/month-end?month={timezone.now():%Y-%m}")
+    inspect("month", "27.28 EUR")
