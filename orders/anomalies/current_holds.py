@@ -32,6 +32,8 @@ from orders.models import (
 )
 from orders.search.merchant_scope import IsAnyOf
 
+_WAITING_REFUNDS = RefundRequest.objects.filter(status=Inline(RefundRequest.Status.WAITING))
+
 
 def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[str, list[Hold]]:
     """Return each order's holds by its id. Orders that have shipped or ended cost no query."""
@@ -64,9 +66,16 @@ def find_holds(orders: Sequence[Order], *, resending: bool = False) -> dict[str,
         order = by_id[order_id]
         if code == Code.REFUND_FAILED and not may_be_for_goods(order, owed[order_id]):
             continue
+        if code == Code.BEING_CHECKED and order.is_being_refunded:
+            continue
         is_request = code in (Code.CANCELLATION_REQUESTED, Code.ADDRESS_REQUESTED)
         if not (is_request and order_closure(order, OrderRequest.Type.CANCEL)):
             found[order_id][code] = WAITING_DISPUTE if code == Code.DISPUTED else ""
+    if waiting := [order_id for order_id, code in rows if code == Code.REFUND_TO_APPROVE]:
+        for request in _WAITING_REFUNDS.filter(order__in=waiting):
+            money = format_amount(request.amount, request.currency)
+            detail = f"A refund of {money} is awaiting approval."
+            found[request.order_id][Code.REFUND_TO_APPROVE] = detail
     for order_id, twins in unresolved_duplicates(by_id.values()).items():
         found[order_id][Code.LIKELY_DUPLICATE] = duplicate_warning(twins)
     return found
@@ -76,13 +85,13 @@ def hold_sources(orders: QuerySet[Order]) -> QuerySet[Any, Any]:
     """Return an order id and a code for each row of another table that may hold one of `orders`."""
     refunds = Operation.objects.filter(type=Inline(Operation.Type.REFUND))
     has_failed = Q(reversed_at__isnull=False) | Q(status=Inline(Operation.Status.FAILED))
-    movements, waiting = ExternalMovement.objects, Inline(RefundRequest.Status.WAITING)
+    movements = ExternalMovement.objects
     sources: list[tuple[Code, QuerySet[Any]]] = [
         (Code.BEING_CHECKED, refunds.filter(IS_UNKNOWN)),
         (Code.REFUND_FAILED, refunds.filter(has_failed)),
         (Code.REFUND_FAILED, movements.filter(status=Inline(ExternalMovement.Status.FAILED))),
         (Code.INQUIRY, movements.filter(status=Inline(ExternalMovement.Status.INQUIRY))),
-        (Code.REFUND_TO_APPROVE, RefundRequest.objects.filter(status=waiting)),
+        (Code.REFUND_TO_APPROVE, _WAITING_REFUNDS),
         *(
             (code, OrderRequest.objects.filter(type=kind, status=Inline(status)))
             for (kind, status), code in REQUEST_HOLDS.items()
@@ -115,8 +124,8 @@ def _detail(code: Code, order: Order) -> str:
         return fraud_warning(order.fraud_warning, provider_name(order.payment_handler))
     if code == Code.CAPTURE_FAILED:
         return (
-            f"{provider_name(order.payment_handler)} failed the capture after reporting it as"
-            " successful, so the order is not paid."
+            f"Do not ship: {provider_name(order.payment_handler)} failed the capture after"
+            " reporting it as successful, so the order is not paid."
         )
     if code == Code.DISPUTED:
         money = format_amount(order.amount_disputed, order.currency)

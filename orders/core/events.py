@@ -21,6 +21,7 @@ from orders.core.api_objects.documents import (
 )
 from orders.core.audit_lines import Origin
 from orders.core.purchase_status.flags import Sign
+from orders.core.shipping_holds import shipping_holds
 from orders.models import Beneficiary, Card, ExternalMovement, Mandate, Operation, Order, Payout
 
 # Providers report time in whole seconds. Without this margin, a look-up could run before the
@@ -123,7 +124,7 @@ def _next_sequence(operation: Operation) -> int:
 
 def _order_payload(order: Order) -> dict[str, Any]:
     """Return the order with the warnings that are only for its merchant."""
-    document = order_document(order)
+    document = order_document(order, holds=shipping_holds(order))
     if order.fraud_warning:
         document["fraud_warning"] = order.fraud_warning
     if order.charged_twice:

@@ -93,6 +93,15 @@ def refund_succeeded(refund: Operation, order: Order) -> Rows:
     return _update(Mail.Kind.REFUND, order, details, traceparent=refund.traceparent)
 
 
+def refund_reversed(
+    refund: Operation | ExternalMovement, order: Order, *, traceparent: str
+) -> Rows:
+    """Queue a correction of the buyer's notice, in a form that the previous release ignores."""
+    name = "operation_id" if isinstance(refund, Operation) else "movement_id"
+    details = {name: refund.id, "is_reversed": True}
+    return _update(Mail.Kind.REFUND, order, details, traceparent=traceparent)
+
+
 def outcome_unknown(operation: Operation) -> Rows:
     """Queue a check for whether a purchase's unknown outcome needs a person."""
     if operation.checkout_id is None or operation.is_waiting:

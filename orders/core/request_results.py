@@ -16,7 +16,6 @@ from orders.core.rules.item_rules import quantities_of
 from orders.core.rules.request_rules import (
     closure_message,
     closure_of,
-    is_accepted_cancellation,
     is_open,
 )
 from orders.core.shipments import item_names
@@ -189,18 +188,3 @@ def overtaken(pending: QuerySet[OrderRequest]) -> Iterator[OrderRequest]:
     """Yield the pending requests that a change of their order has closed."""
     changed = pending.filter(order__updated_at__gte=F("created_at") - CLOCK_MARGIN)
     return filter(closure_of, changed.select_related("order").defer("order__search"))
-
-
-def cancellation_warnings(orders: Sequence[Order]) -> dict[str, str]:
-    """Return a warning for each order that should not ship because of a request, by its id."""
-    by_id = {order.id: order for order in orders if order.status in Order.UNSHIPPED}
-    warnings = {}
-    for request in OrderRequest.objects.filter(order__in=list(by_id), type=Type.CANCEL):
-        request.order = by_id[request.order_id]
-        if is_open(request):
-            warnings[request.order_id] = (
-                "The buyer has asked to cancel this order. Decide on the request before you ship."
-            )
-        elif is_accepted_cancellation(request):
-            warnings[request.order_id] = "The buyer's cancellation was accepted. Do not ship."
-    return warnings

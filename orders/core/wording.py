@@ -12,7 +12,7 @@ from orders.base.verbs import VERBS
 from orders.core.events import FOR_MERCHANTS
 from orders.currencies import format_amount
 from orders.handlers.registry import label_of
-from orders.models import Operation, Order, RefundRequest, WebhookDelivery
+from orders.models import Operation, WebhookDelivery
 
 OUTCOMES = {
     "fresh": "The first request with its key.",
@@ -58,7 +58,6 @@ STATUS_LABELS = {
     "answered": "responded",
     "refused": "rejected",
 }
-BEING_REFUNDED = "A full refund is in progress. Do not ship unless it fails."
 
 
 def provider_name(handler: str) -> str:
@@ -82,23 +81,6 @@ def address_lines(address: Mapping[str, Any] | None) -> list[str]:
     """Return an address in its country's layout, followed by its phone number."""
     others = [value for name, value in (address or {}).items() if name not in POSTAL_FIELDS]
     return [*addresses.address_lines(address), *filter(None, others)]
-
-
-def difference(order: Order) -> str:
-    """Describe the discrepancy between an order and the provider's record of its payment."""
-    return (
-        f"The provider's record differs from the order: {order.provider_differs}. Check"
-        " the payment there before you continue."
-    )
-
-
-def refund_that_waits(order: Order) -> str:
-    """Return a warning if an unshipped order has a refund awaiting approval; otherwise ""."""
-    request = order.refund_requests.filter(status=RefundRequest.Status.WAITING).first()
-    if request is None or order.status not in Order.UNSHIPPED:
-        return ""
-    money = format_amount(request.amount, request.currency)
-    return f"A refund of {money} is awaiting approval. Do not ship before it is decided."
 
 
 def outcome(code: str) -> str:

@@ -11,6 +11,7 @@ from orders.core.api_objects.documents import order_document
 from orders.core.responses import done
 from orders.core.rules.order_rules import refuse_unless_allowed, refuse_while_settling
 from orders.core.rules.restore_rules import refuse_after_restore
+from orders.core.shipping_holds import shipping_holds
 from orders.errors import Refusal
 from orders.payments.effects import balance
 from orders.payments.modify import note_refusal, order_of
@@ -39,7 +40,8 @@ def confirm_order(*, claim: Claim, stock_available: bool | None = None, now: dat
             refuse_while_settling(order)
         refuse_unless_allowed(order, "confirm")
         rows = balance.confirm(order, origin=keys.origin(claim, key, now=now))
-        return Change(rows=rows, answer=done(order_document(order)), result_id=order.id)
+        document = order_document(order, holds=shipping_holds(order))
+        return Change(rows=rows, answer=done(document), result_id=order.id)
 
     def keep_stock() -> None:
         if stock_available is not None:

@@ -21,7 +21,7 @@ from orders.core.rules.order_rules import (
     refuse_unless_allowed,
 )
 from orders.core.rules.restore_rules import refuse_after_restore
-from orders.core.shipping_holds import HOLDS, Code, Hold
+from orders.core.shipping_holds import HOLDS, Code, Hold, shipping_holds
 from orders.errors import Refusal
 from orders.fulfilment.overrides import override_entries, refuse_if_held
 from orders.fulfilment.parcel_contents import CHANGED, left_to_ship, parcel_contents, shipping_error
@@ -112,7 +112,8 @@ def ship_order(
                 replaces=replaces,
                 origin=origin,
             )
-        return Change(rows=rows, answer=done(order_document(order)), result_id=order.id)
+        document = order_document(order, holds=shipping_holds(order))
+        return Change(rows=rows, answer=done(document), result_id=order.id)
 
     try:
         answer = keys.change_once(claim, ship, now=now)

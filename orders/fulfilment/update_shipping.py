@@ -19,6 +19,7 @@ from orders.core.audit_lines import Origin
 from orders.core.order_units import parcels_of
 from orders.core.responses import done
 from orders.core.rules.order_rules import InvalidTransition
+from orders.core.shipping_holds import shipping_holds
 from orders.errors import Invalid, Refusal
 from orders.fulfilment.corrections import (
     SHIPMENT_FIELDS,
@@ -79,7 +80,8 @@ def update_shipping(
                 previous["shipment_id"] = changed["shipment_id"] = corrected["id"]
         origin = keys.origin(claim, key, now=now)
         rows = _record(order, previous, changed, origin) if changed else []
-        return Change(rows=rows, answer=done(order_document(order)), result_id=order.id)
+        document = order_document(order, holds=shipping_holds(order))
+        return Change(rows=rows, answer=done(document), result_id=order.id)
 
     try:
         response = keys.change_once(claim, update, now=now)

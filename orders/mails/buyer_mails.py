@@ -14,7 +14,7 @@ from orders.core.rules import request_rules
 from orders.core.shipments import shipments_of
 from orders.mails import order_updates, request_updates
 from orders.mails.receipts import receipt
-from orders.mails.write import Letter, link
+from orders.mails.write import Letter, link, was_written
 from orders.models import ExternalMovement, Mail, Operation, Order, StoreOrder
 
 Kind = Mail.Kind
@@ -45,6 +45,8 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
         return _new_tracking(order, payload)
     if kind == Kind.SHIPMENT:
         return _shipment(order, payload["parcel_id"])
+    if payload.get("is_reversed"):
+        return _reversal(payload, order)
     if _store_emails_buyer(order):
         return None
     if kind == Kind.RECEIPT:
@@ -112,6 +114,20 @@ def _dashboard_refund(order: Order, refund: ExternalMovement) -> Due | None:
         return None
     letter = order_updates.refunded(order, refund.amount, refund.currency, None)
     return letter, _refund_cause(order, refund.reference)
+
+
+def _reversal(payload: dict[str, Any], order: Order) -> Due | None:
+    """Correct what Sarvex or the store has told the buyer. No store reports a failed refund."""
+    refund: Operation | ExternalMovement
+    if "operation_id" in payload:
+        refund = order.operations.get(id=payload["operation_id"])
+        cause = _refund_cause(order, refund.reference or refund.root_id)
+    else:
+        refund = order.external_movements.get(id=payload["movement_id"])
+        cause = _refund_cause(order, refund.reference)
+    if not (was_written(cause, order.buyer["email"]) or _store_emails_buyer(order)):
+        return None
+    return order_updates.refund_reversed(order, refund.amount, refund.currency), f"reversed:{cause}"
 
 
 def _refund_cause(order: Order, reference: str) -> str:

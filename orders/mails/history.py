@@ -12,6 +12,7 @@ NAMES: dict[str, str] = {
     Mail.Kind.ORDER_PLACED: "Order confirmation",
     Mail.Kind.SHIPMENT: "Shipping confirmation",
     Mail.Kind.REFUND: "Refund confirmation",
+    Mail.Kind.REFUND_REVERSED: "Notice of the failed refund",
     Mail.Kind.REQUEST_DECIDED: "Decision email",
 }
 TITLES = {

@@ -84,6 +84,18 @@ def refunded(order: Order, amount: int, currency: str, items: ItemRefund | None)
     )
 
 
+def refund_reversed(order: Order, amount: int, currency: str) -> Letter:
+    """Return the notice of a failed refund. Its reason can mention the merchant's balance."""
+    money, shop = format_amount(amount, currency), order.merchant.name
+    return _letter(
+        Mail.Kind.REFUND_REVERSED,
+        order,
+        f"Refund of {money} failed for your order {order.name} from {shop}",
+        summary=f"The refund of {money} for your order {order.name} failed and did not reach you.",
+        paragraphs=[f"Contact {shop} unless you have received the money since."],
+    )
+
+
 def _refunded_items(order: Order, amount: int, items: ItemRefund) -> list[str]:
     """Give each part its amount only if the parts add up: the merchant can refund less."""
     names = item_names(order, items["lines"])

@@ -79,6 +79,12 @@ def write_mail(
     return rows
 
 
+def was_written(cause: str, recipient: str) -> bool:
+    """Whether the address has, or may have, the mail for this `once_for`."""
+    mails = Mail.objects.filter(id=_derived_id(cause, recipient))
+    return mails.exclude(status=Mail.Status.REFUSED).exists()
+
+
 def _derived_id(cause: str, recipient: str) -> str:
     return "mail_" + sha256(f"{cause} {recipient}".encode()).hexdigest()[:32]
 

@@ -43,6 +43,7 @@ class Mail(models.Model):
         ORDER_PLACED = "order_placed"
         SHIPMENT = "shipment"
         REFUND = "refund"
+        REFUND_REVERSED = "refund_reversed"
         NEW_ORDER = "new_order"
         ORDER_REQUEST = "order_request"
         REQUEST_DECIDED = "request_decided"
@@ -60,6 +61,7 @@ class Mail(models.Model):
         Kind.ORDER_PLACED,
         Kind.SHIPMENT,
         Kind.REFUND,
+        Kind.REFUND_REVERSED,
         Kind.REQUEST_DECIDED,
     )
 

@@ -9,6 +9,7 @@ from idempotency.rows import Rows, remembered
 from orders.core import audit_lines, events, mail_events
 from orders.core.api_objects.request_documents import request_document
 from orders.core.audit_lines import Origin
+from orders.core.noted_holds import note_request
 from orders.core.request_results import CLOSED, PaymentAction, RequestResult
 from orders.core.rules.request_rules import Closure, closure_of
 from orders.errors import NotFound, Refusal
@@ -69,7 +70,7 @@ def recorded(
         handler_response={"order_request": request.id, "type": request.type},
     )
     event = events.request_event(order, request_document(result), traceparent=origin.traceparent)
-    rows: Rows = [request, order, entry, event]
+    rows: Rows = [request, order, entry, event, *note_request(request, origin=origin)]
     if closure_of(request) not in (None, Closure.SHIPPED, Closure.CANCELLED):
         return rows  # a refund has its own email, and the buyer knows of a dispute or withdrawal
     return [*rows, *mail_events.order_request(request, traceparent=origin.traceparent)]

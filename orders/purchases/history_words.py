@@ -98,6 +98,7 @@ OTHERS = {
     "end_authentication": "Cancellation of the payment requested",
     "resolve_operation": "Resolved manually",
     "update_shipping": "Shipping details updated",
+    "override_holds": "Shipping hold overridden",
     "export_list": "Evidence exported",
     "request_cancellation": "Cancellation requested",
     "request_return": "Return requested",

@@ -8,8 +8,10 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 from audit.queries import lines_of_order
+from orders.anomalies.current_holds import holds_of
 from orders.core.api_objects.documents import PurchaseDocument, order_document
 from orders.core.purchase_status.states import UTC, PurchaseState
+from orders.core.shipping_holds import Hold
 from orders.models import CheckoutSession, Operation, Order
 from orders.purchases.purchase_facts import full_state_of, states_of_checkouts, states_of_orders
 
@@ -115,11 +117,10 @@ def order_of_checkout(checkout: CheckoutSession) -> Order | None:
     return checkout.orders.order_by("-created_at", "-id").first()
 
 
-def merchant_order_document(order: Order) -> dict[str, Any]:
-    """Return an order with its fraud warning, if it has one. Not for agents."""
-    if order.fraud_warning:
-        return order_document(order, fraud_warning=order.fraud_warning)
-    return order_document(order)
+def merchant_order_document(order: Order, holds: Sequence[Hold] | None = None) -> dict[str, Any]:
+    """Return an order with its fraud warning and all of its shipping holds. Not for agents."""
+    warning = {"fraud_warning": order.fraud_warning} if order.fraud_warning else {}
+    return order_document(order, holds=holds_of(order) if holds is None else [*holds], **warning)
 
 
 def purchase_document(checkout: CheckoutSession, *, order: Order | None = None) -> dict[str, Any]:
@@ -137,5 +138,5 @@ def purchase_document(checkout: CheckoutSession, *, order: Order | None = None) 
         status_detail=state.code,
         status_message=state.headline,
         status_advice=state.advice,
-        order=merchant_order_document(order) if order else None,
+        order=merchant_order_document(order, state.holds) if order else None,
     )

@@ -35,7 +35,7 @@ from orders.core.rules.mandate_rules import (
     usable_mandate,
 )
 from orders.errors import Refusal, problem
-from orders.models import CheckoutSession, Mandate, Operation, Order
+from orders.models import CheckoutSession, Mandate, Merchant, Operation, Order
 from orders.payouts.execute_mandate import NOTHING_PAID
 from orders.purchases.keys import ArrivalDocument, IdempotencyKeyDocument
 
@@ -91,7 +91,7 @@ def _order(**changes: Any) -> Order:
     }
     return Order(
         id=_ORDER_ID,
-        merchant_id="acme",
+        merchant=Merchant(id="acme"),
         checkout=_checkout,
         currency="usd",
         amount_total=3500,

@@ -132,6 +132,7 @@ class ShipOrder(OrderVerb):
             despite_dispute=request.fields.get("despite_dispute", False),
             despite_failed_capture=request.fields.get("despite_failed_capture", False),
             despite_cancellation=request.fields.get("despite_cancellation", False),
+            despite_holds=request.fields.get("despite_holds", ()),
             now=request.now,
         )
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from typing import Any
 
 from django.utils.dateparse import parse_datetime
 from drf_spectacular.utils import extend_schema
@@ -16,8 +17,9 @@ from orders.core import access
 from orders.core.api_objects.documents import order_document
 from orders.core.key_aliases import expand_key
 from orders.core.paging import page
+from orders.core.shipping_holds import shipping_holds
 from orders.errors import Invalid
-from orders.models import Order
+from orders.models import Merchant, Order
 from orders.purchases.purchases import merchant_order_document
 from orders.search.order_lists import NEWEST_FIRST, filtered_orders
 from orders.search.unindexed import is_index_behind
@@ -97,8 +99,15 @@ class ListOrders(Endpoint):
             email=parameters.get("email"),
             text=parameters.get("q"),
         )
+        # Shared and deferred, so that it is read only for the rare hold that depends on it.
+        merchant = Merchant.from_db(rows.db, ["id"], [merchant_id])
+
+        def document(order: Order) -> dict[str, Any]:
+            order.merchant = merchant
+            return merchant_order_document(order, shipping_holds(order))
+
         response = self.listed(
-            page(rows, document=merchant_order_document, order=NEWEST_FIRST, parameters=parameters)
+            page(rows, document=document, order=NEWEST_FIRST, parameters=parameters)
         )
         if is_incomplete:
             response["Search-Incomplete"] = "true"

@@ -23,6 +23,7 @@ from orders.base.tracking_links import MAX_URL_LENGTH
 from orders.checkouts.create_checkout import DEFAULT_LIFETIME, MAX_LIFETIME
 from orders.core.charge_details import SAVED
 from orders.core.events import FOR_MERCHANTS
+from orders.core.shipping_holds import Code
 from orders.currencies import MAX_AMOUNT, is_currency
 from orders.handlers.base import PAYMENT_METHODS
 from orders.handlers.registry import capabilities_of, known_handlers
@@ -462,6 +463,13 @@ class ShipInput(Members):
     despite_dispute = Truth(required=False)
     despite_failed_capture = Truth(required=False)
     despite_cancellation = Truth(required=False)
+    despite_holds = serializers.ListField(
+        child=Choice([code.value for code in Code]),
+        required=False,
+        max_length=100,
+        error_messages=OF_LISTS,
+        help_text="The codes of the order's shipping_holds to override.",
+    )
 
 
 class ShippingInput(Members):

@@ -23,6 +23,7 @@ from orders.base.json_documents import (
 from orders.core.order_account import Account, account_of
 from orders.core.purchase_status.flags import Sign
 from orders.core.shipments import paid_option, shipments_of
+from orders.core.shipping_holds import Code, Hold, shipping_holds
 from orders.models import (
     CheckoutSession,
     ExternalMovement,
@@ -104,6 +105,13 @@ class RefundedItemDocument(ItemQuantityDocument):
     amount: Annotated[int, "What the buyer paid for them, after discounts and including tax."]
 
 
+class ShippingHoldDocument(Document):
+    """A reason not to ship an order."""
+
+    code: Annotated[str, f"One of {', '.join(Code)}. New values may be added."]
+    message: str
+
+
 class OrderDocument(Document):
     """A purchase whose payment has been authorised or captured."""
 
@@ -140,6 +148,11 @@ class OrderDocument(Document):
     shipping_option: Annotated[
         PaidShippingOptionDocument | None, "Null unless the store offered shipping options."
     ] = OPTIONAL
+    shipping_holds: Annotated[
+        list[ShippingHoldDocument],
+        "Empty if nothing is in the way. Agents, and the response that completes a checkout, get"
+        " only those that a buyer may know of.",
+    ] = OPTIONAL
     fraud_warning: Annotated[
         str, "Not returned to agents. Check before shipping. Values: review, early_fraud_warning."
     ] = OPTIONAL
@@ -159,8 +172,12 @@ class OrderDocument(Document):
     )
 
 
-def order_document(order: Order, **given: Any) -> dict[str, Any]:
-    """Serialise an order for the API."""
+def order_document(
+    order: Order, *, holds: list[Hold] | None = None, **given: Any
+) -> dict[str, Any]:
+    """Serialise an order for the API. Without `holds`, it has those that an agent may see."""
+    if holds is None:
+        holds = [hold for hold in shipping_holds(order) if hold.is_public]
     if order.capture_failed:
         given["capture_failed"] = True
     if order.mandate_id:
@@ -180,6 +197,7 @@ def order_document(order: Order, **given: Any) -> dict[str, Any]:
             {name: value for name, value in parcel.items() if name != "source"}
             for parcel in shipments_of(order)
         ],
+        shipping_holds=[{"code": hold.code.value, "message": hold.message} for hold in holds],
         shipping_option=option and PaidShippingOptionDocument.of(option),
         **given,
     )
@@ -317,7 +335,8 @@ def operation_and_order_document(operation: Operation, order: Order | None) -> d
     """Serialise an operation. A capture, void or refund includes its current order."""
     if order is None or operation.type == Operation.Type.CHARGE:
         return operation_document(operation)
-    return operation_document(operation, order=order_document(order))
+    # Agents can neither request nor read these operations.
+    return operation_document(operation, order=order_document(order, holds=shipping_holds(order)))
 
 
 class ExternalMovementDocument(Document):

@@ -97,6 +97,7 @@ def turn_back(operation: Operation, order: Order, *, reason: str = "", origin: O
     balance_rows += note_failed_refund(order, operation.amount, origin=origin)
     entry = audit_lines.reversed_refund(operation, now=origin.now)
     notice = mail_events.refund_failed(operation, order)
+    notice += mail_events.refund_reversed(operation, order, traceparent=origin.traceparent)
     return [entry, *balance_rows, tell(operation, order), *notice]
 
 

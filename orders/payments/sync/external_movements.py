@@ -101,7 +101,7 @@ def _follow_failure(movement: ExternalMovement, order: Order, origin: Origin) ->
     if movement.status != ExternalMovement.Status.FAILED:
         return []
     rows = note_failed_refund(order, movement.amount, origin=origin)
-    return rows
+    return rows + mail_events.refund_reversed(movement, order, traceparent=origin.traceparent)
 
 
 def apply_dispute_terms(order: Order, reversals: Iterable[Reversal], *, origin: Origin) -> Rows:

@@ -54,7 +54,7 @@ def steps_for(viewer: Viewer, order: Order) -> list[Offer]:
     kinds = [*OFFERED, RefundItems] if order.is_free else OFFERED  # it has no Refund form
     possible = [step for kind in kinds if not (step := kind(viewer, order)).obstacles()]
     allowed = [step for step in possible if step.may()]
-    leading = [step for step in allowed if step.verb in LEADS_ON and not order.fraud_warning]
+    leading = [step for step in allowed if step.verb in LEADS_ON]
     main = next((step for step in leading if not step.warning()), None)
     offers = [
         Offer(

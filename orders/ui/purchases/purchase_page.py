@@ -14,6 +14,7 @@ from orders.checkouts.delivery import destinations
 from orders.core.money import MoneyPosition, money_position
 from orders.core.purchase_status.flags import Sign
 from orders.core.purchase_status.states import PurchaseState
+from orders.core.shipping_holds import Code
 from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundRequest
@@ -107,7 +108,9 @@ def _offers(viewer: Viewer, order: Order, state: PurchaseState) -> list[Offer]:
     """
     offers = steps_for(viewer, order)
     if state.code not in LEADS_ON or state.is_likely_duplicate or state.holds:
-        offers = [replace(offer, is_main=False) for offer in offers]
+        is_unassigned = bool(state.holds) and state.holds[0].code == Code.AMOUNT_UNASSIGNED
+        main = viewer.address("assign", order_id=order.id) if is_unassigned else None
+        offers = [replace(offer, is_main=offer.address == main) for offer in offers]
     if state.code == Sign.REFUND_FAILED and (closing := PaidAnotherWay(viewer, order)).is_offered():
         address = viewer.address(closing.verb, order_id=order.id)
         offers.insert(0, Offer(words=closing.title, address=address))

@@ -84,7 +84,8 @@ def shipment(request: HttpRequest, viewer: Viewer, intent: uuid.UUID) -> HttpRes
         raise NotFound("No such shipment.")
     if request.method == "POST":
         ticked = request.POST.getlist("anyway")
-        ship_anyway(batch, [int(number) for number in ticked if re.fullmatch("[0-9]{1,9}", number)])
+        numbers = [int(number) for number in ticked if re.fullmatch("[0-9]{1,9}", number)]
+        ship_anyway(batch, numbers, request.POST.get("seen_holds"))
         check_again(batch)
         ship_batch(
             batch,

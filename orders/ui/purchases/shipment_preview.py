@@ -101,10 +101,16 @@ def _line(
     return line
 
 
-def ship_anyway(batch: ShipmentBatch, numbers: Collection[int]) -> None:
-    """Make rows with a warning ready. Rows with an error stay out."""
+def ship_anyway(batch: ShipmentBatch, numbers: Collection[int], seen: str | None = None) -> None:
+    """Make rows with a warning ready. Rows with an error stay out.
+
+    So does a row with a hold that is not in `seen`, the page's `row:code` pairs.
+    """
     held = batch.lines.filter(status=Status.LEFT_OUT, number__in=numbers).exclude(warning="")
-    held.update(status=Status.READY)
+    shown = set((seen or "").split())
+    for line in held:
+        if seen is None or {f"{line.number}:{code}" for code in line.holds or ()} <= shown:
+            held.filter(id=line.id, warning=line.warning).update(status=Status.READY)
 
 
 def check_again(batch: ShipmentBatch) -> None:

@@ -53,7 +53,7 @@ SAID = {
     Sign.AUTHORISED: ("Authorised", "35.00 USD is on hold", "Capture the payment"),
     Sign.OUT_OF_STOCK: ("Out of stock", "The items are out of stock", "or refund it"),
     Sign.TO_CONFIRM: ("To confirm", "Paid: 35.00 USD.", "Confirm the order"),
-    Sign.TO_SHIP: ("To ship", "5.00 USD was refunded. A refund of 7.00 USD is pending", "Check"),
+    Sign.TO_SHIP: ("To ship", "5.00 USD was refunded. A refund of 7.00 USD is pending", "Ship"),
     Sign.ITEMS_REFUNDED: ("Refund pending", "No further items will be sent.", "Do not ship"),
     Sign.NOT_CHARGED: ("Not paid", "a manual check found no charge", "pay again"),
     Sign.PARTIALLY_REFUNDED: ("Partially refunded", "5.00 USD was refunded", ""),

@@ -35,6 +35,7 @@ DAILY_WORK = """
     capture void refund refund-items cancel-order capture-items assign
     paid-another-way confirm decide ship shipping ship-many shipment receipt
     accept-order-request decline-order-request
+    approve-return
     comments follow-up confirm-repeat retry-sync purchase-view purchase-views test-purchase
     export exports export_mutations export_operations export_orders orders_order_evidence
     month-end
@@ -43,7 +44,7 @@ DAILY_WORK = """
     create-discount-codes edit-discount-codes delete-discount-codes
     create-shipping-options edit-shipping-options delete-shipping-options
     create-tax-rates edit-tax-rates delete-tax-rates
-    repeat-settings
+    repeat-settings hold-settings
     time-zone receipt-settings agent-links check-profile check-beneficiary password_change_done
     email-settings orders_merchant_emails
     test-webhook send-webhook-again send-webhooks-again idempotency_outboxevent_redeliver

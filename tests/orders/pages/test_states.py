@@ -50,7 +50,7 @@ class TestAnOrderWhoseMoneyIsOnItsWayBack:
         assert 'class="button primary"' not in page
         assert "Do not ship the order" in sentences[-1]
 
-    def test_in_part_is_to_be_shipped(
+    def test_in_part_is_held_until_it_is_assigned(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
@@ -58,7 +58,7 @@ class TestAnOrderWhoseMoneyIsOnItsWayBack:
 
         page = manager.get(f"/orders/{order_id}").content.decode()
 
-        assert "Check which items are still wanted, and ship those" in page
+        assert "Assign it to items or call it goodwill before you ship" in page
 
 
 class TestAnOrderThatWasRefundedAtTheProvidersDesk:
@@ -124,7 +124,7 @@ class TestAnOrderThatIsBeingRefunded:
 
         refused = before.send()
 
-        assert "Do not ship: this order is being refunded." in refused.text
+        assert "Do not ship: a full refund is in progress." in refused.text
         assert acme.order(order_id)["status"] == "confirmed"
         assert "The order is shipped." in person.do(path, despite_refund="on")
 

@@ -242,7 +242,7 @@ def test_a_failed_capture_warns_against_shipping():
     assert "Do not ship" in page
     assert page.count("Capture failed") == 2  # the order and its payment
     assert "Do not ship: Adyen failed the capture" in manager.see(ship)
-    assert "Do not ship: the capture failed" in manager.do(ship)
+    assert "Do not ship: the provider failed the capture" in manager.do(ship)
     assert "The order is shipped." in manager.do(ship, despite_failed_capture="on")
 
 

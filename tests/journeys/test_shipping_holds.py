@@ -1,0 +1,32 @@
+"""A held order in the browser: the list, its page, its slip and the override."""
+
+import pytest
+
+from tests.order_requests import requested
+from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS
+from tests.people import member_of
+
+
+@pytest.mark.parametrize("width", [1280, 360])
+def test_a_manager_sees_the_holds_and_overrides_them(acme, visit, width):
+    order_id = acme.bought(**BEANS_AND_MUGS)
+    acme.ask(order_id, "refund", {"amount": 1800})
+    requested(acme, order_id)
+    someone = visit(size={"width": width, "height": 800})
+    member_of(acme, "manager").enter(someone)
+
+    for name, path, text in [
+        ("list", "/?queue=to_ship", "Unassigned amount, request to cancel"),
+        ("order", f"/{order_id}", "The order is on hold."),
+        ("slip", f"/{order_id}/packing-slip", "On hold: do not ship."),
+        ("form", f"/{order_id}/ship", "18.00 USD was refunded or not captured"),
+    ]:
+        someone.go(f"/orders{path}")
+        someone.see(text)
+        someone.examine()
+        someone.show(f"holds-{name}-{width}")
+    for reason in ("unassigned amount", "request to cancel"):
+        someone.page.get_by_label(f"Ship despite the {reason}").check()
+    someone.press("Mark as shipped")
+
+    someone.see("Shipping hold overridden")

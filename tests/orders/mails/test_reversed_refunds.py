@@ -1,0 +1,24 @@
+"""A buyer who was told of a refund hears once that it failed."""
+
+import pytest
+
+from tests.orders.fulfilment.test_failed_refunds import WAYS, fail_refund
+from tests.orders.mails.test_buyer_updates import new_mails
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_only_a_refund_that_was_announced_is_corrected(acme, stripe, mails, way):
+    fail_refund(acme, stripe, way, meanwhile=lambda: new_mails(acme, mails))
+
+    notices = [mail for mail in new_mails(acme, mails) if "Refund of" in mail]
+
+    assert len(notices) == (way in ("bounced", "dashboard"))
+    assert all("Refund of 18.00 USD failed for your order" in mail for mail in notices)
+
+
+def test_a_refund_that_bounces_before_its_notice_is_not_mentioned(acme, stripe, mails):
+    fail_refund(acme, stripe, "bounced")
+
+    assert not [mail for mail in new_mails(acme, mails) if "Refund of" in mail]
