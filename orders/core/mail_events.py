@@ -9,7 +9,7 @@ from django.conf import settings
 
 from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, later
-from orders.base.order_items import Parcel
+from orders.base.order_items import PENDING, Parcel
 from orders.core.rules.address_request_rules import needs_buyer
 from orders.models import (
     Card,
@@ -100,6 +100,18 @@ def refund_reversed(
     name = "operation_id" if isinstance(refund, Operation) else "movement_id"
     details = {name: refund.id, "is_reversed": True}
     return _update(Mail.Kind.REFUND, order, details, traceparent=traceparent)
+
+
+def items_removed(order: Order, *, traceparent: str) -> Rows:
+    """Queue the buyer's notice of the unshipped units that were just taken off without a refund.
+
+    Units that wait for a pending refund are named in the notice of that refund.
+    """
+    for entry in (order.item_refunds or [])[-1:]:
+        if entry["status"] != PENDING and any(line["unshipped"] for line in entry["lines"]):
+            details = {"items_id": entry["id"]}
+            return _update(Mail.Kind.ITEMS_REMOVED, order, details, traceparent=traceparent)
+    return []
 
 
 def outcome_unknown(operation: Operation) -> Rows:

@@ -8,6 +8,7 @@ from typing import Any
 from django.conf import settings
 from django.utils.module_loading import import_string
 
+from orders.base.order_items import BOUNCED, ItemRefund
 from orders.core.buyer_links import buyer_url
 from orders.core.order_units import parcels_of
 from orders.core.rules import request_rules
@@ -43,6 +44,8 @@ def _due(payload: dict[str, Any], order: Order) -> Due | None:
         return _request(order, payload)
     if kind == Kind.SHIPMENT and "correction" in payload:
         return _new_tracking(order, payload)
+    if kind == Kind.ITEMS_REMOVED:
+        return _removal(order, payload["items_id"])
     if kind == Kind.SHIPMENT:
         return _shipment(order, payload["parcel_id"])
     if payload.get("is_reversed"):
@@ -102,8 +105,7 @@ def _refund(order: Order, refund: Operation) -> Due | None:
     """A restore that lost the refund has also lost the record of its email, so none is sent."""
     if refund.reversed_at or refund.takes_up_a_lost_one:
         return None
-    entries = order.item_refunds or ()
-    items = next((entry for entry in entries if entry["refund"] == refund.root_id), None)
+    items = _items_of(order, refund.root_id)
     letter = order_updates.refunded(order, refund.amount, refund.currency, items)
     return letter, _refund_cause(order, refund.reference or refund.root_id)
 
@@ -112,7 +114,8 @@ def _dashboard_refund(order: Order, refund: ExternalMovement) -> Due | None:
     is_ours = refund.operation_id is not None or refund.operation_name
     if is_ours or refund.status != ExternalMovement.Status.SUCCEEDED:
         return None
-    letter = order_updates.refunded(order, refund.amount, refund.currency, None)
+    items = _items_of(order, refund.reference)
+    letter = order_updates.refunded(order, refund.amount, refund.currency, items)
     return letter, _refund_cause(order, refund.reference)
 
 
@@ -128,6 +131,25 @@ def _reversal(payload: dict[str, Any], order: Order) -> Due | None:
     if not (was_written(cause, order.buyer["email"]) or _store_emails_buyer(order)):
         return None
     return order_updates.refund_reversed(order, refund.amount, refund.currency), f"reversed:{cause}"
+
+
+def _items_of(order: Order, reference: str) -> ItemRefund | None:
+    """Return the items that a refund was made for, or has been assigned to so far."""
+    entries = [
+        entry
+        for entry in order.item_refunds or ()
+        if reference in (entry["refund"], *entry.get("covers", ())) and entry["status"] != BOUNCED
+    ]
+    lines = [line for entry in entries for line in entry["lines"]]
+    shipping = sum(entry["shipping_amount"] for entry in entries)
+    return {**entries[0], "lines": lines, "shipping_amount": shipping} if entries else None
+
+
+def _removal(order: Order, items_id: str) -> Due | None:
+    for entry in order.item_refunds or ():
+        if entry["id"] == items_id and entry["status"] != BOUNCED:
+            return order_updates.items_removed(order, entry), f"removal:{order.id}:{items_id}"
+    return None
 
 
 def _refund_cause(order: Order, reference: str) -> str:

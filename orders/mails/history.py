@@ -13,6 +13,7 @@ NAMES: dict[str, str] = {
     Mail.Kind.SHIPMENT: "Shipping confirmation",
     Mail.Kind.REFUND: "Refund confirmation",
     Mail.Kind.REFUND_REVERSED: "Notice of the failed refund",
+    Mail.Kind.ITEMS_REMOVED: "Notice of removed items",
     Mail.Kind.REQUEST_DECIDED: "Decision email",
 }
 TITLES = {

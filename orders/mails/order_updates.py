@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from orders.base.order_items import ItemRefund, Parcel
+from orders.base.order_items import RELEASED, ItemQuantity, ItemRefund, Parcel, price_of
 from orders.core.order_units import digital_lines, units_of
 from orders.core.rules.item_rules import quantities_of
 from orders.core.shipments import is_pickup, item_names
@@ -93,6 +93,29 @@ def refund_reversed(order: Order, amount: int, currency: str) -> Letter:
         f"Refund of {money} failed for your order {order.name} from {shop}",
         summary=f"The refund of {money} for your order {order.name} failed and did not reach you.",
         paragraphs=[f"Contact {shop} unless you have received the money since."],
+    )
+
+
+def items_removed(order: Order, items: ItemRefund) -> Letter:
+    units = [
+        ItemQuantity(index=line["index"], quantity=line["unshipped"])
+        for line in items["lines"]
+        if line["unshipped"]
+    ]
+    covered = min(sum(items.get("covers", {}).values()), price_of(items))
+    money = format_amount(covered, order.currency)
+    payment = (
+        f"Your payment was reduced by {money} for this."
+        if items["status"] == RELEASED
+        else f"{money} has already been refunded for this. There is no new refund."
+    )
+    return _letter(
+        Mail.Kind.ITEMS_REMOVED,
+        order,
+        f"A change to your order {order.name} from {order.merchant.name}",
+        summary=f"These items of your order {order.name} will not be sent:",
+        items=item_names(order, units),
+        paragraphs=[payment] if covered else [],
     )
 
 

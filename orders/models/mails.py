@@ -50,6 +50,7 @@ class Mail(models.Model):
         HELD_PAYMENT = "held_payment"
         MISSING_CREDENTIALS = "missing_credentials"
         BUDGET_PAUSED = "budget_paused"
+        ITEMS_REMOVED = "items_removed"
 
     # These come from the shop's name, and replies go to the shop.
     TO_BUYERS = (
@@ -61,6 +62,7 @@ class Mail(models.Model):
         Kind.ORDER_PLACED,
         Kind.SHIPMENT,
         Kind.REFUND,
+        Kind.ITEMS_REMOVED,
         Kind.REFUND_REVERSED,
         Kind.REQUEST_DECIDED,
     )

@@ -85,6 +85,8 @@ class StoreOrder(models.Model):
     stored_id = models.CharField(max_length=255, blank=True, default="")
     # A digest of the copy as last read, so that a poll can skip Sarvex's own writes.
     stored_digest = models.CharField(max_length=32, blank=True, default="")
+    # Whether the copy could not take the order's `ItemsUpdate`, so staff must apply it.
+    lacks_items = models.BooleanField(default=False, db_default=False)
     # The `Order.event_sequence` that the last finished sync saw.
     synced_sequence = models.PositiveIntegerField(default=0)
     synced_at = models.DateTimeField(null=True)

@@ -8,7 +8,7 @@ from datetime import datetime
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
-from orders.core import audit_lines
+from orders.core import audit_lines, mail_events
 from orders.core.api_objects.documents import order_document
 from orders.core.order_account import SplitRefund
 from orders.core.refund_records import read_account
@@ -105,6 +105,7 @@ def _take_off(
         refunded_items.without_refund(order, items)
         entry = audit_lines.of_order(order, action, origin=origin, handler_response=items.dump())
         rows = [entry, *balance.items_changed(order, origin=origin)]
+        rows += mail_events.items_removed(order, traceparent=origin.traceparent)
         return Change(rows=rows, answer=done(order_document(order)), result_id=order.id)
 
     try:

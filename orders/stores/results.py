@@ -52,6 +52,7 @@ def record_copy(
         _end_holds(order)
     if stored is not None:
         row.stored_id, row.stored_digest = stored.id, digest(stored)
+        row.lacks_items = snapshot.items is not None and stored.items_reference is None
     now = timezone.now()
     if is_current:
         row.state, row.detail = verdict(snapshot, stored)

@@ -60,7 +60,8 @@ def captured(
     if confirm and is_in_stock(order) and not all_money_is_back(order):
         steps.append(step(order, order.confirm, Order.Status.CONFIRMED, origin=origin))
     receipt = mail_events.payment_captured(order, traceparent=origin.traceparent)
-    return [*steps, *_update_statuses(order, origin=origin), *receipt]
+    notice = mail_events.items_removed(order, traceparent=origin.traceparent) if items else []
+    return [*steps, *_update_statuses(order, origin=origin), *receipt, *notice]
 
 
 def may_take_over(order: Order, amount: int) -> bool:

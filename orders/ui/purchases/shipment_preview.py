@@ -21,6 +21,7 @@ from orders.fulfilment.parcel_contents import left_to_ship
 from orders.models import Order, ShipmentBatch, ShipmentLine
 from orders.purchases.purchase_facts import states_of_orders
 from orders.search.named_orders import orders_by_name
+from orders.ui.purchases.advice import fit_advice
 from orders.ui.purchases.shipment_lines import (
     LONGEST_CARRIER,
     LONGEST_TRACKING_NUMBER,
@@ -59,9 +60,11 @@ def save_preview(written: list[WrittenLine], viewer: Viewer, *, source: str) -> 
     for row in written:
         found = orders.get(row.order, [])
         groups[found[0].id if len(found) == 1 else row.number].append(row)
-    ShipmentLine.objects.bulk_create(
-        _line(batch, rows, orders.get(rows[0].order, []), states) for rows in groups.values()
-    )
+    lines = [_line(batch, rows, orders.get(rows[0].order, []), states) for rows in groups.values()]
+    for line in lines:
+        line.detail = fit_advice(line.detail, viewer)
+        line.warning = fit_advice(line.warning, viewer)
+    ShipmentLine.objects.bulk_create(lines)
     return batch
 
 

@@ -26,7 +26,7 @@ def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
     return {
         "sync": status,
         "doubled": doubled,
-        "item_notes": list(item_notes(snapshot_of(order))) if order.item_refunds else [],
+        "item_notes": list(item_notes(snapshot_of(order))) if row.lacks_items else [],
         "has_store_problem": status.has_problem or bool(doubled),
         "may_retry": viewer.may(PERMISSION),
         "retry_writes_again": writes_again(row, order),

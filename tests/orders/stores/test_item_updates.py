@@ -116,6 +116,7 @@ class TestHttpStore:
         lines = [line for refund in second["refunds"] for line in refund["line_items"]]
         assert [(line["sku"], line["amount"]) for line in lines] == [("POSTER", 972), ("MUG", 2592)]
         assert store.stock("POSTER") == 3
+        assert "back in stock by hand" not in member_of(acme, "shipper").see(f"/orders/{order_id}")
 
     def test_without_the_action_gets_refunds_that_fit_its_lines(self, acme, store):
         store.edit("order.", lambda body: body["order"].pop("items_reference", ""), times=100)

@@ -1,0 +1,51 @@
+"""Add the notice of removed items, and mark store orders whose staff must remove them."""
+
+from django.db import migrations, models
+
+
+class Migration(migrations.Migration):
+    dependencies = [
+        ("orders", "0168_reversed_refund_mails"),
+    ]
+
+    operations = [
+        migrations.AddField(
+            model_name="storeorder",
+            name="lacks_items",
+            field=models.BooleanField(db_default=False, default=False),
+        ),
+        migrations.AlterField(
+            model_name="mail",
+            name="kind",
+            field=models.CharField(
+                choices=[
+                    ("receipt", "Receipt"),
+                    ("refund_requested", "Refund Requested"),
+                    ("refund_decided", "Refund Decided"),
+                    ("webhook_disabled", "Webhook Disabled"),
+                    ("dispute", "Dispute"),
+                    ("refund_failed", "Refund Failed"),
+                    ("security", "Security"),
+                    ("invitation", "Invitation"),
+                    ("password_reset", "Password Reset"),
+                    ("approval_requested", "Approval Requested"),
+                    ("card_frozen", "Card Frozen"),
+                    ("sign_in_code", "Sign In Code"),
+                    ("budget_granted", "Budget Granted"),
+                    ("budget_purchase", "Budget Purchase"),
+                    ("order_placed", "Order Placed"),
+                    ("shipment", "Shipment"),
+                    ("refund", "Refund"),
+                    ("refund_reversed", "Refund Reversed"),
+                    ("new_order", "New Order"),
+                    ("order_request", "Order Request"),
+                    ("request_decided", "Request Decided"),
+                    ("held_payment", "Held Payment"),
+                    ("missing_credentials", "Missing Credentials"),
+                    ("budget_paused", "Budget Paused"),
+                    ("items_removed", "Items Removed"),
+                ],
+                max_length=20,
+            ),
+        ),
+    ]
