@@ -48,7 +48,6 @@ class SplitRefund:
     id: str = ""
     provider_id: str = ""
     reason: str = ""
-    actor: str = ""
     counts: bool = True
     is_pending: bool = False
     is_lost: bool = False  # a restore lost its operation, and so its items
@@ -193,7 +192,7 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
     """Give each refund its parts. Money that names no item is shared out by what is left."""
     step, size = currencies.row_of(order.currency).step, len(left)
     units = [item["quantity"] for item in order.line_items] + [0]
-    shares = _shares(order, size, step)
+    shares = _shares(order, size, step, {one.reference for one in refunds if not one.counts})
     for refund in refunds:
         share = shares.get(refund.reference, [RefundPart(amount=0, tax=0)] * size)
         totals = [part.total for part in left]
@@ -213,13 +212,15 @@ def _split(order: Order, left: list[Paid], refunds: list[SplitRefund]) -> Iterat
             left, units = _less(left, [split]), _minus(units, [part.quantity for part in parts])
 
 
-def _shares(order: Order, size: int, step: int) -> dict[str, list[RefundPart]]:
+def _shares(order: Order, size: int, step: int, uncounted: set[str]) -> dict[str, list[RefundPart]]:
     """Return what each refund names. An entry's units go with the last refund that pays for it."""
     shares: dict[str, list[RefundPart]] = {}
     nothing = [RefundPart(amount=0, tax=0)] * size
     for entry in order.item_refunds or ():
         prices = _prices(entry, size)
-        payers = {} if entry["status"] in (PENDING, BOUNCED) else dict(entry.get("covers", {}))
+        payers = dict(entry.get("covers", {}))
+        if entry["status"] in (PENDING, BOUNCED):  # a bounced refund keeps the tax that it had
+            payers = {name: amount for name, amount in payers.items() if name in uncounted}
         if entry["refund"]:
             payers[entry["refund"]] = sum(prices)
             shares.pop(entry["refund"], None)  # that of an earlier attempt

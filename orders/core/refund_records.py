@@ -50,7 +50,7 @@ def _refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:
         order__in=currencies,
         type=Operation.Type.REFUND,
     ).annotate(reason=KT("handler_request__reason"), items_id=KT("handler_request__items__id"))
-    columns = ("id", "order_id", "root_id", "reference", "amount", "status", "actor")
+    columns = ("id", "order_id", "root_id", "reference", "amount", "status")
     times = ("settled_at", "created_at", "reversed_at")
     for row in ours.values_list(*columns, *times, "reason", "items_id", named=True):
         refunds[row.order_id].append(
@@ -61,7 +61,6 @@ def _refunds(orders: Collection[Order]) -> dict[str, list[SplitRefund]]:
                 amount=row.amount,
                 at=row.settled_at or row.created_at,
                 reason=row.reason or "",
-                actor=row.actor,
                 counts=row.status == Status.SUCCEEDED and row.reversed_at is None,
                 is_pending=row.status != Status.SUCCEEDED,
                 items_id=row.items_id or "",

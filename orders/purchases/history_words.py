@@ -28,7 +28,7 @@ from orders.handlers.base import BY_HAND, INSUFFICIENT_FUNDS, NOT_SETTLED
 from orders.models import CheckoutSession, Operation, Order
 from orders.payments.outcomes.mismatches import CHARGED_IN_ERROR
 from orders.purchases.actors import buyer_side_name
-from orders.purchases.refund_history import refunded_items
+from orders.purchases.refund_history import refunded_items, taken_off
 from orders.purchases.store_history import store_entry
 from orders.stores.results import ACTOR as STORE
 
@@ -282,8 +282,10 @@ def _progress_title(line: MutationAttempt, order: Order | None) -> str:
         if order and is_pickup(order):
             return f"{'Order' if is_last else 'Items'} collected{place}"
         return f"{'Order' if is_last else 'Parcel'} shipped{place}"
+    if order and (title := taken_off(line, order)):
+        return title
     if is_last and order and order.item_refunds:
-        return "Nothing left to ship: the other items were refunded"
+        return "Nothing left to ship: the other items were refunded or released"
     if facts.get("delivered_at") and facts.get("previous") == {"delivered_at": None}:
         return "Parcel delivered"
     return STATUSES.get(line.to_status, "")

@@ -34,6 +34,7 @@ def assign_amount(
     claim: Claim,
     refund: str,
     items: ItemChoice,
+    despite_shortfall: bool,
     expected_unassigned: int | None = None,
     now: datetime,
 ) -> Answer:
@@ -42,12 +43,15 @@ def assign_amount(
     def choose(order: Order) -> ItemChoice:
         if expected_unassigned not in (None, read_account(order).amount_unassigned):
             raise _conflict(order, CHANGED)
-        return plan_assignment(order, refund, items)
+        planned = plan_assignment(order, refund, items, despite_shortfall=despite_shortfall)
+        return refunded_items.as_replacement(planned, order) if items.quantities else planned
 
     return _take_off(claim, "assign_amount", choose, now=now)
 
 
-def plan_assignment(order: Order, refund: str, items: ItemChoice) -> ItemChoice:
+def plan_assignment(
+    order: Order, refund: str, items: ItemChoice, *, despite_shortfall: bool
+) -> ItemChoice:
     """Return the items with the money that covers them. `refund` can be "" if there is only one.
 
     Money beyond their price stays unassigned, unless the choice `is_goodwill`.
@@ -63,9 +67,12 @@ def plan_assignment(order: Order, refund: str, items: ItemChoice) -> ItemChoice:
     source = _source(order, account.unassigned, refund)
     price = value_of(order, plan_item_refund(order, items))
     cheapest = min(filter(None, map(account.unit_price, items.quantities)), default=0)
+    paid, money = (format_amount(n, order.currency) for n in (price, source.unassigned))
     if cheapest and price - cheapest >= source.unassigned:
-        paid, money = (format_amount(n, order.currency) for n in (price, source.unassigned))
         raise _invalid("line_items", f"These items cost {paid}. Choose fewer for {money}.")
+    if price > source.unassigned and not despite_shortfall:
+        message = f"These items cost {paid}. To take them off for {money}, set despite_shortfall."
+        raise _invalid("despite_shortfall", message)
     amount = source.unassigned if items.is_goodwill else min(price, source.unassigned)
     return replace(items, covers={source.reference: amount})
 

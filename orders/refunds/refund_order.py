@@ -7,7 +7,6 @@ from functools import partial
 
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
-from orders.core.order_account import UNCAPTURED, SplitRefund
 from orders.core.rules.item_rules import ItemChoice, amount_for_items, plan_item_refund
 from orders.core.rules.order_rules import (
     InvalidTransition,
@@ -15,7 +14,7 @@ from orders.core.rules.order_rules import (
     refuse_other_refunded,
     refuse_other_refunded_offline,
 )
-from orders.core.rules.unassigned_rules import IsKnown, refuse_if_perhaps_paid
+from orders.core.rules.unassigned_rules import refuse_if_perhaps_paid
 from orders.currencies import format_amount
 from orders.models import ExternalMovement, Operation, Order
 from orders.payments.accept import move_money
@@ -59,11 +58,6 @@ def refund_order(
     expected_offline = expected_amount_refunded_offline
     if expected_amount_refunded is not None or expected_amount_refund_pending is not None:
         expected_offline = expected_offline or 0
-
-    def is_known(earlier: SplitRefund) -> bool:
-        is_own = earlier.actor == claim.actor or earlier.id == UNCAPTURED
-        return is_own or expected_amount_refunded is not None
-
     refund = Refund(
         hold=partial(
             hold_refund,
@@ -72,7 +66,7 @@ def refund_order(
             expected_pending=expected_amount_refund_pending,
             expected_offline=expected_offline,
             items=items,
-            is_known=is_known,
+            is_from_api=True,
             now=now,
         ),
         request={"reason": reason} if reason else {},
@@ -91,7 +85,7 @@ def hold_refund(
     expected_pending: int | None = None,
     expected_offline: int | None = None,
     items: ItemChoice | None = None,
-    is_known: IsKnown | None = None,
+    is_from_api: bool = False,
     now: datetime,
 ) -> tuple[int, Rows]:
     """Hold what is to be sent back of the locked order; return it, and what else is to be written.
@@ -123,13 +117,9 @@ def hold_refund(
         # The same request to the provider on every try: "all that is left" is what it first was.
         held_amount = amount_to_refund(order, earlier.amount if earlier else amount)
         if items:
-            refuse_if_perhaps_paid(order, items, is_known=is_known)
-    # A manager may have assigned a recovered refund while it counted as external.
-    if not (earlier and refunded_items.assigned_to(order, earlier.root_id)):
-        if items:
-            refunded_items.hold(order, refunded_items.as_replacement(items, order), held_amount)
-        elif choice := refunded_items.replaced_by(held_amount, order, earlier):
-            refunded_items.hold(order, choice, held_amount)
+            is_strict = not is_from_api or order.merchant.enforces_all_holds
+            refuse_if_perhaps_paid(order, items, is_strict=is_strict)
+    refunded_items.hold_for_refund(order, items, held_amount, earlier)
     order.amount_refund_pending += held_amount
     order.updated_at = now
     return held_amount, rows

@@ -217,8 +217,13 @@ class AssignAmount(OrderVerb):
     route, form, requires_body = "assign_amount", AssignInput, True
 
     def do(self, request: VerbRequest) -> Answer:
-        refund, items = request.fields.get("refund", ""), _items(request.fields)
-        return assign_amount(claim=request.claim, refund=refund, items=items, now=request.now)
+        return assign_amount(
+            claim=request.claim,
+            refund=request.fields.get("refund", ""),
+            items=_items(request.fields),
+            despite_shortfall=request.fields.get("despite_shortfall", False),
+            now=request.now,
+        )
 
 
 def _items(fields: dict[str, Any]) -> ItemChoice:

@@ -501,6 +501,7 @@ class AssignInput(RefundedItemsInput):
         most=255,
         help_text="An operation's or the provider's id, `uncaptured` or `offline`.",
     )
+    despite_shortfall = Truth(required=False, help_text="The items may cost more than the amount.")
     goodwill = Truth(required=False, help_text="The amount, or the rest of it, was for no item.")
 
 

@@ -2,21 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from datetime import datetime
 
 from django.db.models import Q
 
 from orders.base.order_items import ItemRefund, price_of
 from orders.core.order_account import OFFLINE, UNCAPTURED, Account, SplitRefund, account_of
+from orders.core.owed_units import owed_units
 from orders.core.refund_records import read_account
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
 from orders.models import Operation, Order
-
-# Whether the caller can be taken to know what a refund was for.
-IsKnown = Callable[[SplitRefund], bool]
 
 
 class PerhapsPaid(InvalidTransition):
@@ -30,11 +27,13 @@ def describe_unassigned(refund: SplitRefund, currency: str) -> str:
     return f"{format_amount(refund.unassigned, currency)} {verb}"
 
 
-def refuse_if_perhaps_paid(
-    order: Order, choice: ItemChoice, *, is_known: IsKnown | None = None
-) -> None:
-    """Raise `PerhapsPaid` if the refund needs a confirmation that it lacks."""
-    if not choice.despite_unassigned and (doubt := _doubt(order, choice, is_known=is_known)):
+def refuse_if_perhaps_paid(order: Order, choice: ItemChoice, *, is_strict: bool) -> None:
+    """Raise `PerhapsPaid` if the refund needs a confirmation that it lacks.
+
+    Unless `is_strict`, only money with a particular link to the items counts. Programs that were
+    written for earlier releases refund items after goodwill without a confirmation.
+    """
+    if not choice.despite_unassigned and (doubt := _doubt(order, choice, is_strict=is_strict)):
         raise PerhapsPaid(
             f"{doubt} Nothing was refunded. Assign that money first, or confirm this refund with"
             " despite_unassigned.",
@@ -44,15 +43,16 @@ def refuse_if_perhaps_paid(
         )
 
 
-def _doubt(order: Order, choice: ItemChoice, *, is_known: IsKnown | None = None) -> str:
+def _doubt(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
     """Return why the buyer may already have the price of these items, or ""."""
     if not account_of(order).amount_unassigned:
         return ""
     account, items = read_account(order), plan_item_refund(order, choice)
-    if price_of(items) >= sum(account.left):  # the refundable amount limits the last items
-        return ""
+    price = price_of(items)
+    if choice.is_everything or order.amount_refundable <= price - account.amount_unassigned:
+        return ""  # the refundable amount leaves the unassigned money out
     prices = [account.unit_price(line["index"]) for line in items["lines"]]
-    cheapest = min(filter(None, [*prices, items["shipping_amount"]]), default=0)
+    cheapest = min(filter(None, prices), default=items["shipping_amount"])
     failed_since = _first_failure(order, items)
     is_unshipped = any(line["unshipped"] for line in items["lines"])
     certain, possible, total = [], [], 0
@@ -62,9 +62,9 @@ def _doubt(order: Order, choice: ItemChoice, *, is_known: IsKnown | None = None)
             amount -= _price_of_unpacked(account)
         if amount <= 0:
             continue
-        if refund.is_lost or (failed_since and refund.at >= failed_since):
+        if refund.is_lost or amount == price or (failed_since and refund.at >= failed_since):
             certain.append(refund)
-        elif (refund.id == UNCAPTURED and is_unshipped) or not (is_known and is_known(refund)):
+        elif (refund.id == UNCAPTURED and is_unshipped) or is_strict:
             possible.append(refund)
             total += amount
     doubtful = certain + (possible if total >= cheapest else [])
@@ -92,4 +92,5 @@ def _first_failure(order: Order, items: ItemRefund) -> datetime | None:
         if is_shipping or indexes & {line["index"] for line in failed["lines"]}:
             return refund.created_at
     # A refund that was assigned to them has no operation with their items.
-    return order.created_at if any(line["repeated"] for line in items["lines"]) else None
+    is_owed = indexes & owed_units(order).keys() or any(line["repeated"] for line in items["lines"])
+    return order.created_at if is_owed else None

@@ -33,6 +33,23 @@ def hold(order: Order, choice: ItemChoice, paid: int) -> ItemRefund:
     return items
 
 
+def hold_for_refund(
+    order: Order, choice: ItemChoice | None, amount: int, earlier: Operation | None
+) -> None:
+    """Hold a refund's chosen items, or those of the failed refund that it replaces.
+
+    A manager may have assigned a recovered refund while it counted as external. That stands,
+    unless it was called goodwill and the request has items.
+    """
+    assigned = assigned_to(order, earlier.root_id) if earlier else []
+    if any(items["lines"] or items["shipping_amount"] for items in assigned):
+        return
+    if choice := as_replacement(choice, order) if choice else replaced_by(amount, order, earlier):
+        for goodwill in assigned:
+            _release(order, goodwill)
+        hold(order, choice, amount)
+
+
 def replaced_by(amount: int, order: Order, earlier: Operation | None = None) -> ItemChoice | None:
     """Return the items of the failed refund that a refund by amount replaces, if there is one.
 
@@ -194,9 +211,8 @@ def _follow_assigned(order: Order, reference: str, *, is_paid: bool) -> bool:
 
 
 def _complete(order: Order, held: ItemRefund, items: ItemRefund) -> None:
-    is_uncaptured = not items.get("paid") and [*items.get("covers", ())] == [
-        uncaptured_reference(order)
-    ]
+    payers = list(items.get("covers", ()))
+    is_uncaptured = not items.get("paid") and payers == [uncaptured_reference(order)]
     _replace(order, held, {**items, "status": RELEASED if is_uncaptured else SUCCEEDED})
     _restock(order, items)
 

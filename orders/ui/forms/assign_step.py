@@ -81,13 +81,15 @@ class Assign(OrderStep):
 
     def _confirmation(self, form_data: dict[str, Any]) -> Button:
         order = self.row
-        items = plan_assignment(order, form_data["refund"], chosen_items(order, form_data))
+        items = plan_assignment(
+            order, form_data["refund"], chosen_items(order, form_data), despite_shortfall=True
+        )
         amount, price = sum(items.covers.values()), value_of(order, plan_item_refund(order, items))
         money = format_amount(amount, order.currency)
         explanation = f"{money} was for {items.describe(order)}."
         if price > amount:
             short = format_amount(price - amount, order.currency)
-            explanation += f" That is {short} less than their price."
+            explanation += f" The buyer does not get the other {short} of their price back."
         return Button(words=f"Assign {money}", explanation=explanation)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
@@ -95,6 +97,7 @@ class Assign(OrderStep):
             claim=claim,
             refund=form_data["refund"],
             items=chosen_items(self.row, form_data),
+            despite_shortfall=True,  # the confirmation states it
             expected_unassigned=form_data["seen_unassigned"],
             now=timezone.now(),
         )

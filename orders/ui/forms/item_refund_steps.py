@@ -133,26 +133,27 @@ class RefundItems(ItemStep):
             raise Invalid(doubt.detail, errors=errors) from doubt
 
     def button(self, form: StepForm) -> Button:
-        if form.is_valid() and are_free(self.row, self.items(form.cleaned_data)):
-            return Button(words="Take off the order", explanation="These items were free.")
+        if form.is_valid() and are_free(self.row, free := self.items(form.cleaned_data)):
+            explanation = f"These items were free.{self._unused_shipping(free, 0)}"
+            return Button(words="Take off the order", explanation=explanation)
         amount = self.amount(form.cleaned_data) if form.is_valid() else 0
         if not amount:  # pressing it shows why
             return Button(words=CALCULATE)
         money = format_amount(amount, self.row.currency)
         items = self.items(form.cleaned_data)
         explanation = f"The refund for {items.describe(self.row)} comes to {money}."
-        if unused := self._unused_shipping(items, amount):
-            shipping = format_amount(unused, self.row.currency)
-            explanation += f" Nothing will ship, but {shipping} of shipping is not refunded."
+        explanation += self._unused_shipping(items, amount)
         return Button(words=f"{self.verb_for(amount)} {money}", explanation=explanation)
 
-    def _unused_shipping(self, items: ItemChoice, amount: int) -> int:
-        """Return the shipping that stays paid if this refund leaves the order without a parcel."""
+    def _unused_shipping(self, items: ItemChoice, amount: int) -> str:
+        """Warn of shipping that stays paid if this refund leaves the order without a parcel."""
         order = self.row
         lines = units_of(order)
         if any(line.shipped or line.to_ship > items.unshipped.get(line.index, 0) for line in lines):
-            return 0
-        return min(amounts_left(order)[-1] - items.shipping, order.amount_refundable - amount)
+            return ""
+        unused = min(amounts_left(order)[-1] - items.shipping, order.amount_refundable - amount)
+        money = format_amount(unused, order.currency)
+        return f" Nothing will ship, but {money} of shipping is not refunded." if unused else ""
 
 
 class CancelOrder(ItemStep):

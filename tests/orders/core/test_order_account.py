@@ -78,3 +78,12 @@ def test_a_restocking_fee_does_not_hide_a_refund_by_amount():
     account = account_of(order, refunds(a=1000, b=1500))
 
     assert [(one.reference, one.unassigned) for one in account.unassigned] == [("b", 1500)]
+
+
+def test_an_assigned_refund_keeps_its_tax_when_it_bounces():
+    order = an_order()
+    take_off_mugs(order, status="bounced", paid=0, covers={"a": 1800})
+
+    account = account_of(order, [SplitRefund(reference="a", amount=1800, at=AT, counts=False)])
+
+    assert (account.history[0].tax, account.kept) == (288, account.ordered)

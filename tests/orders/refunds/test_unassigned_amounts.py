@@ -2,6 +2,7 @@
 
 import pytest
 
+from orders.models import Merchant
 from tests.people import member_of
 from tests.restores import lose_refunds
 from tests.shop import new_key
@@ -12,7 +13,7 @@ pytestmark = pytest.mark.slow
 BEANS, MUGS, SAMPLE = ({"line_items": units(*counts)} for counts in ([2], [0, 2], [0, 0, 1]))
 
 
-def buy(shop, *, capture="automatic", **more):
+def buy(shop, *, capture="automatic", pm="pm_card_visa", **more):
     for sku, price in {"BEANS": 1500, "MUG": 900, "SAMPLE": 0}.items():
         add_product(shop, sku, price=price)
     cart = open_cart(
@@ -23,7 +24,7 @@ def buy(shop, *, capture="automatic", **more):
         capture=capture,
         role="merchant",
     )
-    return shop.complete(cart, new_key()).json()["order_id"]
+    return shop.complete(cart, new_key(), pm).json()["order_id"]
 
 
 def counts(order, state):
@@ -160,11 +161,59 @@ def test_items_that_may_have_been_repaid_by_amount_need_a_confirmation(acme, str
     assert confirmed.json()["order"]["amount_refunded"] == 3650
 
 
-def test_a_client_need_not_confirm_its_own_goodwill(acme):
+@pytest.mark.parametrize(("holds_all", "status"), [(False, 200), (True, 409)])
+def test_the_api_asks_about_other_amounts_only_if_the_merchant_wants(acme, holds_all, status):
+    Merchant.objects.filter(id=acme.id).update(enforces_all_holds=holds_all)
     order_id = buy(acme)
     acme.ask(order_id, "refund", {"amount": 1000})
 
-    assert acme.ask(order_id, "refund", MUGS).json()["amount"] == 1800
+    assert acme.ask(order_id, "refund", MUGS).status == status
+
+
+def test_units_that_were_never_charged_are_not_refunded_after_shipping(acme):
+    order_id = buy(acme, capture="manual")
+    acme.ask(order_id, "capture", {"amount": 3000})
+    ship(acme, order_id)
+
+    assert [acme.ask(order_id, "refund", body).status for body in (MUGS, BEANS)] == [409, 200]
+
+
+def test_the_last_items_do_not_give_away_a_restocking_fee(acme, stripe):
+    order_id = buy(acme)
+    acme.ask(order_id, "refund", BEANS | {"amount": 1500})
+    refund_outside(acme, stripe, order_id, 1800)
+
+    assert acme.ask(order_id, "refund", MUGS).status == 409
+
+
+def test_an_amount_below_the_price_takes_a_unit_only_if_confirmed(acme):
+    order_id, bag = buy(acme), {"line_items": units(1)}
+    acme.ask(order_id, "refund", {"amount": 100})
+
+    assert acme.ask(order_id, "assign", bag).status == 400
+    assert acme.ask(order_id, "assign", bag | {"despite_shortfall": True}).status == 200
+
+
+def test_a_lost_refund_that_was_called_goodwill_gets_its_items_on_a_retry(acme, stripe):
+    order_id, key = buy(acme), new_key()
+    acme.ask(order_id, "refund", MUGS, key=key)
+    lose_refunds(acme, order_id)
+    acme.hear_all(stripe)
+    acme.ask(order_id, "assign", {"goodwill": True})
+
+    acme.ask(order_id, "refund", MUGS, key=key)
+
+    assert (acme.order(order_id)["amount_refunded"], ship(acme, order_id)) == (1800, [2, 0])
+
+
+def test_items_of_an_assigned_refund_that_failed_while_pending_need_a_confirmation(acme, stripe):
+    order_id = buy(acme, pm="pm_card_pendingRefund")
+    pending = acme.ask(order_id, "refund", {"amount": 1800})
+    assert (pending.status, acme.ask(order_id, "assign", MUGS).status) == (202, 200)
+    bounce(acme, stripe, pending.json()["reference"])
+    acme.ask(order_id, "refund", {"amount": 1850})
+
+    assert acme.ask(order_id, "refund", MUGS).status == 409
 
 
 def test_an_item_refund_that_a_restore_lost_counts_once(acme, stripe):
