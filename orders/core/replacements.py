@@ -59,6 +59,12 @@ def deliveries(order: Order) -> list[tuple[int, str | None]]:
     return result
 
 
+def last_shipped_at(order: Order) -> str | None:
+    """Return when units last shipped for the first time, if that is known."""
+    firsts = [each for each in parcels_of(order) if each["line_items"] and "replaces" not in each]
+    return firsts[-1]["shipped_at"] if firsts else None
+
+
 def parcel_purpose(parcel: Parcel) -> str:
     """Name a replacement or an extra box; empty for an ordinary parcel."""
     if "replaces" in parcel:

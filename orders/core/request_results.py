@@ -96,7 +96,7 @@ class RequestResult:
     @property
     def closure_message(self) -> str:
         closure = closure_of(self.request)
-        return closure_message(closure, self.request.type) if closure else ""
+        return closure_message(closure, self.request.type, self.request.order) if closure else ""
 
     @property
     def shortfall_message(self) -> str:

@@ -145,7 +145,7 @@ def acceptance_obstacle(request: OrderRequest, latest: Operation | None) -> str:
     """Return why a request cannot be accepted, or its `latest` refund or void be tried again."""
     order = request.order
     if closure := closure_of(request):
-        return f"The request is closed. {closure_message(closure, request.type)}"
+        return f"The request is closed. {closure_message(closure, request.type, request.order)}"
     if request.status != Status.PENDING:
         if latest is None or PaymentAction.of(latest).status != "failed":
             return f"The request is already {request.status}."

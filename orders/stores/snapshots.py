@@ -6,6 +6,7 @@ from datetime import datetime
 
 from orders.base.erased import ERASED
 from orders.core.order_units import is_cancelled_unshipped, parcels_of
+from orders.core.replacements import last_shipped_at
 from orders.core.shipments import is_pickup
 from orders.models import Order, ShippingCorrection
 from orders.models.orders import is_captured
@@ -82,5 +83,5 @@ def shipping_update_of(order: Order) -> ShippingUpdate | None:
 
 
 def _was_shipped_by(order: Order, moment: datetime) -> bool:
-    shipped_at = order.parcels[-1]["shipped_at"] if order.parcels else None
+    shipped_at = last_shipped_at(order)
     return shipped_at is not None and datetime.fromisoformat(shipped_at) <= moment

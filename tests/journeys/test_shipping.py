@@ -61,7 +61,7 @@ def test_a_shipper_prints_slips_ships_two_boxes_and_sends_one_again(
 ) -> None:
     buy_items(acme)
     buy_items(acme, TEE=2)
-    someone = visit(size={"width": width, "height": 800})
+    someone = visit()  # the list has no checkboxes on a phone
     member_of(acme, "shipper").enter(someone)
 
     def stop(text: str, name: str) -> None:
@@ -74,6 +74,7 @@ def test_a_shipper_prints_slips_ships_two_boxes_and_sends_one_again(
         someone.page.get_by_label(f"Select #{number}").check()
     stop("Print packing slips", "list")
     someone.press("Print packing slips")
+    someone.page.set_viewport_size({"width": width, "height": 800})
     stop("Order #1002", "slips")
     assert len(re.findall(rb"/Type /Page\b", someone.page.pdf())) == 2
     someone.go("/orders/ship")

@@ -14,6 +14,7 @@ from orders.core.line_items import line_name
 from orders.core.order_units import units_of
 from orders.core.request_results import NOUNS, results_by_order
 from orders.core.rules.request_rules import MAX_REQUESTS, request_obstacle
+from orders.core.shipments import is_pickup
 from orders.models import Order, OrderRequest
 from orders.order_requests.create_request import NewRequest
 
@@ -42,7 +43,8 @@ class RequestForm(forms.Form):
             self.initial.update({name: current.get(name) for name in POSTAL_FIELDS})
         if request_type == Type.CANCEL:
             has_shipped = any(line.shipped for line in lines)
-            self.title = "Cancel the unshipped items" if has_shipped else "Cancel this order"
+            rest = "uncollected" if is_pickup(order) else "unshipped"
+            self.title = f"Cancel the {rest} items" if has_shipped else "Cancel this order"
         for line in lines if request_type == Type.RETURN else ():
             name = f"{QUANTITY}{line.index}"
             if line.returnable or name in self.data:

@@ -7,7 +7,9 @@ from datetime import datetime
 from enum import StrEnum
 
 from orders.core.order_units import units_of
+from orders.core.replacements import last_shipped_at
 from orders.core.rules.address_request_rules import address_obstacle
+from orders.core.shipments import is_pickup, shipped_word
 from orders.models import Order, OrderRequest
 
 Type, Status = OrderRequest.Type, OrderRequest.Status
@@ -41,7 +43,9 @@ CLOSURE_MESSAGES = {
 }
 
 
-def closure_message(closure: Closure, request_type: str) -> str:
+def closure_message(closure: Closure, request_type: str, order: Order) -> str:
+    if closure == Closure.SHIPPED and is_pickup(order):
+        return "The order was collected. Ask for a return instead."
     if (closure, request_type) == (Closure.SHIPPED, Type.ADDRESS):
         return "The order has shipped. Contact the merchant about its address."
     return CLOSURE_MESSAGES[closure]
@@ -82,7 +86,7 @@ def closure_of(request: OrderRequest) -> Closure | None:
 def _has_shipped_since(request: OrderRequest) -> bool:
     """If not, a refund of the unshipped items has completed the order."""
     order = request.order
-    shipped_at = order.parcels[-1]["shipped_at"] if order.parcels else None
+    shipped_at = last_shipped_at(order)
     if not (shipped_at and any(line.removed for line in units_of(order))):
         return True
     return datetime.fromisoformat(shipped_at) >= request.created_at
@@ -106,7 +110,7 @@ def units_to_return(request: OrderRequest) -> dict[int, int]:
 def request_obstacle(order: Order, request_type: str, earlier: Sequence[OrderRequest]) -> str:
     """Return why the buyer cannot make a request now, and what to do instead; "" if they can."""
     if closure := order_closure(order, request_type):
-        return closure_message(closure, request_type)
+        return closure_message(closure, request_type, order)
     # Address requests are counted apart, so that they never block a cancellation or a return.
     is_address = request_type == Type.ADDRESS
     related = [request for request in earlier if (request.type == Type.ADDRESS) == is_address]
@@ -125,8 +129,10 @@ def request_obstacle(order: Order, request_type: str, earlier: Sequence[OrderReq
         return address_obstacle(order) if is_address else ""
     lines = units_of(order)
     if not any(line.shipped for line in lines):
-        return "Nothing has shipped yet. Ask to cancel the order instead."
-    return "" if any(line.returnable for line in lines) else "No shipped item is left to return."
+        state = "was collected" if is_pickup(order) else "has shipped"
+        return f"Nothing {state} yet. Ask to cancel the order instead."
+    is_left = any(line.returnable for line in lines)
+    return "" if is_left else f"No {shipped_word(order)} item is left to return."
 
 
 def is_accepted_cancellation(request: OrderRequest) -> bool:

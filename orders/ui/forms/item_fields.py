@@ -10,6 +10,7 @@ from orders.core.line_items import line_name
 from orders.core.order_account import account_of
 from orders.core.order_units import Units, digital_lines
 from orders.core.rules.item_rules import ItemChoice
+from orders.core.shipments import shipped_word
 from orders.currencies import format_amount
 from orders.models import Order
 from orders.ui.forms.fields import AmountField
@@ -38,7 +39,7 @@ class ItemFields(RestockForm):
     """
 
     shipping = AmountField(label="Shipping", required=False)
-    unshipped_label = "Not shipped"
+    unshipped_label = ""
 
     def __init__(self, *args: Any, **named: Any) -> None:
         super().__init__(*args, **named)
@@ -67,7 +68,11 @@ class ItemFields(RestockForm):
         added = []
         is_download = units.index in digital_lines(self.step.row)
         for kind, label, most in (
-            ("unshipped", self.unshipped_label, units.to_ship),
+            (
+                "unshipped",
+                self.unshipped_label or f"Not {shipped_word(self.step.row)}",
+                units.to_ship,
+            ),
             ("returned", "Returned", units.refundable - units.to_ship),
         ):
             name = f"{kind}_{units.index}"

@@ -8,10 +8,12 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.checkouts.delivery import destinations
 from orders.core.line_items import line_name
 from orders.core.purchase_status.labels import EXCLUDED
 from orders.core.replacements import resendable_units
 from orders.core.rules.request_rules import is_open
+from orders.core.shipments import shipped_word
 from orders.core.shipping_holds import Hold
 from orders.fulfilment.replacement_contents import NOTHING_TO_RESEND
 from orders.fulfilment.replacement_holds import replacement_holds
@@ -80,7 +82,8 @@ class Resend(ParcelStep):
         return " ".join(notices)
 
     def facts(self) -> list[tuple[str, Any]]:
-        return [*super().facts(), *self.shipping_facts()]
+        places = destinations(self.row.checkout.pricing, self.row.shipping_address)
+        return [*super().facts(), *((name, ", ".join(lines)) for name, lines in places.items())]
 
     def sentences(self) -> list[str]:
         checkout = self.row.checkout
@@ -110,4 +113,5 @@ class Resend(ParcelStep):
         )
 
     def done(self, form_data: dict[str, Any]) -> str:
-        return "The replacement is shipped."
+        self.row.refresh_from_db()
+        return f"The replacement is {shipped_word(self.row)}."

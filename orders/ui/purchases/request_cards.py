@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from orders.core.refunds_owed import amounts_owed
 from orders.core.request_results import RequestResult, results_by_order
 from orders.core.rules.request_rules import CLOSURE_MESSAGES, Closure, closure_of
+from orders.core.shipments import is_pickup
 from orders.models import Order, OrderRequest
 from orders.ui.forms.accept_request_step import AcceptRequest, accept_step
 from orders.ui.forms.order_offers import Offer
@@ -46,7 +47,8 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
         return _pending(viewer, result)
     title = f"{result.noun.capitalize()} {result.status}"
     if closure := closure_of(request):
-        note = "The order has shipped." if closure == Closure.SHIPPED else CLOSURE_MESSAGES[closure]
+        state = "was collected" if is_pickup(request.order) else "has shipped"
+        note = f"The order {state}." if closure == Closure.SHIPPED else CLOSURE_MESSAGES[closure]
         return RequestCard(
             result=result, title=f"{result.noun.capitalize()} request closed", note=note
         )

@@ -4,9 +4,9 @@ from functools import partial
 
 import pytest
 
-from orders.api.protocols.orders import placed_order
 from orders.core.purchase_status.progress import HAS_NOTHING_TO_SHIP, progress_of
 from orders.models import Merchant, Order, Product
+from tests.orders.api.protocols.test_orders import render
 from tests.orders.fulfilment.test_parcels import UPS, contents, now_text, ship
 from tests.orders.fulfilment.test_pickups_and_tracking import buyer_page
 from tests.orders.mails.conftest import mails  # noqa: F401
@@ -139,9 +139,10 @@ def test_the_order_is_delivered_with_its_replacement(acme, is_lost):
     acme.ask(order_id, "shipping", {"shipment_id": f"shp_{order_id}_2", "delivered_at": now_text()})
 
     assert progress_of(Order.objects.get(id=order_id)).sentence == "Delivered."
-    placed = placed_order(order_id, base_url="")
-    assert placed.lines == [(3, 3), (1, 1)]
-    assert [parcel.description for parcel in placed.shipments] == ["", "Replacement for parcel 1"]
+    ucp, acp = render(Order.objects.get(id=order_id))
+    for document, parcels in ((ucp, ucp["fulfillment"]["events"]), (acp, acp["fulfillments"])):
+        assert [line["quantity"]["fulfilled"] for line in document["line_items"]] == [3, 1]
+        assert parcels[-1]["description"] == "Replacement for parcel 1"
 
 
 @pytest.mark.parametrize("is_staff", [False, True])
