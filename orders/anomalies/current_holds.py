@@ -132,7 +132,7 @@ def _detail(code: Code, order: Order) -> str:
         return f"The buyer's bank disputes this payment and has withdrawn {money}."
     if code == Code.AMOUNT_UNASSIGNED:
         money = format_amount(account_of(order).amount_unassigned, order.currency)
-        return f"{money} was refunded or not captured without naming any items."
+        return f"{money} of refunds or uncaptured money names no items."
     if code == Code.DIFFERS_AT_PROVIDER:
         return f"The provider's record differs from the order: {order.provider_differs}."
     return ""

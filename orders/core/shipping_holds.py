@@ -123,7 +123,7 @@ _TEXTS = {
     ),
     Code.AMOUNT_UNASSIGNED: (
         "unassigned amount",
-        "An amount that was refunded or not captured names no items, so some may not be paid for.",
+        "A refund or an uncaptured amount names no items, so some may not be paid for.",
         "Assign it to items or call it goodwill before you ship.",
     ),
     Code.CANCELLATION_REQUESTED: (

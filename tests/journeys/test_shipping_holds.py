@@ -19,7 +19,7 @@ def test_a_manager_sees_the_holds_and_overrides_them(acme, visit, width):
         ("list", "/?queue=to_ship", "Unassigned amount, request to cancel"),
         ("order", f"/{order_id}", "The order is on hold."),
         ("slip", f"/{order_id}/packing-slip", "On hold: do not ship."),
-        ("form", f"/{order_id}/ship", "18.00 USD was refunded or not captured"),
+        ("form", f"/{order_id}/ship", "18.00 USD of refunds or uncaptured money"),
     ]:
         someone.go(f"/orders{path}")
         someone.see(text)

@@ -314,7 +314,7 @@ def to_ship(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
 def items_refunded(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
     headline = f"{_fulfilment(facts)} No further items will be sent."
     if facts.amount_refund_pending:
-        return Words("Refund pending", headline, "Do not ship unless the refund fails.")
+        return Words("Refund pending", headline, "Do not ship the items that are being refunded.")
     return Words("Items refunded" if facts.amount_total else "Cancelled", headline)
 
 

@@ -131,11 +131,14 @@ def test_an_order_leaves_the_queue_while_the_rest_is_being_refunded(acme, stripe
 
     pending = refund(acme, order_id, 0, 1).json()
     assert not is_listed(acme, order_id, "queue=to_ship")
-    assert purchase(acme, order_id)["status_advice"] == "Do not ship unless the refund fails."
+    assert (
+        purchase(acme, order_id)["status_advice"]
+        == "Do not ship the items that are being refunded."
+    )
 
     stripe.end_refund(pending["reference"], "failed")
     acme.hear_all(stripe, "refund.failed")
-    assert "1 to ship" in member_of(acme, "viewer").see(f"/orders/{order_id}")
+    assert "1 with a failed refund" in member_of(acme, "viewer").see(f"/orders/{order_id}")
 
 
 def test_a_download_does_not_keep_an_order_partly_shipped(acme):

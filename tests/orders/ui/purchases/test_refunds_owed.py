@@ -14,7 +14,8 @@ def assert_owes(shop, order_id, amount):
     state, manager = purchase(shop, order_id), member_of(shop, "manager")
     assert state["status_detail"] == ("refund_failed" if amount else "to_ship")
     assert is_listed(shop, order_id, "queue=refund_failed") == bool(amount)
-    assert is_listed(shop, order_id, "queue=to_ship") != bool(amount)
+    owes_everything = amount == f"{shop.order(order_id)['amount_refundable'] / 100:.2f}"
+    assert is_listed(shop, order_id, "queue=to_ship") != owes_everything
     if amount:
         assert f": {amount} USD has not reached the buyer" in state["status_message"]
         assert state["status_message"] in manager.see(f"/orders/{order_id}")
