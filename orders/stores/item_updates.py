@@ -26,7 +26,8 @@ def refunds_and_items(order: Order) -> tuple[tuple[Refund, ...], ItemsUpdate | N
     as_made = refunds
     if any(entry.get("covers") for entry in later):
         unassigned = copy(order)
-        unassigned.item_refunds = [*at_capture, *({**entry, "covers": {}} for entry in later)]
+        uncovered: list[ItemRefund] = [{**entry, "covers": {}} for entry in later]
+        unassigned.item_refunds = at_capture + uncovered
         as_made = _refunds(unassigned)
     is_restated = [refund.parts for refund in refunds] != [refund.parts for refund in as_made]
     update = ItemsUpdate(removals=removals, refunds=refunds)
