@@ -17,6 +17,7 @@ from orders.reports.month_report import month_report
 from orders.reports.rollups import roll_up
 from tests.german_shop import add_rate, buy, open_roastery
 from tests.orders.printing.reading import buyer_path, text_of
+from tests.orders.reconciliation.test_stores import connect
 from tests.orders.reports.test_month_end import ALL_TIME, downloaded, page_text
 from tests.orders.ui.test_exports import lines, taken
 from tests.vat_shop import units
@@ -68,6 +69,19 @@ def test_splits_a_month_by_country_and_rate(shop):
     ]
     text = page_text(shop, f"?month={timezone.now():%Y-%m}")
     assert "Germany 19% 24.20 EUR 4.60 EUR 6.04 EUR 1.44 EUR 0.00 EUR" in text
+
+
+def test_a_woocommerce_order_has_its_stores_rates(acme, stripe, woo):
+    woo.add_tax_rate("19")
+    woo.add_tax_rate("7", tax_class="reduced-rate")
+    woo.add_product("BEANS", "15.00", tax_class="reduced-rate")
+    woo.add_product("MUG", "9.00")
+    woo.add_shipping("Post", "5.00")
+    connect(acme, woo)
+
+    assert acme.ask(buy(acme).id, "refund", {"line_items": units(1)}).status == 200
+
+    assert filed(acme) == [("DE", "19", "23.00", "4.37"), ("DE", "7", "15.00", "1.05")]
 
 
 def test_refunds_of_everything_leave_nothing_at_any_rate(shop):
