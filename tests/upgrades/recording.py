@@ -13,6 +13,7 @@ from django.conf import settings
 from tests.people import filled_in
 from tests.upgrades.agent_scenario import AgentScenario
 from tests.upgrades.buyer_scenario import BuyerScenario
+from tests.upgrades.goods_scenario import GoodsScenario
 from tests.upgrades.scenario import PASSWORD, TIME_ZONE, Scenario
 from tests.upgrades.stored_data import alter_first_audit_entry, new_database
 
@@ -41,6 +42,7 @@ class Recording:
             self.scenario.run()
             if release.has_buyer_features:
                 self.buyer_scenario = BuyerScenario(sarvex, stripe).run()
+            self.goods_scenario = GoodsScenario(sarvex, stripe).run_on(release)
             self._create_users(sarvex)
             self.forms = self._open_forms(sarvex)
             if release.stored_format == 1:
@@ -56,6 +58,8 @@ class Recording:
         with new_database(copy_of=database) as copy, sarvex.using(copy):
             self.exports = self.export(sarvex)
             self.responses = self.visit(sarvex, [("GET", path) for _, path in self.paths])
+            self.goods_orders = self.goods_scenario.read_orders(sarvex)
+            self.goods_books = self.goods_scenario.read_books(sarvex)
             self.responses |= self.visit(sarvex, self._writes(covered_routes))
 
     def _writes(self, covered_routes):
