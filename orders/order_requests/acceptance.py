@@ -188,9 +188,11 @@ def _items(request: OrderRequest, options: Options) -> ItemChoice | None:
         if received := quantities_of(request.received_items or ()) or options.received:
             units = {i: min(count, received[i]) for i, count in units.items() if i in received}
         shipping = amounts_left(order)[-1] if options.refund_shipping else 0
-        choice = ItemChoice(quantities=units, returned=units, shipping=shipping, restock=restock)
+        choice = ItemChoice(
+            quantities=units, returned=units, shipping=shipping, restock=restock, skips_bounced=True
+        )
         return choice if units else None
     if not any(line.shipped for line in units_of(order)):
         return ItemChoice(restock=restock)
     units = _units_to_ship(order)
-    return ItemChoice(quantities=units, restock=restock) if units else None
+    return ItemChoice(quantities=units, restock=restock, skips_bounced=True) if units else None

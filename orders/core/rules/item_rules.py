@@ -48,6 +48,7 @@ class ItemChoice:
     covers: Mapping[str, int] = field(default_factory=dict)
     is_goodwill: bool = False
     despite_unassigned: bool = False
+    skips_bounced: bool = False  # otherwise units whose refund bounced are taken first
     replaces: str = ""  # see `ItemRefund`; it is not dumped
 
     @property
@@ -80,7 +81,7 @@ class ItemChoice:
 
     def dump(self) -> dict[str, Any]:
         """Return the choice as JSON, for `load`. 0.4.0 can load it unless it uses newer fields."""
-        newer = ("covers", "is_goodwill", "despite_unassigned")
+        newer = ("covers", "is_goodwill", "despite_unassigned", "skips_bounced")
         return {
             "quantities": sorted(map(list, self.quantities.items())),
             "returned": sorted(map(list, self.returned.items())),
@@ -136,7 +137,7 @@ def plan_item_refund(order: Order, choice: ItemChoice, *, is_made: bool = False)
             _require_units(order, units, wanted, choice.unshipped.get(units.index, 0))
         if quantity := min(wanted, units.refundable):
             amount = _price(left[units.index], quantity, units.refundable, step)
-            lines.append(_line(units, quantity, amount, choice.returned.get(units.index, 0)))
+            lines.append(_line(units, quantity, amount, choice))
     if choice.shipping > left[-1] and not is_made:
         most, wanted_text = (format_amount(n, order.currency) for n in (left[-1], choice.shipping))
         raise _exceeds(order, f"{most} of the shipping can be refunded, not {wanted_text}.")
@@ -247,9 +248,10 @@ def _price(left: int, quantity: int, refundable: int, step: int) -> int:
     return left if quantity == refundable else min(portion(left, quantity, refundable, step), left)
 
 
-def _line(units: Units, quantity: int, amount: int, returned: int) -> RefundedLine:
-    repeated = min(quantity, max(units.bounced, 0))
-    new = quantity - repeated
+def _line(units: Units, quantity: int, amount: int, choice: ItemChoice) -> RefundedLine:
+    others = units.to_ship + units.returnable if choice.skips_bounced else 0
+    repeated = max(min(quantity - others, units.bounced), 0)
+    new, returned = quantity - repeated, choice.returned.get(units.index, 0)
     unshipped = min(new - min(returned, new, units.returnable), units.to_ship)
     return RefundedLine(
         index=units.index, quantity=quantity, amount=amount, unshipped=unshipped, repeated=repeated

@@ -1,0 +1,24 @@
+"""A request is for its own units, also while the refund of another unit has bounced."""
+
+import pytest
+
+from tests.order_requests import decide, requested
+from tests.stores import stock_of
+from tests.vat_shop import buy_items, units
+
+
+@pytest.mark.parametrize("returned", [(), (1,)], ids=["cancellation", "return"])
+def test_accepting_takes_off_and_restocks_the_requested_unit(acme, stripe, returned):
+    order_id = buy_items(acme, MUG=3)
+    acme.ask(order_id, "ship", {"line_items": units(1)})
+    refund = acme.ask(order_id, "refund", {"line_items": units(1)}).json()
+    stripe.end_refund(refund["reference"], "failed")
+    acme.catch_up()
+
+    order = decide(acme, requested(acme, order_id, *returned), "accept", restock=True).json()[
+        "order"
+    ]
+
+    assert stock_of(acme) == (8, 0)
+    assert order["line_items"][0].get("quantity_returned", 0) == len(returned)
+    assert order["status"] == ("confirmed" if returned else "shipped")
