@@ -11,7 +11,7 @@ from django.urls.converters import StringConverter
 from orders.models import Order
 from orders.ui.dashboard.page import dashboard
 from orders.ui.exports import exports
-from orders.ui.forms.accept_request_step import AcceptRequest, accept_step
+from orders.ui.forms.accept_request_step import AcceptRequest
 from orders.ui.forms.end_authentication_step import EndAuthentication
 from orders.ui.forms.offline_refund_step import PaidAnotherWay
 from orders.ui.forms.order_offers import ORDER_STEPS
@@ -113,7 +113,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
         "resolve-payment",
         StepView(Resolve, find_operation, writes_on_get=True),  # it asks the provider
     ),
-    (f"{REQUEST}/accept", AcceptRequest.verb, RequestView(accept_step)),
+    (f"{REQUEST}/accept", AcceptRequest.verb, RequestView(AcceptRequest)),
     (f"{REQUEST}/approve", ApproveReturn.verb, RequestView(ApproveReturn)),
     (f"{REQUEST}/decline", DeclineRequest.verb, RequestView(DeclineRequest)),
     ("<order-id:order_id>/packing-slip", "packing-slip", packing_slip),

@@ -128,6 +128,11 @@ class AcceptRequest(RequestStep):
     plan: Acceptance
     with_shipping: int
 
+    @classmethod
+    def of(cls, viewer: Viewer, order: Order, request_id: str) -> RequestStep:
+        is_address = request_of(order, request_id).type == OrderRequest.Type.ADDRESS
+        return (AcceptAddress if is_address else cls)(viewer, order, request_id)
+
     def read(self) -> None:
         super().read()
         self.latest = latest_operations([self.request]).get(self.request.id)
@@ -275,8 +280,3 @@ class AcceptRequest(RequestStep):
             f"The {self.result.noun} is accepted. The money may have gone back; it is being"
             " checked. Do not refund it again."
         )
-
-
-def accept_step(viewer: Viewer, order: Order, request_id: str) -> RequestStep:
-    is_address = request_of(order, request_id).type == OrderRequest.Type.ADDRESS
-    return (AcceptAddress if is_address else AcceptRequest)(viewer, order, request_id)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -49,6 +48,11 @@ class RequestStep(OrderStep):
         super().__init__(viewer, row)
         self.request_id = request_id
         self.read()
+
+    @classmethod
+    def of(cls, viewer: Viewer, order: Order, request_id: str) -> RequestStep:
+        """Return the step for the request's type."""
+        return cls(viewer, order, request_id)
 
     def read(self) -> None:
         self.request = request_of(self.row, self.request_id)
@@ -181,9 +185,9 @@ class AcceptAddress(RequestStep):
 class RequestView:
     """The page of a decision, in both UIs."""
 
-    step: Callable[[Viewer, Order, str], RequestStep]
+    step: type[RequestStep]
 
     def __call__(
         self, request: HttpRequest, viewer: Viewer, order_id: str, request_id: str
     ) -> HttpResponse:
-        return serve(request, self.step(viewer, viewer.order(order_id), request_id))
+        return serve(request, self.step.of(viewer, viewer.order(order_id), request_id))

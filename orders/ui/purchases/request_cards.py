@@ -9,7 +9,7 @@ from orders.core.request_results import RequestResult, results_by_order
 from orders.core.rules.request_rules import CLOSURE_MESSAGES, Closure, closure_of
 from orders.core.shipments import is_pickup
 from orders.models import Order, OrderRequest
-from orders.ui.forms.accept_request_step import AcceptRequest, accept_step
+from orders.ui.forms.accept_request_step import AcceptRequest
 from orders.ui.forms.order_offers import Offer
 from orders.ui.forms.request_steps import ApproveReturn, DeclineRequest
 from orders.ui.viewer import Viewer
@@ -71,7 +71,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
 
 def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     request = result.request
-    accept = accept_step(viewer, request.order, request.id)
+    accept = AcceptRequest.of(viewer, request.order, request.id)
     decline = DeclineRequest(viewer, request.order, request.id)
     notes, offers = accept.obstacles(), []
     if accept.may() and not notes:

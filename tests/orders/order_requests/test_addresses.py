@@ -45,10 +45,12 @@ def test_a_new_address_needs_the_buyer_and_then_the_merchant(acme):
 
     assert "You have confirmed" in answer(request).text
     assert acme.order(order_id)["shipping_address"] == ADDRESS
+    [hold] = acme.order(order_id)["shipping_holds"]
     assert [decide(acme, request, "accept").json()["status"] for _ in range(2)] == ["accepted"] * 2
 
     order = acme.order(order_id)
     assert (order["shipping_address"], order["amount_refunded"]) == (ADDRESS | OFFICE, 0)
+    assert (hold["code"], order["shipping_holds"]) == ("address_requested", [])
     entries = [entry["mutation_type"] for entry in acme.mutations(order_id=order_id)]
     assert entries.count("update_shipping") == 1
 
