@@ -11,6 +11,7 @@ from idempotency.fingerprints import fingerprint
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, write
 from orders.core.api_objects.request_documents import request_document
+from orders.core.refund_records import read_account
 from orders.core.request_results import (
     PaymentAction,
     RequestResult,
@@ -21,6 +22,7 @@ from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice
 from orders.core.rules.order_rules import AmountRefundedChanged, all_reserved
 from orders.core.rules.request_rules import units_to_return
+from orders.core.rules.unassigned_rules import doubt_about
 from orders.currencies import format_amount
 from orders.errors import Invalid, NotFound
 from orders.fulfilment.update_shipping import change_address
@@ -102,8 +104,22 @@ def _with_implied_choice(request: OrderRequest, decision: Decision) -> Decision:
     return replace(decision, options=replace(options, deduct=expected == plan.if_deducted))
 
 
-def _check_deduction(order: Order, plan: Acceptance, options: Options) -> None:
-    if plan.needs_choice and options.deduct is None:
+def _must_choose(request: OrderRequest, plan: Acceptance, decision: Decision) -> bool:
+    """The API treats money from before the request as a refund by item does."""
+    order = request.order
+    if not (plan.needs_choice and plan.items) or decision.options.deduct is not None:
+        return False
+    return bool(
+        decision.seen
+        or order.merchant.enforces_all_holds
+        or any(refund.at >= request.created_at for refund in read_account(order).unassigned)
+        or doubt_about(order, plan.items, is_strict=False)
+    )
+
+
+def _check_deduction(request: OrderRequest, plan: Acceptance, decision: Decision) -> None:
+    order = request.order
+    if _must_choose(request, plan, decision):
         amounts = (plan.doubtful, plan.if_deducted, plan.in_full)
         doubtful, less, full = (format_amount(amount, order.currency) for amount in amounts)
         raise RequestRefused(
@@ -193,7 +209,7 @@ class _Accept:
         if request.status == OrderRequest.Status.PENDING:
             _check_received(request, decision.options)
         plan = plan_acceptance(request, decision.options, earlier=earlier)
-        _check_deduction(order, plan, decision.options)
+        _check_deduction(request, plan, decision)
         money = format_amount(plan.amount, order.currency)
         is_same_action = plan.action == self.action and decision.expected_action in (
             None,

@@ -33,7 +33,7 @@ def refuse_if_perhaps_paid(order: Order, choice: ItemChoice, *, is_strict: bool)
     Unless `is_strict`, only money with a particular link to the items counts. Programs that were
     written for earlier releases refund items after goodwill without a confirmation.
     """
-    if not choice.despite_unassigned and (doubt := _doubt(order, choice, is_strict=is_strict)):
+    if not choice.despite_unassigned and (doubt := doubt_about(order, choice, is_strict=is_strict)):
         raise PerhapsPaid(
             f"{doubt} Nothing was refunded. Assign that money first, or confirm this refund with"
             " despite_unassigned.",
@@ -43,7 +43,7 @@ def refuse_if_perhaps_paid(order: Order, choice: ItemChoice, *, is_strict: bool)
         )
 
 
-def _doubt(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
+def doubt_about(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
     """Return why the buyer may already have the price of these items, or ""."""
     if not account_of(order).amount_unassigned:
         return ""

@@ -48,6 +48,8 @@ def ask_orders(shop: Shop, stripe: SandboxControl) -> None:
     for verb in ("confirm", "ship", "refund"):
         shop.ask(order, verb)
     shop.ask(order, "shipping", {"carrier": "UPS"})
+    shop.ask(reduced := shop.bought(), "refund", {"amount": 100})
+    shop.ask(reduced, "assign", {"goodwill": True})
     for verb in ("capture", "void"):
         shop.ask(shop.bought(capture="manual"), verb)
         shop.ask(shop.bought(capture="manual"), verb, headers=LATER)

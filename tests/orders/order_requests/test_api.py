@@ -273,3 +273,15 @@ def test_refunding_the_unshipped_items_is_not_called_shipping_them(acme):
     acme.ask(order_id, "refund", {"line_items": units(0, 1)})
 
     assert current(acme, request)["status_message"].endswith("The items are already refunded.")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("earlier", "status"), [(400, 200), (999, 409)])
+def test_a_refund_before_the_request_stops_a_client_only_if_it_fits_the_items(
+    acme, earlier, status
+):
+    order_id = shipped_items(acme)
+    acme.ask(order_id, "refund", {"amount": earlier})
+
+    assert decide(acme, requested(acme, order_id, 1), "accept").status == status
+    assert acme.order(order_id)["amount_refunded"] == earlier + 999 * (status == 200)

@@ -80,6 +80,7 @@ ROUTES = {
             ("capture", 409),
             ("ship", 200),
             ("shipping", 400),  # it needs a field
+            ("assign", 400),
             ("refund", 200),
             ("void", 409),
         )
