@@ -1,0 +1,119 @@
+"""Compare the API, the receipt, the reports and the provider's books with the model."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from decimal import Decimal
+
+from django.utils import timezone
+
+from tests.adversarial.goods.model import FAILED, PENDING, PRICES, RATES, STOCK, SUCCEEDED, counts
+from tests.orders.printing.reading import text_of
+from tests.orders.ui.test_exports import lines
+
+
+def cents(text):
+    return int(Decimal(text or 0) * 100)
+
+
+def check_order(order, shown):
+    amounts = {
+        "amount_total": order.total,
+        "amount_captured": order.captured,
+        "amount_refunded": order.amount(SUCCEEDED),
+        "amount_refund_pending": order.amount(PENDING),
+        "amount_refundable": order.refundable,
+        "amount_unassigned": order.unassigned.total(),
+    }
+    assert {name: shown.get(name, 0) for name in amounts} == amounts
+    for name in ("shipped", "refunded", "released"):
+        quantities = {line["sku"]: line.get(f"quantity_{name}", 0) for line in shown["line_items"]}
+        assert +Counter(quantities) == counts(getattr(order, name)), name
+    assert len(shown.get("shipments", ())) == len(order.parcels)
+    assert shown["shipping_address"]["line1"] == order.street
+
+
+def check_requests(sale):
+    """Forget the requests that Sarvex has closed. It must have had a reason."""
+    order = sale.order
+    for kind, request in list(sale.requests.items()):
+        status = sale.shop.get(f"{{m}}/orders/{sale.id}/requests/{request.id}").json()["status"]
+        if status != "pending":
+            is_left = request.units(order) if kind == "return" else order.is_open
+            assert status == "closed"
+            assert order.was_all_refunded or not is_left
+            sale.requests.pop(kind)
+
+
+def check_holds(sale):
+    order = sale.order
+    if not order.is_open:
+        return
+    reasons = {
+        "amount_unassigned": order.may_be_unpaid(order.to_ship),
+        "refund_pending": order.captured and not order.refundable,
+        "cancellation_requested": "cancel" in sale.requests,
+        "cancellation_accepted": order.is_cancelled,
+        "address_requested": "address" in sale.requests,
+    }
+    optional = {"refund_failed"} if order.refunds(FAILED) else set()
+    assert sale.holds - optional == {code for code, applies in reasons.items() if applies}
+
+
+def check_stock(shop, orders):
+    stock = {row["sku"]: row["stock"] for row in shop.get("{m}/products").json()["data"]}
+    assert stock == {sku: STOCK - sum(order.stock_taken[sku] for order in orders) for sku in PRICES}
+
+
+def check_provider(shop, sales):
+    payments = shop.provider().payments()
+    assert {one.reference: (one.captured, one.refunded) for one in payments if one.captured} == {
+        sale.payment: (sale.order.captured, sale.order.captured - sale.order.refundable)
+        for sale in sales
+        if sale.order.captured
+    }
+
+
+def check_receipt(order, page):
+    """Return the receipt's figures under Month end's names, and the tax charged by rate."""
+    text = text_of(page)
+    assert ("Not paid" in text) == (not order.captured), text
+    if not order.captured:
+        return Counter()
+    charges, _, refunds = text.partition("Refunds Date")
+    figures, pair = Counter(), r"([\d.]+) EUR ([\d.]+) EUR"
+    for rate, net, tax in re.findall(rf"(\d+)% {pair}", charges):
+        figures.update(sales=cents(net) + cents(tax), tax_collected=cents(tax))
+        figures[int(rate)] = cents(tax)
+    for tax, amount in re.findall(pair, refunds):
+        figures.update(refunds=cents(amount), tax_refunded=cents(tax))
+    assert (figures["sales"], figures["refunds"]) == (order.captured, order.amount(SUCCEEDED)), text
+    for rate in RATES.values():
+        least, most = order.vat_range(rate)
+        assert least <= figures[rate] <= most, text
+    return figures
+
+
+def check_month_end(manager, receipts, orders):
+    rows = lines(manager.client.post(f"/orders/month-end?month={timezone.now():%Y-%m}"))
+    total = next((row for row in rows if row["type"] == "total"), {})
+    names = ("sales", "refunds", "tax_collected", "tax_refunded")
+    assert {name: cents(total.get(name)) for name in names} == {n: receipts[n] for n in names}
+    rates = {int(row["tax_rate"]): row for row in rows if row["country"] == "DE"}
+    assert sum(cents(row["tax"]) for row in rates.values()) == cents(total.get("tax"))
+    for rate in RATES.values():
+        row = rates.get(rate, {})
+        ranges = (order.vat_range(rate, order.refunds(SUCCEEDED)) for order in orders)
+        least, most = map(sum, zip(*ranges, strict=True))
+        assert cents(row.get("tax_collected")) == receipts[rate]
+        assert least <= cents(row.get("tax")) <= most, rate
+
+
+def check_money_movements(manager, receipts):
+    """These rows come from the provider's balance, so no refund may be pending."""
+    form = {"file": "money-movements", "period": f"{timezone.now():%Y-%m}", "numbers": "point"}
+    rows = [row for row in lines(manager.client.post("/orders/exports", form)) if row["order_id"]]
+    gross, tax = (sum(cents(row[name]) for row in rows) for name in ("gross", "sales_tax"))
+    assert gross == receipts["sales"] - receipts["refunds"]
+    assert tax == receipts["tax_collected"] - receipts["tax_refunded"]

@@ -1,0 +1,112 @@
+"""A German roastery's orders, each taken through random actions and checked after every one."""
+
+from __future__ import annotations
+
+from collections import Counter
+from io import StringIO
+from random import Random
+
+from django.core.management import call_command
+
+from orders.models import Merchant
+from tests.adversarial.goods import buyer_requests, checks, parcels, payments
+from tests.adversarial.goods.model import (
+    PENDING,
+    PERCENT_OFF,
+    PRICES,
+    RATES,
+    SHIPPING,
+    STOCK,
+    Order,
+)
+from tests.adversarial.goods.sale import ADDRESS, Sale
+from tests.german_shop import add, add_rate
+from tests.people import member_of
+from tests.shop import new_key, open_shop
+from tests.stores import create_cart, items
+
+ACTIONS = [
+    function
+    for module in (payments, parcels, buyer_requests)
+    for function in vars(module).values()
+    if hasattr(function, "applies")
+]
+TAX_CLASSES = {19: "", 7: "reduced"}
+
+
+def open_roastery():
+    shop = open_shop("roastery")
+    Merchant.objects.filter(id=shop.id).update(currency="eur")
+    call_command("set_merchant", shop.id, "--shipping-holds=all", stdout=StringIO())
+    for rate, tax_class in TAX_CLASSES.items():
+        add_rate(shop, "DE", str(rate), tax_class=tax_class)
+    for sku, price in PRICES.items():
+        fields = {"unit_amount": price, "stock": STOCK, "tax_class": TAX_CLASSES[RATES[sku]]}
+        add(shop, "products", sku=sku, name=sku.title(), **fields)
+    add(shop, "shipping-options", name="DHL", amount=SHIPPING)
+    add(shop, "discount-codes", code="ONCE", percent_off=str(PERCENT_OFF), max_uses=1)
+    return shop
+
+
+class History:
+    def __init__(self, seed, stripe):
+        self.random, self.stripe, self.shop = Random(seed), stripe, open_roastery()
+        self.manager = member_of(self.shop, "manager")
+        self.log, self.sales, self.receipts = [], [], {}
+
+    @property
+    def orders(self):
+        return [sale.order for sale in self.sales]
+
+    def play(self, steps):
+        """Take a new order through at most so many actions, then end its pending refunds."""
+        sale = self._buy()
+        self._check(sale)
+        for _ in range(steps):
+            actions = [action for action in ACTIONS if action.applies(sale)]
+            self._run(self.random.choices(actions, [one.weight for one in actions])[0], sale)
+            if (sale.order.is_voided or sale.order.is_all_refunded) and sale.chance(0.4):
+                break
+        while sale.order.refunds(PENDING):
+            self._run(payments.end_a_pending_refund, sale)
+        checks.check_money_movements(self.manager, sum(self.receipts.values(), Counter()))
+
+    def _buy(self):
+        """Every buyer tries the code. It works until an order has it that is not cancelled."""
+        quantities = {sku: self.random.randint(2, 3) if PRICES[sku] else 1 for sku in PRICES}
+        capture = self.random.choice(["automatic", "manual"])
+        has_code = not any(order.uses_code for order in self.orders)
+        street = f"Ring {len(self.sales) + 1}"
+        self.log.append(f"buy {quantities}, {capture} capture, {has_code=}")
+        cart = create_cart(
+            self.shop,
+            items(**quantities),
+            role="merchant",
+            capture=capture,
+            shipping_address=ADDRESS | {"line1": street},
+            buyer={"email": f"buyer{len(self.sales)}@example.com"},
+            discount_codes=["ONCE"],
+        ).json()
+        response = self.shop.complete(cart["id"], new_key())
+        assert response.status == 200, response.content
+        order = Order(quantities, has_code=has_code, street=street)
+        order.captured = order.total if capture == "automatic" else 0
+        self.sales.append(Sale(self, order, response.json(), cart["shipping_amount"]))
+        return self.sales[-1]
+
+    def _run(self, action, sale):
+        self.log.append(f"  {action.__name__}")
+        action(sale)
+        self._check(sale)
+
+    def _check(self, sale):
+        self.shop.catch_up()
+        sale.shown = self.shop.order(sale.id)
+        checks.check_order(sale.order, sale.shown)
+        checks.check_requests(sale)
+        checks.check_holds(sale)
+        checks.check_stock(self.shop, self.orders)
+        checks.check_provider(self.shop, self.sales)
+        page = self.manager.see(f"/orders/{sale.id}/print-receipt")
+        self.receipts[sale.id] = checks.check_receipt(sale.order, page)
+        checks.check_month_end(self.manager, sum(self.receipts.values(), Counter()), self.orders)

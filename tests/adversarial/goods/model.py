@@ -1,0 +1,215 @@
+"""An order as a shopkeeper would track it, unit by unit. Imports nothing from Sarvex."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+
+# Prices include VAT. An order has one line for each product, in this order.
+PRICES = {"BEANS": 1500, "MUG": 900, "SAMPLE": 0}
+RATES = {"BEANS": 7, "MUG": 19, "SAMPLE": 7}
+SHIPPING, STOCK, PERCENT_OFF = 480, 100, 10
+PENDING, SUCCEEDED, FAILED = "pending", "succeeded", "failed"
+
+
+def vat_in(amount, rate):
+    return amount * rate / (100 + rate)
+
+
+def price_of(units):
+    return sum(unit.price for unit in units)
+
+
+def cheapest(units):
+    return min((unit.price for unit in units if unit.price), default=float("inf"))
+
+
+def counts(units):
+    return Counter(unit.sku for unit in units)
+
+
+@dataclass(eq=False)
+class Unit:
+    sku: str
+    price: int
+    is_shipped: bool = False
+    is_taken_off: bool = False  # it stays off the order if its refund bounces
+    is_restocked: bool = False
+
+
+@dataclass(eq=False)
+class Money:
+    """A refund from the "api" or the "dashboard", or the "uncaptured" rest of an authorisation."""
+
+    source: str
+    amount: int
+    reference: str
+    status: str = SUCCEEDED
+    may_repay: frozenset = frozenset()  # the SKUs whose refund had failed before
+
+
+@dataclass(eq=False)
+class Purpose:
+    """What money was for. Without units and shipping, it is goodwill."""
+
+    units: list[Unit] = field(default_factory=list)
+    shipping: int = 0
+    restock: bool = False
+    refund: Money | None = None
+    assigned: dict[Money, int] = field(default_factory=dict)
+
+    @property
+    def price(self):
+        return price_of(self.units) + self.shipping
+
+    @property
+    def shares(self):
+        shares = self.assigned | ({self.refund: self.refund.amount} if self.refund else {})
+        return {money: share for money, share in shares.items() if money.status != FAILED}
+
+    @property
+    def status(self):
+        statuses = {money.status for money in ([self.refund] if self.refund else self.assigned)}
+        return next((status for status in (FAILED, PENDING) if status in statuses), SUCCEEDED)
+
+    @property
+    def is_release(self):
+        return not self.refund and [money.source for money in self.assigned] == ["uncaptured"]
+
+
+class Order:
+    def __init__(self, quantities, *, has_code, street):
+        percent = 100 - PERCENT_OFF * has_code
+        skus = Counter(quantities).elements()
+        self.units = [Unit(sku, PRICES[sku] * percent // 100) for sku in skus]
+        self.has_code, self.street = has_code, street
+        self.total, self.captured = price_of(self.units) + SHIPPING, 0
+        self.money: list[Money] = []
+        self.purposes: list[Purpose] = []
+        self.parcels: list[Counter] = []  # without the units that were sent again
+        self.resent = Counter()
+        self.is_voided = self.is_cancelled = self.was_all_refunded = False
+
+    def record(self, *purposes):
+        """Add purposes, and apply the current status of every refund."""
+        self.purposes += purposes
+        for purpose in self.having(SUCCEEDED):
+            for unit in purpose.units:
+                unit.is_restocked |= purpose.restock and not unit.is_taken_off
+                unit.is_taken_off = True
+        self.was_all_refunded |= self.is_all_refunded
+
+    def void(self):
+        self.is_voided = True
+        for unit in self.units:
+            unit.is_taken_off = unit.is_restocked = True
+
+    def having(self, *statuses):
+        return [purpose for purpose in self.purposes if purpose.status in statuses]
+
+    def units_in(self, *statuses):
+        return [unit for purpose in self.having(*statuses) for unit in purpose.units]
+
+    def refunds(self, status):
+        return [one for one in self.money if one.status == status and one.source != "uncaptured"]
+
+    def amount(self, status):
+        return sum(refund.amount for refund in self.refunds(status))
+
+    @property
+    def refundable(self):
+        return self.captured - self.amount(SUCCEEDED) - self.amount(PENDING)
+
+    @property
+    def is_all_refunded(self):
+        return 0 < self.captured == self.amount(SUCCEEDED)
+
+    @property
+    def unassigned(self):
+        """The part of each amount that has no purpose. A full refund is for everything."""
+        left = Counter({money: money.amount for money in self.money if money.status != FAILED})
+        for purpose in self.having(PENDING, SUCCEEDED):
+            left -= Counter(purpose.shares)
+        return left if self.refundable else Counter()
+
+    @property
+    def shipped(self):
+        return [unit for unit in self.units if unit.is_shipped]
+
+    @property
+    def released(self):
+        if self.is_voided:
+            return self.units
+        return [unit for purpose in self.purposes if purpose.is_release for unit in purpose.units]
+
+    @property
+    def refunded(self):
+        units = self.units if self.is_all_refunded else self.units_in(SUCCEEDED)
+        return [unit for unit in units if unit not in self.released]
+
+    @property
+    def unrefunded(self):
+        """In the order in which a refund takes them: bounced, unshipped, shipped."""
+        units = [unit for unit in self.units if unit not in self.units_in(PENDING, SUCCEEDED)]
+        return sorted(units, key=lambda unit: (not unit.is_taken_off, unit.is_shipped))
+
+    @property
+    def to_ship(self):
+        return [unit for unit in self.unrefunded if not (unit.is_shipped or unit.is_taken_off)]
+
+    @property
+    def with_buyer(self):
+        return [unit for unit in self.unrefunded if unit.is_shipped and not unit.is_taken_off]
+
+    @property
+    def returned(self):
+        return counts(self.shipped) - counts(self.with_buyer)
+
+    @property
+    def shipping_left(self):
+        return SHIPPING - sum(purpose.shipping for purpose in self.having(PENDING, SUCCEEDED))
+
+    @property
+    def is_open(self):
+        """Whether a further parcel can follow."""
+        is_left = any(not (unit.is_shipped or unit.is_taken_off) for unit in self.units)
+        return is_left and not self.was_all_refunded
+
+    @property
+    def uses_code(self):
+        return self.has_code and (self.is_open or bool(self.shipped))
+
+    def may_be_unpaid(self, units):
+        return self.unassigned.total() >= cheapest(units)
+
+    def may_be_repaid(self, units):
+        """Whether unassigned refunds can have been for the units."""
+        unassigned = self.unassigned.items()
+        refunded = sum(amount for money, amount in unassigned if money.source != "uncaptured")
+        skus = {unit.sku for unit in units if unit.price}
+        return refunded >= cheapest(units) or any(money.may_repay & skus for money, _ in unassigned)
+
+    @property
+    def stock_taken(self):
+        return counts(unit for unit in self.units if not unit.is_restocked) + self.resent
+
+    def vat_range(self, rate, refunds=()):
+        """Return the least and most VAT at a rate that was charged, less that of the refunds.
+
+        Shipping is taxed like the goods. Money that names no units can have either rate.
+        """
+
+        def vat_of(units):
+            return vat_in(price_of(unit for unit in units if RATES[unit.sku] == rate), rate)
+
+        money = [*(one for one in self.money if one.source == "uncaptured"), *refunds]
+        average = vat_of(self.units) / price_of(self.units)
+        vat, unnamed = self.total * average, sum(one.amount for one in money)
+        if unnamed == self.total or not self.captured:
+            return 0, 0
+        for purpose in self.having(SUCCEEDED):
+            if paid := min(sum(purpose.shares.get(one, 0) for one in money), purpose.price):
+                vat -= (vat_of(purpose.units) + purpose.shipping * average) * paid / purpose.price
+                unnamed -= paid
+        rounding = 2 + len(money)
+        return vat - vat_in(unnamed, rate) - rounding, vat + rounding

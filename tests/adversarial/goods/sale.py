@@ -1,0 +1,136 @@
+"""One order at Sarvex and at Stripe's simulator, beside its model."""
+
+from __future__ import annotations
+
+from collections import Counter
+
+from tests.adversarial.goods.model import (
+    FAILED,
+    PENDING,
+    PRICES,
+    SUCCEEDED,
+    Money,
+    counts,
+    price_of,
+)
+from tests.shop import new_key
+
+SKUS = list(PRICES)
+ADDRESS = {
+    "name": "Eva Roth",
+    "line1": "Ring 1",
+    "city": "Berlin",
+    "postal_code": "10115",
+    "country": "DE",
+}
+OUTCOMES = {SUCCEEDED: 5, PENDING: 2, FAILED: 2, "response lost": 1, "not sent": 1}
+
+
+def action(weight, applies=lambda sale: True):
+    """Mark a function as a step that a history can choose while it `applies`."""
+
+    def mark(function):
+        function.weight, function.applies = weight, applies
+        return function
+
+    return mark
+
+
+def line_items(units):
+    return [{"index": SKUS.index(sku), "quantity": count} for sku, count in counts(units).items()]
+
+
+def skus_in(items):
+    return Counter({SKUS[item["index"]]: item["quantity"] for item in items})
+
+
+def take(units, quantities):
+    """Return the first units of each SKU."""
+    by_sku = ([unit for unit in units if unit.sku == sku][: quantities[sku]] for sku in SKUS)
+    return [unit for same in by_sku for unit in same]
+
+
+class Sale:
+    """`order` is the model, and `shown` the order as the API last returned it."""
+
+    def __init__(self, history, order, shown, net_shipping):
+        self.shop, self.stripe = history.shop, history.stripe
+        self.random, self.log = history.random, history.log
+        self.order, self.shown, self.net_shipping = order, shown, net_shipping
+        self.id, self.payment = shown["order_id"], shown["payment"]["reference"]
+        self.completed = []  # requests whose retry must change nothing
+        self.requests, self.request_count = {}, 0  # the buyer's pending ones, by type
+
+    @property
+    def holds(self):
+        return {hold["code"] for hold in self.shown["shipping_holds"]}
+
+    def chance(self, probability):
+        return self.random.random() < probability
+
+    def some(self, units):
+        size = min(self.random.choice([1, 1, 2, 3]), len(units))
+        return take(units, counts(self.random.sample(units, size)))
+
+    def amount(self, most):
+        """Return an amount near some units' price, but not one that replaces a failed refund."""
+        price = price_of(self.some(self.order.units))
+        amount = min(max(price + self.random.choice([0, 0, 0, -1, 50, -600]), 300), most)
+        while amount in [refund.amount for refund in self.order.refunds(FAILED)]:
+            amount -= 1
+        return amount
+
+    def post(self, verb, body, **options):
+        options.setdefault("key", new_key())
+        response = self.shop.ask(self.id, verb, body, **options)
+        self.log.append(f"    {verb.rpartition('/')[2]} {body}: {response.status}")
+        if response.status < 300:
+            self.completed.append((verb, body, options))
+        return response
+
+    def expect(self, status, verb, body, **options):
+        response = self.post(verb, body, **options)
+        assert response.status == status, response.content
+        return response.json()
+
+    def refund(self, verb, body, amount, purpose=None):
+        """Send a request that must refund `amount`, and give the refund a random outcome."""
+        [outcome] = self.random.choices(list(OUTCOMES), OUTCOMES.values())
+        self.log.append(f"    {amount}: {outcome}")
+        provider, key, is_slow = self.shop.provider(), new_key(), outcome in (PENDING, FAILED)
+        if outcome == "response lost":
+            provider.fault("drop_after", kind="refund")
+            self.expect(202, verb, body, key=key)
+        elif outcome == "not sent":
+            provider.fault("rate_limited", kind="refund")
+            self.expect(503, verb, body, key=key)
+        elif is_slow:
+            provider.configure(insufficient_balance=True)
+        operation = self.expect(202 if is_slow else 200, verb, body, key=key)
+        assert operation.get("amount") == amount, operation
+        refund = Money("api", amount, operation["reference"], PENDING if is_slow else SUCCEEDED)
+        self._record(refund, purpose)
+        if is_slow:
+            self.end_refund(refund, outcome)  # otherwise the new balance would complete it
+            provider.configure(insufficient_balance=False)
+
+    def refund_in_dashboard(self, amount, purpose=None):
+        self.log.append(f"    {amount} in the dashboard")
+        reference = self.shop.provider().refund_outside(self.payment, amount)
+        self._record(Money("dashboard", amount, reference), purpose)
+
+    def end_refund(self, refund, status):
+        self.log.append(f"    {refund.amount} becomes {status}")
+        self.stripe.end_refund(refund.reference, status)
+        refund.status = status
+        self.order.record()
+
+    def _record(self, refund, purpose):
+        order = self.order
+        failed = [unit for one in order.having(FAILED) if one.refund for unit in one.units]
+        refund.may_repay = frozenset(unit.sku for unit in failed if unit in order.unrefunded)
+        order.money.append(refund)
+        if purpose:
+            purpose.refund = refund
+            order.purposes.append(purpose)
+        order.record()
