@@ -138,7 +138,11 @@ def purchase_cells(
         row = purchase.order or _without_order(purchase)
         state = states[row.id or row.checkout_id]
         holds = "; ".join(hold.code for hold in state.holds)
-        values = {"state.word": state.word, "shipping_holds": holds, **_items(row.line_items)}
+        values = {
+            "state.word": state.export_word,
+            "shipping_holds": holds,
+            **_items(row.line_items),
+        }
         yield _cells(row, columns, spelling, values | shipping_cells(purchase, spelling.zone))
 
 

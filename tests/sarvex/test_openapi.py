@@ -16,6 +16,7 @@ from drf_spectacular.generators import SchemaGenerator
 from hypothesis import HealthCheck, Phase, given
 from hypothesis import settings as fuzzing
 
+from orders.core.shipping_holds import Code
 from orders.errors import PROBLEM_TYPE, REFUSALS
 from orders.models import ConfirmationIntent
 from orders.sandbox.client import SandboxControl
@@ -166,7 +167,7 @@ class TestTheDocument:
         members = {"decline_code", "order_id", "next_cursor", "unit_amount", "amount_refundable"}
         members |= {"waiting_for", "next_action", "google_pay", "apple_pay", "line_items"}
         members |= {"approval_url", "buyer_url", "onboarding_url", "beneficiary_id", "max_per_day"}
-        members |= {"repeat_of", *ConfirmationIntent.Action.values}
+        members |= {"repeat_of", "deduct_unassigned", *Code, *ConfirmationIntent.Action.values}
 
         assert codes - set(REFUSALS) - members == set()
 

@@ -16,7 +16,7 @@ A new state needs:
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
@@ -47,6 +47,7 @@ class PurchaseState:
     is_nothing_taken: bool = False  # the buyer was definitely never charged
     is_likely_duplicate: bool = False
     holds: tuple[Hold, ...] = ()
+    export_word: str = ""  # programs read it, so holds and pickups do not change it
     is_test: bool = False
     is_excluded: bool = False  # a test purchase of a live merchant
 
@@ -156,9 +157,15 @@ def state_of(facts: PurchaseFacts, *, zone: ZoneInfo = UTC) -> PurchaseState:
         is_nothing_taken=flag in NOTHING_TAKEN and charge is None,
         is_likely_duplicate=bool(facts.duplicate),
         holds=facts.holds,
+        export_word=_plain_word(facts) if facts.holds or facts.progress.is_pickup else text.word,
         is_test=facts.is_test,
         is_excluded=facts.is_excluded,
     )
+
+
+def _plain_word(facts: PurchaseFacts) -> str:
+    progress = replace(facts.progress, is_pickup=False)
+    return state_of(replace(facts, holds=(), progress=progress)).word
 
 
 def _with_holds(text: Words, flag: Sign, facts: PurchaseFacts) -> Words:

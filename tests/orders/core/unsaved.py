@@ -1,5 +1,6 @@
 """Unsaved orders, for testing rules at their functions."""
 
+from orders.base.order_items import price_of
 from orders.core.rules.item_rules import ItemChoice
 from orders.errors import Invalid, Refusal
 from orders.models import CheckoutSession, Order
@@ -25,7 +26,8 @@ def an_order(*, shipped=None, refunds=(), **fields):
         units = [{"index": index, "quantity": count} for index, count in shipped.items()]
         order.parcels = [{"line_items": units, "shipped_at": None}]
     for status, quantities in refunds:
-        refunded_items.hold(order, ItemChoice(quantities=quantities)).update(status=status)
+        entry = refunded_items.hold(order, ItemChoice(quantities=quantities), 0)
+        entry.update(status=status, paid=price_of(entry))
     return order
 
 
