@@ -11,6 +11,7 @@ from typing import Any
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
+from orders.base.addresses import place_of
 from orders.base.order_items import Parcel
 from orders.core import audit_lines, events, mail_events
 from orders.core.address_books import correct_address
@@ -97,7 +98,10 @@ def change_address(order: Order, address: dict[str, str], *, origin: Origin) -> 
         return []
     _refuse(order, "status", shipping_obstacles(order))
     previous = {"shipping_address": order.shipping_address}
-    _set_address(order, address, now=origin.now)
+    if place_of(address) == place_of(order.shipping_address):
+        order.shipping_address = address  # the saved address keeps its recipient and phone number
+    else:
+        _set_address(order, address, now=origin.now)
     return _record(order, previous, {"shipping_address": address}, origin)
 
 

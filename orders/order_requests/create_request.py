@@ -17,7 +17,7 @@ from orders.core.line_items import line_name
 from orders.core.order_units import units_of
 from orders.core.request_results import RequestResult, results_of
 from orders.core.responses import created, done
-from orders.core.rules.address_request_rules import address_obstacle, needs_buyer
+from orders.core.rules.address_request_rules import address_obstacle, needs_buyer, recipient_of
 from orders.core.rules.item_rules import quantities_of, require_lines
 from orders.core.rules.request_rules import is_open, request_obstacle
 from orders.errors import Invalid
@@ -40,6 +40,7 @@ class NewRequest:
     reason: str = ""
     address: Mapping[str, str] | None = None
     buyer_id: str = ""
+    is_from_assistant: bool = False
 
 
 def create_request(
@@ -117,9 +118,15 @@ def _with_recipient(order: Order, address: Mapping[str, str]) -> dict[str, str]:
 
 def _is_approved(order: Order, new: NewRequest, actor: str) -> bool:
     """The order's link proves nothing: the assistant has it. The merchant can set any address."""
-    return actor.startswith("merchant:") or any(
-        buyer_id == new.buyer_id or address_id_of(new.address) in read_book(buyer_id).entries
-        for buyer_id in buyers_of(order)
+    buyers = buyers_of(order)
+    if new.buyer_id in buyers or (actor.startswith("merchant:") and not new.is_from_assistant):
+        return True
+    recipient = recipient_of(order, _with_recipient(order, new.address or {}))
+    entries = (read_book(buyer_id).entries.get(address_id_of(new.address)) for buyer_id in buyers)
+    return any(
+        recipient == recipient_of(order, known)
+        for entry in filter(None, entries)
+        for known in (entry["address"], order.shipping_address)
     )
 
 

@@ -72,6 +72,7 @@ def _request(
         type=request_type,
         quantities=quantities_of(fields.get("line_items", ())),
         address=fields.get("shipping_address"),
+        is_from_assistant=True,
         reason=fields.get("reason", ""),
     )
     try:

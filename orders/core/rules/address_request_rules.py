@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from orders.base.addresses import place_of
+from orders.base.countries import fold
 from orders.base.erased import is_known_address
 from orders.core.order_units import digital_lines
 from orders.core.shipments import paid_option
@@ -27,7 +28,13 @@ def address_obstacle(order: Order, address: Mapping[str, str] | None = None) -> 
 
 
 def needs_buyer(request: OrderRequest) -> bool:
-    """Whether it would send the order to a place that the buyer has not approved."""
+    """Whether it would send the order to a place or person that the buyer has not approved."""
     if request.type != OrderRequest.Type.ADDRESS or request.confirmed_at:
         return False
-    return place_of(request.shipping_address) != place_of(request.order.shipping_address)
+    order, new, old = request.order, request.shipping_address, request.order.shipping_address
+    return place_of(new) != place_of(old) or recipient_of(order, new) != recipient_of(order, old)
+
+
+def recipient_of(order: Order, address: Mapping[str, str] | None) -> str:
+    """Return a value that is equal for all spellings of the name on the parcel."""
+    return fold((address or {}).get("name") or order.buyer.get("name") or "")
