@@ -19,7 +19,7 @@ from orders.core.purchase_status.warnings import duplicate_warning, fraud_warnin
 from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.order_rules import WAITING_DISPUTE
 from orders.core.rules.request_rules import order_closure
-from orders.core.shipping_holds import REQUEST_HOLDS, Code, Hold, shipping_holds
+from orders.core.shipping_holds import MAY_BE_REPAID, REQUEST_HOLDS, Code, Hold, shipping_holds
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.models import (
@@ -46,6 +46,13 @@ def current_holds(orders: Iterable[Order], *, resending: bool = False) -> dict[s
             replace(hold, detail=hold.detail or _detail(hold.code, order))
             for hold in shipping_holds(order, found[order.id], resending=resending)
         ]
+    failed = [key for key in holds if any(hold.code == Code.REFUND_FAILED for hold in holds[key])]
+    for order_id, owed in amounts_owed(failed).items():
+        if not owed:
+            holds[order_id] = [
+                MAY_BE_REPAID if hold.code == Code.REFUND_FAILED else hold
+                for hold in holds[order_id]
+            ]
     return holds
 
 

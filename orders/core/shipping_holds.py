@@ -144,6 +144,18 @@ _TEXTS = {
     Code.LIKELY_DUPLICATE: ("possible duplicate", "This order may be a duplicate."),
 }
 HOLDS = {code: Hold(code, *_TEXTS[code]) for code in Code}
+# The texts for money that has gone back after a refund failed.
+MAY_BE_REPAID = replace(
+    HOLDS[Code.REFUND_FAILED],
+    detail="The refund of the remaining items failed, but a later one may have been for them.",
+    advice="Check that before you refund or ship them.",
+)
+_PAID_ANOTHER_WAY = Hold(
+    Code.REFUND_PENDING,
+    "full refund",
+    "Refunds, including money paid another way, cover the whole payment.",
+    "Do not ship.",
+)
 MERCHANT_ONLY = {
     Code.TEST_ORDER,
     Code.RESTORING,
@@ -188,8 +200,9 @@ def shipping_holds(
         Code.AMOUNT_UNASSIGNED: is_paid_in_part and account_of(order).may_ship_unpaid,
         Code.ADDRESS_MISSING: _lacks_address(order),
     }
+    texts = {Code.REFUND_PENDING: _PAID_ANOTHER_WAY} if order.amount_refunded_offline else {}
     return [
-        replace(hold, detail=found.get(code, ""))
+        replace(texts.get(code, hold), detail=found.get(code, ""))
         for code, hold in HOLDS.items()
         if applies.get(code) or code in found
     ]

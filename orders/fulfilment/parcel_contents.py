@@ -14,7 +14,7 @@ from orders.models import Order
 
 NOTHING_LEFT = "Nothing is left to ship: every item is shipped or refunded."
 REST_IS_HELD = "The items that are left are being refunded."
-REST_IS_OWED = "The refund of the items that are left has failed, and is still owed."
+REST_IS_OWED = "The refund of the items that are left has failed. To ship them, name them."
 CHANGED = "The order changed after you opened the form or preview. Check what is left to ship."
 
 

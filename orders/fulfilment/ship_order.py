@@ -126,11 +126,13 @@ def ship_order(
 def _contents(
     order: Order, quantities: Mapping[int, int] | None, despite: Collection[str]
 ) -> dict[int, int]:
+    # A first parcel has passed the holds, so it ships even if it can only have owed units.
+    is_meant = Code.REFUND_FAILED in despite or not order.parcels
     return parcel_contents(
         order,
         quantities,
         despite_refund=Code.REFUND_PENDING in despite,
-        with_owed=bool(quantities) or (Code.REFUND_FAILED in despite and is_only_owed(order)),
+        with_owed=bool(quantities) or (is_meant and is_only_owed(order)),
     )
 
 
@@ -151,4 +153,4 @@ def _holds(order: Order, quantities: Mapping[int, int] | None) -> list[Hold]:
     """Return the order's holds, and one more if the parcel names units whose refund is owed."""
     holds, left, failed = holds_of(order), left_to_ship(order), HOLDS[Code.REFUND_FAILED]
     has_owed = any((quantities or {}).get(i, 0) > left.get(i, 0) for i in owed_units(order))
-    return [*holds, failed] if has_owed and failed not in holds else holds
+    return [*holds, failed] if has_owed and failed.code not in {h.code for h in holds} else holds

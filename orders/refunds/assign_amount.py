@@ -16,6 +16,7 @@ from orders.core.responses import done
 from orders.core.rules.item_rules import ItemChoice, are_free, plan_item_refund, value_of
 from orders.core.rules.order_rules import InvalidTransition, refuse_unless_allowed
 from orders.core.rules.unassigned_rules import describe_unassigned
+from orders.core.shipping_holds import shipping_holds
 from orders.currencies import format_amount
 from orders.errors import Invalid, Refusal
 from orders.models import Order
@@ -113,7 +114,8 @@ def _take_off(
         entry = audit_lines.of_order(order, action, origin=origin, handler_response=items.dump())
         rows = [entry, *balance.items_changed(order, origin=origin)]
         rows += mail_events.items_removed(order, traceparent=origin.traceparent)
-        return Change(rows=rows, answer=done(order_document(order)), result_id=order.id)
+        document = order_document(order, holds=shipping_holds(order))
+        return Change(rows=rows, answer=done(document), result_id=order.id)
 
     try:
         answer = keys.change_once(claim, change, now=now)
