@@ -86,7 +86,7 @@ def _complete(
     if document.get("object") == "order":
         if response.replayed:
             result = _earlier_order(caller, checkout_id, document["order_id"])
-            return result if "number" in document else _as_first_returned(result, document)
+            return _as_first_returned(result, document)
         return _completed(caller, document)
     if response.status == ACCEPTED:
         return pending(checkout_id, next_action=document.get("next_action"))
@@ -140,8 +140,10 @@ def _as_first_returned(result: dict[str, Any], stored: dict[str, Any]) -> dict[s
     """Replay an earlier release's result without the fields and advice that were added since."""
     if "order" not in result:
         return result
-    added = {"livemode", "number", "shipments", "shipping_option"} - stored.keys()
+    added = {"livemode", "number", "shipments", "shipping_option", "shipping_holds"} - stored.keys()
     order = {name: value for name, value in result["order"].items() if name not in added}
+    if "number" in stored:
+        return result | {"order": order}
     result |= {"order": order | {"line_items": stored["line_items"]}}
     return result if "status_detail" in result else result | {"next_step": advice.PAID}
 
