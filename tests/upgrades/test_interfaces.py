@@ -142,6 +142,10 @@ def test_csv_exports_keep_their_filters_and_add_columns_only_at_the_end(release,
             # Corrected results: the release omitted refunds made in the provider's dashboard, and
             # listed purchases that have no order. Neither has an ID in the first column.
             after = [row for row in after if row[0]]
+            # It also listed a refund that had bounced as succeeded.
+            for row in (row for row in after if "refund_reversed" in row):
+                code = row.index("refund_reversed")
+                row[row.index("failed")], row[code : code + 2] = "succeeded", ["", ""]
         assert [row[: len(before[0])] for row in after] == before, request
 
 

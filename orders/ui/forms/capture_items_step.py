@@ -16,7 +16,7 @@ from orders.currencies import decimal_text, format_amount
 from orders.errors import Refusal
 from orders.fulfilment.capture_order import capture_order
 from orders.ui.forms.item_fields import ItemFields, chosen_items
-from orders.ui.forms.order_steps import Capture
+from orders.ui.forms.order_steps import Capture, Void
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.steps import Button
 
@@ -37,9 +37,10 @@ class CaptureItems(Capture):
     """Capture the price of chosen units. The amount is shown before anything is sent."""
 
     verb, title, form_class = "capture-items", "Capture items", CaptureItemsForm
+    permission = Void.permission  # it releases the rest
 
     def may(self) -> bool:
-        return super().may() and self.may_release
+        return super().may() and self.viewer.may(Capture.permission)
 
     def obstacles(self) -> list[str]:
         return Capture(self.viewer, self.row).obstacles()

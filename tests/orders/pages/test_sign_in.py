@@ -60,6 +60,7 @@ ONLY_POSTED = {
     "receipt-settings",
     "email-settings",
     "repeat-settings",
+    "hold-settings",
     "confirmations",
     "onboarding-link",
     "check-beneficiary",

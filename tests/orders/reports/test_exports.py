@@ -176,8 +176,8 @@ class TestAFile:
 
         assert len(rows) == 7
         assert set(rows) == ids
-        # Four portions, the last one empty, and the states of the orders in each of the others.
-        assert len([one for one in captured.captured_queries if "orders_order" in one["sql"]]) == 7
+        # Four portions, the last one empty, and the states and holds in each of the others.
+        assert len([one for one in captured.captured_queries if "orders_order" in one["sql"]]) == 10
 
     def test_of_operations_and_of_the_trail_has_their_rows(
         self, acme: Shop, stripe: SandboxControl

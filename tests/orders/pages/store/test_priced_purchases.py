@@ -52,7 +52,15 @@ def test_lists_each_change_with_or_without_an_idempotency_key(acme, manager):
 
 def test_explains_an_order_that_was_paid_after_the_catalogue_ran_out(acme, manager):
     add_product(acme, stock=2)
-    checkout_id = open_cart(acme)
+    checkout_id = open_cart(
+        acme,
+        shipping_address={
+            "line1": "1 Mill Lane",
+            "city": "London",
+            "postal_code": "N1 9GU",
+            "country": "GB",
+        },
+    )
     assert acme.complete(checkout_id, new_key(), headers=ASYNC).status == 202
     Product.objects.filter(merchant_id=acme.id).update(stock=0)
     run_outbox(acme)
