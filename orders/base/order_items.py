@@ -72,6 +72,8 @@ class ItemRefund(TypedDict):
     paid: NotRequired[int]
     # Other money that was assigned to the entry, by reference. Any beyond its price is goodwill.
     covers: NotRequired[dict[str, int]]
+    # Failed refunds were owed when this one began, and all were for other units.
+    is_separate: NotRequired[bool]
 
 
 def price_of(refund: ItemRefund) -> int:

@@ -3,7 +3,7 @@
 A failed refund adds its amount, and every refund started afterwards subtracts its own, down to
 zero. So a replacement that fails too is owed once, and refunds that were open together add up.
 Of the attempts under one key, only the latest counts. A payment made another way counts
-as a refund.
+as a refund. A refund that is known to be for other items subtracts nothing.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ class UncoveredRefunds(Func):
     # A refund that a look-up found missing fails at submission, so that one sent while its
     # outcome was unknown replaces it. A contradicted one counts as the row that recovered it.
     template = """(
-        WITH refund (id, amount, started_at, failed_at) AS (
+        WITH refund (id, amount, started_at, failed_at, is_separate) AS (
             SELECT ours.id::text, ours.amount, ours.created_at, CASE
                 WHEN ours.status <> 'failed' THEN ours.reversed_at
                 WHEN (ours.reference = '' AND ours.looks > 0) OR ours.error_code = 'settled_by_hand'
                     THEN GREATEST(ours.created_at, ours.submitted_at)
                 ELSE ours.settled_at
-            END
+            END, ours.handler_request -> 'items' -> 'is_separate' IS NOT NULL
             FROM orders_operation ours
             WHERE ours.order_id = %(expressions)s AND ours.type = 'refund'
                 AND ours.status <> 'cancelled'
@@ -43,21 +43,21 @@ class UncoveredRefunds(Func):
                 )
             UNION ALL
             SELECT theirs.id::text, theirs.amount, theirs.created_at,
-                CASE WHEN theirs.status = 'failed' THEN theirs.updated_at END
+                CASE WHEN theirs.status = 'failed' THEN theirs.updated_at END, false
             FROM orders_externalmovement theirs
             WHERE theirs.order_id = %(expressions)s AND theirs.kind = 'refund'
                 AND theirs.operation_id IS NULL AND theirs.amount > 0
             UNION ALL
-            SELECT 'offline' || paid.id, paid.amount, paid.created_at, NULL
+            SELECT 'offline' || paid.id, paid.amount, paid.created_at, NULL, false
             FROM orders_offlinerefund paid WHERE paid.order_id = %(expressions)s
         )
         SELECT COALESCE(MAX((
             SELECT SUM(CASE
                 WHEN other.id = failure.id THEN other.amount
-                WHEN other.started_at < failure.failed_at AND other.failed_at >= failure.failed_at
-                    THEN other.amount
+                WHEN (other.started_at < failure.failed_at OR other.is_separate)
+                    AND other.failed_at >= failure.failed_at THEN other.amount
                 WHEN other.started_at >= failure.failed_at AND other.failed_at IS NULL
-                    THEN -other.amount
+                    AND NOT other.is_separate THEN -other.amount
             END) FROM refund other
         )), 0)::bigint
         FROM refund failure WHERE failure.failed_at IS NOT NULL

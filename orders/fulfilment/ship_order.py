@@ -13,6 +13,7 @@ from orders.base.order_items import PlannedParcel
 from orders.base.tracking_links import carrier_link
 from orders.core.api_objects.documents import order_document
 from orders.core.audit_lines import Origin
+from orders.core.order_account import account_of
 from orders.core.owed_units import is_only_owed, owed_units
 from orders.core.responses import done
 from orders.core.rules.item_rules import quantities_of
@@ -126,8 +127,10 @@ def ship_order(
 def _contents(
     order: Order, quantities: Mapping[int, int] | None, despite: Collection[str]
 ) -> dict[int, int]:
-    # A first parcel has passed the holds, so it ships even if it can only have owed units.
-    is_meant = Code.REFUND_FAILED in despite or not order.parcels
+    # A first parcel has passed the holds, so owed units can fill it, unless they may be repaid.
+    is_meant = Code.REFUND_FAILED in despite or not (
+        order.parcels or account_of(order).may_ship_unpaid
+    )
     return parcel_contents(
         order,
         quantities,

@@ -7,6 +7,7 @@ from datetime import datetime
 from django.db.models import Q
 
 from orders.base.order_items import ItemRefund, price_of
+from orders.base.shares import portion
 from orders.core.order_account import OFFLINE, UNCAPTURED, Account, SplitRefund, account_of
 from orders.core.owed_units import owed_units
 from orders.core.refund_records import read_account
@@ -62,7 +63,10 @@ def doubt_about(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
             amount -= _price_of_unpacked(account)
         if amount <= 0:
             continue
-        if refund.is_lost or amount == price or (failed_since and refund.at >= failed_since):
+        fits = _fits(amount, items, account) or (
+            amount == refund.unassigned and _fits(account.amount_unassigned, items, account)
+        )
+        if refund.is_lost or fits or (failed_since and refund.at >= failed_since):
             certain.append(refund)
         elif (refund.id == UNCAPTURED and is_unshipped) or is_strict:
             possible.append(refund)
@@ -72,6 +76,17 @@ def doubt_about(order: Order, choice: ItemChoice, *, is_strict: bool) -> str:
         return ""
     money = ", and ".join(describe_unassigned(refund, order.currency) for refund in doubtful)
     return f"{money}. That money names no items, so it may have been for these."
+
+
+def _fits(amount: int, items: ItemRefund, account: Account) -> bool:
+    """Whether it is the price of the items or of units of one line, with or without shipping."""
+    prices = {price_of(items), price_of(items) - items["shipping_amount"]}
+    amounts = {rest for rest in (amount, amount - account.ordered[-1].total) if rest > 0}
+    for line in items["lines"]:
+        total, ordered = account.ordered[line["index"]].total, account.lines[line["index"]].ordered
+        counts = (min(portion(rest, ordered, total), ordered) for rest in amounts)
+        prices |= {portion(total, count, ordered) for count in counts}
+    return bool(amounts & prices)
 
 
 def _price_of_unpacked(account: Account) -> int:

@@ -47,7 +47,24 @@ def hold_for_refund(
     if choice := as_replacement(choice, order) if choice else replaced_by(amount, order, earlier):
         for goodwill in assigned:
             _release(order, goodwill)
-        hold(order, choice, amount)
+        failures, items = _unreplaced_failures(order), hold(order, choice, amount)
+        if failures and not _may_repay(order, items, failures):
+            items["is_separate"] = True
+            items.pop("replaces", None)
+
+
+def _may_repay(order: Order, items: ItemRefund, failures: list[Operation]) -> bool:
+    """Whether a failed refund may have been for any of these items."""
+    if any(line["repeated"] for line in items["lines"]):
+        return True
+    indexes = {line["index"] for line in items["lines"]}
+    for failure in failures:
+        failed = _items_of(failure)
+        if failed is None or (failed.shipping and items["shipping_amount"]):
+            return True
+        if not failure.reversed_at and indexes & failed.quantities.keys():
+            return True
+    return order.external_movements.filter(status=ExternalMovement.Status.FAILED).exists()
 
 
 def replaced_by(amount: int, order: Order, earlier: Operation | None = None) -> ItemChoice | None:

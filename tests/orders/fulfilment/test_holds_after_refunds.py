@@ -53,6 +53,13 @@ def test_the_setting_decides_whether_a_failed_refund_stops_the_api(acme, stripe,
     assert parcels(acme, order_id) == shipped
 
 
+def test_units_whose_failed_refund_was_repaid_by_amount_do_not_ship(acme, stripe):
+    order_id = fail_refund_of_everything(acme, stripe)
+    acme.ask(order_id, "refund", {"amount": 4700})
+
+    assert acme.ask(order_id, "ship").status == 409
+
+
 def test_a_refund_paid_another_way_is_not_in_progress(acme, stripe):
     order_id, manager = fail_refund_of_everything(acme, stripe), member_of(acme, "manager")
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from orders.core.refunds_owed import amounts_owed
 from tests.order_requests import decide, requested
 from tests.stores import stock_of
 from tests.vat_shop import buy_items, units
@@ -22,3 +23,6 @@ def test_accepting_takes_off_and_restocks_the_requested_unit(acme, stripe, retur
     assert stock_of(acme) == (8, 0)
     assert order["line_items"][0].get("quantity_returned", 0) == len(returned)
     assert order["status"] == ("confirmed" if returned else "shipped")
+    assert amounts_owed([order_id]) == {order_id: 999}
+    repaid = acme.ask(order_id, "refund", {"amount": 999}).json()["order"]
+    assert (repaid["line_items"][0]["quantity_refunded"], stock_of(acme)) == (2, (8, 0))

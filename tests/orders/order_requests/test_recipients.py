@@ -3,6 +3,7 @@
 import pytest
 
 from orders.core.address_books import read_book
+from orders.models import AddressBook
 from tests.budgets import Assistant, stocked
 from tests.buyer import ADDRESS as HOME
 from tests.order_requests import OFFICE, ask_for_address, decide
@@ -32,9 +33,12 @@ def test_an_approved_address_is_not_approved_for_another_recipient(acme):
     assert ask_for_neighbour(Assistant.of(stocked(acme)))["waiting_for"] == "buyer"
 
 
-def test_another_recipient_of_one_order_does_not_get_later_ones(acme):
+@pytest.mark.parametrize("is_upgraded", [False, True])
+def test_another_recipient_of_one_order_does_not_get_later_ones(acme, is_upgraded):
     assistant = Assistant.of(stocked(acme))
     request = ask_for_neighbour(assistant)
+    if is_upgraded:
+        AddressBook.objects.filter(buyer=assistant.connection.buyer_id).delete()
     saved = read_book(assistant.connection.buyer_id).entries
     answer(request)
 

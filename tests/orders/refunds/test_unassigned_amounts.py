@@ -2,12 +2,13 @@
 
 import pytest
 
+from orders.core.refunds_owed import amounts_owed
 from orders.models import Merchant
 from tests.people import member_of
 from tests.restores import lose_refunds
 from tests.shop import new_key
 from tests.stores import add_product, items, open_cart, stock_of
-from tests.vat_shop import ADDRESS, BUYER, stock_shelves, units
+from tests.vat_shop import ADDRESS, BUYER, buy_items, stock_shelves, units
 
 pytestmark = pytest.mark.slow
 BEANS, MUGS, SAMPLE = ({"line_items": units(*counts)} for counts in ([2], [0, 2], [0, 0, 1]))
@@ -176,6 +177,31 @@ def test_units_that_were_never_charged_are_not_refunded_after_shipping(acme):
     ship(acme, order_id)
 
     assert [acme.ask(order_id, "refund", body).status for body in (MUGS, BEANS)] == [409, 200]
+
+
+@pytest.mark.parametrize(
+    ("earlier", "mugs"), [([1998], 1), ([999, 999], 2), ([500, 499], 1), ([1998 + 495], 2)]
+)
+def test_money_that_fits_whole_units_needs_a_confirmation(acme, earlier, mugs):
+    order_id = buy_items(acme)
+    for amount in earlier:
+        acme.ask(order_id, "refund", {"amount": amount})
+
+    assert acme.ask(order_id, "refund", {"line_items": units(mugs)}).status == 409
+
+
+def test_a_refund_of_other_items_does_not_pay_for_a_failed_one(acme, stripe):
+    order_id = buy(acme)
+    bounce(acme, stripe, acme.ask(order_id, "refund", MUGS).json()["reference"])
+
+    bag = acme.ask(order_id, "refund", {"line_items": units(1)}).json()
+    assert amounts_owed([order_id]) == {order_id: 1800}
+    bounce(acme, stripe, bag["reference"])
+    assert amounts_owed([order_id]) == {order_id: 3300}
+    acme.ask(order_id, "refund", MUGS)
+    assert amounts_owed([order_id]) == {order_id: 1500}
+    acme.ask(order_id, "refund", {"line_items": units(1)})
+    assert amounts_owed([order_id]) == {order_id: 0}
 
 
 def test_the_last_items_do_not_give_away_a_restocking_fee(acme, stripe):
