@@ -8,6 +8,7 @@ from django.urls import reverse
 
 from orders.core.refund_failures import failure_reason
 from orders.core.refunds_owed import amounts_owed
+from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.mails.write import Letter, link
@@ -55,7 +56,9 @@ def refund_failed(refund: Operation | ExternalMovement, order: Order) -> Letter 
             return None
     money, number = format_amount(refund.amount, refund.currency), order.name
     advice = "Check the order before you refund it again: it shows nothing owed to the buyer."
-    if owed:
+    if owed and has_shipped_despite_refund(order):
+        advice = CHECK_PARCELS
+    elif owed:
         advice = (
             f"The buyer is still owed {format_amount(owed, order.currency)}. Refund it again, or"
             " pay the buyer directly and choose “Paid another way” on the order's page."

@@ -87,6 +87,8 @@ class StoreOrder(models.Model):
     stored_digest = models.CharField(max_length=32, blank=True, default="")
     # Whether the copy could not take the order's `ItemsUpdate`, so staff must apply it.
     lacks_items = models.BooleanField(default=False, db_default=False)
+    # The newest `HoldsUpdate`: see `orders.stores.holds`. An empty object has it sent again.
+    holds = models.JSONField(null=True)
     # The `Order.event_sequence` that the last finished sync saw.
     synced_sequence = models.PositiveIntegerField(default=0)
     synced_at = models.DateTimeField(null=True)

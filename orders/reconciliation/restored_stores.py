@@ -28,4 +28,7 @@ def recheck_stores(merchant: Merchant) -> None:
     search_before_creating([merchant.id])
     rows = StoreOrder.objects.filter(store__merchant=merchant)
     StoreOrder.wake(rows.filter(created_at__gte=merchant.restored_since - RECENT))
+    held = rows.filter(holds__isnull=False, order__status__in=Order.UNSHIPPED)
+    held.update(holds={})  # the store may have a newer update, which the restore has undone
+    StoreOrder.wake(held)
     merchant.stores.update(reconcile_due_at=Now())

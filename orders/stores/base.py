@@ -9,6 +9,7 @@ from typing import ClassVar, Protocol, runtime_checkable
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import (
     Changes,
+    HoldsUpdate,
     ItemsUpdate,
     Note,
     OrderSnapshot,
@@ -151,6 +152,17 @@ class ItemsUpdates(Protocol):
         self, order: OrderSnapshot, stored: StoredOrder, update: ItemsUpdate
     ) -> StoredOrder:
         """Apply the removals that are new to the store. Repeating this is harmless."""
+        ...
+
+
+@runtime_checkable
+class HoldsUpdates(Protocol):
+    """An optional method of a `Connector` whose copies have a `holds_reference`."""
+
+    def record_holds(
+        self, order: OrderSnapshot, stored: StoredOrder, update: HoldsUpdate
+    ) -> StoredOrder:
+        """Replace the copy's holds if it is still open. Repeating this is harmless."""
         ...
 
 

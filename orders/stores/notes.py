@@ -9,7 +9,7 @@ from orders.core.line_items import line_name
 from orders.core.replacements import parcel_purpose
 from orders.currencies import format_amount, row_of
 from orders.stores.compare import is_closed
-from orders.stores.records import Note, OrderSnapshot, StoredOrder, StoredStatus
+from orders.stores.records import HoldsUpdate, Note, OrderSnapshot, StoredOrder, StoredStatus
 
 
 def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
@@ -56,6 +56,23 @@ def note_for(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
     advice = refund(unpaid) if order.is_paid else capture
     text = f"A refund entered here does not return any money to the buyer. {advice}"
     return Note(reference=f"refunds {format_amount(by_staff, order.currency)}", text=text)
+
+
+def holds_note(order: OrderSnapshot, update: HoldsUpdate) -> Note:
+    """Give the whole state, so that staff need only the newest of these notes."""
+    limits = []
+    for index, count in update.limits.items():
+        name = line_name(order.line_items[index])
+        limits.append(f"Pack only {count} × {name}." if count else f"Do not pack {name}.")
+    if update.holds:
+        sentences = ["On hold in Sarvex: do not ship.", *(hold.message for hold in update.holds)]
+    elif len(limits) == len(order.line_items) and not any(update.limits.values()):
+        sentences = ["Nothing is left to ship."]
+    elif limits:
+        sentences = ["The order can ship without the items whose refund is pending or has failed."]
+    else:
+        sentences = ["No longer on hold in Sarvex. Leave out items that are refunded or taken off."]
+    return Note(reference=f"holds {update.reference}", text=" ".join(sentences + limits))
 
 
 def _replaced_refunds(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Note]:

@@ -10,6 +10,7 @@ from typing import Any
 
 from orders.base.order_items import Parcel
 from orders.core.order_account import RefundPart
+from orders.core.shipping_holds import Hold
 from orders.stores.quotes import Quote
 
 # Stores have their own codes for states and territories, so those are not compared.
@@ -61,6 +62,18 @@ class ItemsUpdate:
         splits = [(r.reference, [(p.amount, p.quantity) for p in r.parts]) for r in self.refunds]
         facts = [removal.id for removal in self.removals], splits
         return sha256(repr(facts).encode()).hexdigest()[:16]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HoldsUpdate:
+    """Nothing may ship while there are `holds`. Every change has a new `reference`.
+
+    `limits` has the most units that are left to pack of some lines, by their index.
+    """
+
+    reference: str = ""
+    holds: tuple[Hold, ...]
+    limits: dict[int, int]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -146,7 +159,7 @@ class StoredOrder:
     difference in it is not reported. Each of `problems` is a sentence for the merchant about
     something else that is wrong with the copy, and how to end it. `shipping_reference` is that of
     the last `ShippingUpdate` written: empty before the first, and None if the store takes none.
-    `items_reference` is the same for an `ItemsUpdate`.
+    `items_reference` is the same for an `ItemsUpdate`, and `holds_reference` for a `HoldsUpdate`.
     `address` has the store's values for `ADDRESS_FIELDS`, if it gives them.
     """
 
@@ -165,6 +178,7 @@ class StoredOrder:
     problems: tuple[str, ...] = ()
     shipping_reference: str | None = field(default=None, compare=False)
     items_reference: str | None = field(default=None, compare=False)
+    holds_reference: str | None = field(default=None, compare=False)
     address: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
 
     @property

@@ -14,13 +14,16 @@ from orders.base import storable
 from orders.core import audit_lines, events, locks
 from orders.core.address_books import note_stored_address
 from orders.core.audit_lines import Origin
-from orders.core.order_units import parcels_of, units_of
+from orders.core.order_units import parcels_of
+from orders.core.shipping_holds import shipping_holds
+from orders.fulfilment.overrides import override_entries
 from orders.models import Order, StockHold, StoreOrder
 from orders.models.orders import is_captured
 from orders.payments.effects import balance
 from orders.search.searchable_fields import order_number_search, shipping_search
 from orders.stores import health
 from orders.stores.compare import differences, digest
+from orders.stores.holds import packed_units
 from orders.stores.leases import Lease
 from orders.stores.records import OrderSnapshot, StoredOrder, StoredStatus
 from orders.stores.retry_schedule import AFTER_REJECTION, backoff
@@ -47,7 +50,7 @@ def record_copy(
         return
     is_current = order.event_sequence == lease.row.order.event_sequence
     if stored is not None and stored.status != StoredStatus.DELETED:
-        _take_changes(order, stored)
+        _take_changes(order, row, stored)
     if stored is None or stored.is_paid or stored.status != StoredStatus.OPEN:
         _end_holds(order)
     if stored is not None:
@@ -101,7 +104,7 @@ def record_rejection(lease: Lease, error: str, stored: StoredOrder | None) -> No
     if order.payment_status == Order.Payment.REFUNDED:
         _end_holds(order)
     if is_own and stored is not None:
-        _take_changes(order, stored)
+        _take_changes(order, lease.row, stored)
     health.record_success(lease.row.store)
 
 
@@ -137,9 +140,9 @@ def _origin() -> Origin:
     return Origin(actor=ACTOR, request_id="", traceparent="", now=timezone.now())
 
 
-def _take_changes(order: Order, stored: StoredOrder) -> None:
+def _take_changes(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
     _take_number(order, stored)
-    _take_shipment(order, stored)
+    _take_shipment(order, row, stored)
     note_stored_address(order, stored.address, now=timezone.now())
 
 
@@ -154,7 +157,7 @@ def _take_number(order: Order, stored: StoredOrder) -> None:
     write([entry, *events.order_updated(order, origin=origin)])
 
 
-def _take_shipment(order: Order, stored: StoredOrder) -> None:
+def _take_shipment(order: Order, row: StoreOrder, stored: StoredOrder) -> None:
     """Ship the order if the store has. That is a fact, so no warning stands in its way."""
     if stored.status != StoredStatus.SHIPPED or not is_captured(order):
         return
@@ -164,11 +167,18 @@ def _take_shipment(order: Order, stored: StoredOrder) -> None:
         write(balance.confirm(order, origin=origin))
     carrier = storable.text(stored.carrier, most=100) or None
     number = storable.text(stored.tracking_number, most=200) or None
-    if order.status == Order.Status.CONFIRMED and any(line.unshipped for line in units_of(order)):
+    is_confirmed = order.status == Order.Status.CONFIRMED
+    is_recorded = any(parcel.get("source") == "store" for parcel in order.parcels or ())
+    if is_confirmed and not is_recorded and (units := packed_units(order, row, stored)):
         if number and not _is_new(order, number):  # it is that of an earlier parcel
             carrier = number = None
-        write(balance.ship(order, carrier, number, is_from_store=True, origin=origin))
-    elif order.status == Order.Status.SHIPPED and number:
+        holds = shipping_holds(order)
+        rows = override_entries(order, holds, despite=[hold.code for hold in holds], origin=origin)
+        rows += balance.ship(
+            order, carrier, number, quantities=units, is_from_store=True, origin=origin
+        )
+        write(rows)
+    elif number and (order.status == Order.Status.SHIPPED or (is_confirmed and is_recorded)):
         *earlier, last = parcels_of(order)
         if last["tracking_number"] or "replaces" in last or not _is_new(order, number):
             return

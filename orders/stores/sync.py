@@ -4,6 +4,8 @@ A sync reads the copy and writes only what it lacks: the order, then its payment
 then refunds, items, shipping and any notes. Each write is announced in the database first. If its
 outcome stays unknown, the next sync looks for it, and does not take its absence as proof while it
 could still be running.
+
+Shipping holds are written before the payment, and lifted after everything that changes the parcel.
 """
 
 from __future__ import annotations
@@ -19,6 +21,7 @@ from audit.masking import error_line
 from orders.stores import results, writes
 from orders.stores.base import (
     Connector,
+    HoldsUpdates,
     ItemsUpdates,
     OrderNotes,
     ShippingUpdates,
@@ -28,9 +31,10 @@ from orders.stores.base import (
     WriteUnconfirmed,
 )
 from orders.stores.compare import unrecorded_refunds
+from orders.stores.holds import holds_update
 from orders.stores.leases import Lease
-from orders.stores.notes import notes_for
-from orders.stores.records import Note, StoredOrder, StoredStatus
+from orders.stores.notes import holds_note, notes_for
+from orders.stores.records import HoldsUpdate, Note, StoredOrder, StoredStatus
 from orders.stores.registry import connector_for
 from orders.stores.transport import time_limit
 
@@ -76,13 +80,23 @@ class _Sync:
         self._lease, self._database = lease, database
         self.order = database(lease.snapshot)
         self.stored: StoredOrder | None = None
+        self._has_holds_note = True
 
     def run(self, connector: Connector) -> StoredOrder | None:
         """Return the copy as it is in the end, or None if the store has deleted it for good."""
-        self._connector, order = connector, self.order
+        self._connector = connector
         stored = self.stored = self._find_or_create()
         if stored is None or stored.status == StoredStatus.DELETED:
             return stored
+        is_open = stored.status == StoredStatus.OPEN
+        update = self._database(partial(holds_update, self._lease, stored)) if is_open else None
+        if update and update.holds:
+            return self._write_changes(self._update_holds(stored, update))
+        copy = self._write_changes(stored)
+        return self._update_holds(copy, update) if copy and update else copy
+
+    def _write_changes(self, stored: StoredOrder) -> StoredOrder | None:
+        connector, order = self._connector, self.order
         if stored.status == StoredStatus.OPEN and order.is_cancelled:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
@@ -94,6 +108,17 @@ class _Sync:
             stored = self.stored = replace(stored, refunds=(*stored.refunds, refund))
         copy = connector.read_order(order.order_id, stored.id) if refunds else stored
         return copy and self._update_shipping(self._update_items(copy))
+
+    def _update_holds(self, stored: StoredOrder, update: HoldsUpdate) -> StoredOrder:
+        connector = self._connector
+        if stored.status != StoredStatus.OPEN:
+            return stored
+        is_behind = stored.holds_reference not in (None, update.reference)
+        if is_behind and isinstance(connector, HoldsUpdates):
+            send = partial(connector.record_holds, self.order, stored, update)
+            stored = self._write(f"holds {update.reference}", send)
+        self._has_holds_note = self._leave_note(stored, holds_note(self.order, update))
+        return stored
 
     def _update_items(self, stored: StoredOrder) -> StoredOrder:
         connector, update = self._connector, self.order.items
@@ -115,7 +140,8 @@ class _Sync:
 
     def leave_notes(self, stored: StoredOrder) -> bool:
         """Return False if a note is still to be written. Its failure must not hide the finding."""
-        return all(self._leave_note(stored, note) for note in notes_for(self.order, stored))
+        notes = notes_for(self.order, stored)
+        return self._has_holds_note and all(self._leave_note(stored, note) for note in notes)
 
     def _leave_note(self, stored: StoredOrder, note: Note) -> bool:
         connector, row = self._connector, self._lease.row
@@ -180,6 +206,7 @@ def _preference(copy: StoredOrder) -> tuple[bool, bool]:
 def _visible_writes(stored: StoredOrder) -> set[str]:
     names = {writes.CREATE, *(f"refund {refund.reference}" for refund in stored.refunds)}
     names |= {f"shipping {stored.shipping_reference}", f"items {stored.items_reference}"}
+    names.add(f"holds {stored.holds_reference}")
     if stored.is_paid:
         names.add(writes.PAY)
     return names | {"cancel"} if stored.status == StoredStatus.CANCELLED else names

@@ -194,7 +194,11 @@ def order_document(
         livemode=order.livemode,
         number=order.number,
         shipments=[
-            {name: value for name, value in parcel.items() if name != "source"}
+            {
+                name: value
+                for name, value in parcel.items()
+                if name not in ("source", "despite_refund")
+            }
             for parcel in shipments_of(order)
         ],
         shipping_holds=[{"code": hold.code.value, "message": hold.message} for hold in holds],

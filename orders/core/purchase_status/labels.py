@@ -14,6 +14,7 @@ from orders.base.verbs import VERBS
 from orders.core.operation_messages import NOT_CHARGED
 from orders.core.purchase_status.flags import PurchaseFacts, Release, Sign
 from orders.core.purchase_status.progress import count_items
+from orders.core.shipped_refunds import CHECK_PARCELS
 from orders.currencies import format_amount
 from orders.models.orders import CAPTURE_FAILED
 
@@ -175,10 +176,10 @@ def refund_failed(facts: PurchaseFacts, zone: ZoneInfo) -> Words:
             f"A refund was marked as failed, but {facts.provider} may still complete it. If you"
             f" repeat it, the buyer may be refunded twice.{shipping_advice}",
         )
-    advice = (
-        f"{facts.refund_failure} Refund it again, or pay the buyer directly and choose"
-        " “Paid another way”."
-    ).lstrip()
+    remedy = "Refund it again, or pay the buyer directly and choose “Paid another way”."
+    if facts.progress.has_shipped_despite_refund:
+        remedy = CHECK_PARCELS
+    advice = f"{facts.refund_failure} {remedy}".lstrip()
     if others := facts.amount_refunded + facts.amount_refund_pending:
         # The merchant may have repeated it before the provider reported the failure.
         advice += f" First check whether the other refunds ({_money(others, facts)}) replaced it."

@@ -10,6 +10,7 @@ from orders.core.order_units import units_of
 from orders.core.owed_units import owed_units
 from orders.core.replacements import deliveries
 from orders.core.shipments import is_pickup
+from orders.core.shipped_refunds import has_shipped_despite_refund
 from orders.models import Order
 
 
@@ -24,6 +25,7 @@ class Progress:
     owed: int = 0  # the part of `to_ship` whose refund has failed
     refunded: int = 0
     is_pickup: bool = False
+    has_shipped_despite_refund: bool = False
 
     @property
     def is_delivered(self) -> bool:
@@ -69,6 +71,7 @@ def progress_of(order: Order) -> Progress:
         shipped=sum(line.shipped for line in lines),
         delivered=sum(count for count, at in deliveries(order) if at),
         is_pickup=is_pickup(order),
+        has_shipped_despite_refund=has_shipped_despite_refund(order),
         to_ship=sum(line.to_ship for line in lines),
         owed=sum(owed_units(order).values()),
         refunded=sum(line.refunded for line in lines),

@@ -23,6 +23,7 @@ from orders.core.order_account import uncaptured_reference
 from orders.core.order_units import is_fully_shipped, parcel_id, parcels_of, units_of
 from orders.core.rules.item_rules import ItemChoice, released_by
 from orders.core.rules.transitions import ends_refunded, preconditions, step
+from orders.core.shipped_refunds import ships_despite_refund
 from orders.models import (
     CheckoutSession,
     DailyRollup,
@@ -130,6 +131,8 @@ def ship(
     if replaces:
         parcel["replaces"] = replaces
         stock.deduct_again(order, quantities)
+    elif ships_despite_refund(order, quantities):
+        parcel["despite_refund"] = True
     order.parcels = [*parcels, parcel]
     order.carrier, order.tracking_number = carrier, tracking_number
     if order.status != Order.Status.SHIPPED and is_fully_shipped(order):

@@ -19,6 +19,7 @@ from orders.stores.http.fields import Fields, Malformed
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import (
     Changes,
+    HoldsUpdate,
     ItemsUpdate,
     OrderSnapshot,
     Refund,
@@ -138,6 +139,16 @@ class HttpStore:
             {"order_id": order.order_id, "items": copies.items_document(order, update)},
             partial(copies.confirm_items, order_id=order.order_id, reference=update.reference),
             idempotency_key=_key(order.order_id, "items", update.reference),
+        )
+
+    def record_holds(
+        self, order: OrderSnapshot, stored: StoredOrder, update: HoldsUpdate
+    ) -> StoredOrder:
+        return self._client.call(
+            "order.update_holds",
+            {"order_id": order.order_id, "holds": copies.holds_document(order, update)},
+            partial(copies.confirm_holds, order_id=order.order_id, reference=update.reference),
+            idempotency_key=_key(order.order_id, "holds", update.reference),
         )
 
     def record_shipping(

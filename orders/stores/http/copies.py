@@ -13,6 +13,7 @@ from orders.stores.quotes import Quote, QuotedLine
 from orders.stores.records import (
     ADDRESS_FIELDS,
     Changes,
+    HoldsUpdate,
     ItemsUpdate,
     OrderSnapshot,
     Refund,
@@ -86,6 +87,13 @@ def items_document(order: OrderSnapshot, update: ItemsUpdate) -> dict[str, Any]:
         for line in refund["line_items"]:
             del line["restock"]
     return {"reference": update.reference, "removals": removals, "refunds": refunds}
+
+
+def holds_document(order: OrderSnapshot, update: HoldsUpdate) -> dict[str, Any]:
+    """Return the `holds` of order.update_holds."""
+    holds = [{"code": hold.code.value, "message": hold.message} for hold in update.holds]
+    limits = [{**_line_key(order, i), "quantity": count} for i, count in update.limits.items()]
+    return {"reference": update.reference, "shipping_holds": holds, "pack_at_most": limits}
 
 
 def shipping_document(order: OrderSnapshot, update: ShippingUpdate) -> dict[str, Any]:
@@ -180,6 +188,13 @@ def confirm_items(body: Fields, *, order_id: str, reference: str) -> StoredOrder
     return copy
 
 
+def confirm_holds(body: Fields, *, order_id: str, reference: str) -> StoredOrder:
+    copy = parse_copy(body, order_id=order_id)
+    if copy.status == StoredStatus.OPEN and copy.holds_reference != reference:
+        raise body.error("order.holds_reference", "must be the update's reference")
+    return copy
+
+
 def confirm_shipping(body: Fields, *, order_id: str, reference: str) -> StoredOrder:
     copy = parse_copy(body, order_id=order_id)
     if copy.shipping_reference != reference:
@@ -216,6 +231,7 @@ def _copy(order: Fields) -> StoredOrder:
         tracking_number=order.text("tracking_number", most=200, required=False) or None,
         shipping_reference=_reference(order, "shipping_reference"),
         items_reference=_reference(order, "items_reference"),
+        holds_reference=_reference(order, "holds_reference"),
         address={name: str(address[name] or "") for name in ADDRESS_FIELDS if name in address},
     )
 

@@ -185,6 +185,16 @@ def update_items(db: Db, request: Json) -> Json:
     return changed(db, request["order_id"])
 
 
+def update_holds(db: Db, request: Json) -> Json:
+    """An order that has shipped keeps the update that it was packed by."""
+    db.execute(
+        "UPDATE orders SET details = json_set(details, '$.holds', json(?))"
+        " WHERE order_id = ? AND status = 'open'",
+        [json.dumps(request["holds"]), request["order_id"]],
+    )
+    return changed(db, request["order_id"])
+
+
 def update_shipping(db: Db, request: Json) -> Json:
     """Apply only what differs from the last update, so that later changes by staff stay."""
     found = db.execute("SELECT * FROM orders WHERE order_id = :order_id", request).fetchone()
@@ -258,6 +268,7 @@ def describe(db: Db, row: sqlite3.Row) -> Json:
         "refunds": [dict(refund) for refund in refunds],
         "carrier": row["carrier"],
         "tracking_number": row["tracking_number"],
+        "holds_reference": details.get("holds", {}).get("reference", ""),
         "items_reference": details.get("items", {}).get("reference", ""),
         "shipping_reference": details.get("shipping", {}).get("reference", ""),
     }
@@ -267,12 +278,16 @@ def ship_order(db: Db, number: int, carrier: str | None, tracking_number: str | 
     """Called by the store's staff, not by Sarvex."""
     rows = db.execute(
         "UPDATE orders SET status = 'shipped', carrier = ?, tracking_number = ?"
-        " WHERE id = ? AND status = 'open' RETURNING order_id",
+        " WHERE id = ? AND status = 'open' RETURNING order_id, details",
         [carrier, tracking_number, number - 1000],
     ).fetchall()
     if not rows:
         raise Rejected("unknown_order", f"There is no open order {number}.")
-    return changed(db, rows[0]["order_id"])["order"]
+    update = json.loads(rows[0]["details"]).get("holds", {})
+    if holds := update.get("shipping_holds"):
+        raise Rejected("on_hold", " ".join(["On hold.", *(hold["message"] for hold in holds)]))
+    order: Json = changed(db, rows[0]["order_id"])["order"]
+    return order | {"pack_at_most": update.get("pack_at_most", [])}
 
 
 ACTIONS: dict[str, Callable[[Db, Json], Json]] = {
@@ -285,6 +300,7 @@ ACTIONS: dict[str, Callable[[Db, Json], Json]] = {
     "order.cancel": cancel_order,
     "order.refund": refund_order,
     "order.update_items": update_items,
+    "order.update_holds": update_holds,
     "order.update_shipping": update_shipping,
     "orders.changes": list_changes,
 }

@@ -9,6 +9,7 @@ from django.utils import timezone
 from idempotency.responses import Answer, Claim
 from orders.core.operation_messages import is_released_unconfirmed
 from orders.core.refunds_owed import amounts_owed
+from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
 from orders.currencies import decimal_text, format_amount
 from orders.models import Operation
 from orders.refunds.record_offline_refund import record_offline_refund, why_no_offline_refund
@@ -49,7 +50,7 @@ class PaidAnotherWay(OrderStep):
         refunds = self.row.operations.filter(type=Operation.Type.REFUND)
         if any(map(is_released_unconfirmed, refunds)):
             return "The provider may still complete an unconfirmed refund and pay the buyer twice."
-        return ""
+        return CHECK_PARCELS if has_shipped_despite_refund(self.row) else ""
 
     def facts(self) -> list[tuple[str, Any]]:
         owed = format_amount(self.owed, self.row.currency)

@@ -9,10 +9,12 @@ from dataclasses import replace
 import pytest
 
 from orders.core.order_account import RefundPart
+from orders.core.shipping_holds import HOLDS, Code
 from orders.stores.http.example_store import ACTIONS
 from orders.stores.quotes import CartItem
 from orders.stores.records import (
     AddressCorrection,
+    HoldsUpdate,
     ItemsUpdate,
     Refund,
     Removal,
@@ -62,7 +64,12 @@ def test_shows_a_real_exchange_for_every_action(http_store):
     connector.record_shipping(order, stored, update)
     connector.list_changes("", within=DAY)
     voided = a_snapshot("ord_2")
-    connector.record_cancellation(voided, connector.create_order(voided))
+    unpaid = connector.create_order(voided)
+    holds = HoldsUpdate(
+        reference="7be0a1c4", holds=(HOLDS[Code.CANCELLATION_REQUESTED],), limits={0: 1}
+    )
+    connector.record_holds(voided, unpaid, holds)
+    connector.record_cancellation(voided, unpaid)
     connector.find_orders("ord_3", within=DAY)
 
     exchanged = list(zip(http_store.requests, responses, strict=True))

@@ -1,0 +1,13 @@
+"""Remember the shipping holds that each store order was last sent."""
+
+from django.db import migrations, models
+
+
+class Migration(migrations.Migration):
+    dependencies = [("orders", "0169_removed_items")]
+
+    operations = [
+        migrations.AddField(
+            model_name="storeorder", name="holds", field=models.JSONField(null=True)
+        ),
+    ]

@@ -1,0 +1,62 @@
+"""What a store's staff must not ship, and what `StoreOrder.holds` remembers of it.
+
+The holds are those of the order's last event, so every change of them schedules a sync.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from secrets import token_hex
+
+from orders.core.order_units import units_of
+from orders.core.owed_units import owed_units
+from orders.core.shipping_holds import shipping_holds
+from orders.models import Order, StoreOrder
+from orders.stores.leases import Lease
+from orders.stores.records import HoldsUpdate, StoredOrder
+from orders.stores.writes import LeaseLost
+
+
+def holds_update(lease: Lease, stored: StoredOrder) -> HoldsUpdate | None:
+    """Return the update that an open copy should have, or None if it was never held.
+
+    A hold can end and return, so each change gets a new reference, which is committed first. It is
+    random, because a restore would repeat a counter. Raises `LeaseLost`.
+    """
+    row, order = lease.row, lease.row.order
+    update = HoldsUpdate(holds=tuple(shipping_holds(order)), limits=_limits(order))
+    is_held = order.status in Order.UNSHIPPED and (update.holds or update.limits)
+    if row.holds is None and not (is_held or stored.holds_reference):
+        return None
+    facts = {
+        "codes": [hold.code.value for hold in update.holds],
+        "limits": [list(limit) for limit in update.limits.items()],
+    }
+    if not row.holds or row.holds != row.holds | facts:
+        row.holds = {"reference": token_hex(4), **facts}
+        if not lease.own_row.update(holds=row.holds):
+            raise LeaseLost
+    return replace(update, reference=row.holds["reference"])
+
+
+def packed_units(order: Order, row: StoreOrder, stored: StoredOrder) -> dict[int, int]:
+    """Return the units that a shipped copy stands for: all, unless it confirmed limits in time."""
+    units = {line.index: line.unshipped for line in units_of(order) if line.unshipped}
+    if not row.holds or row.holds["reference"] != stored.holds_reference:
+        return units
+    limits = dict(row.holds["limits"])
+    packed = {index: min(count, limits.get(index, count)) for index, count in units.items()}
+    # A store that was to pack nothing has shipped despite that.
+    return {index: count for index, count in packed.items() if count} or units
+
+
+def _limits(order: Order) -> dict[int, int]:
+    """These count what is left, since the store may or may not have a refund that has bounced."""
+    if order.status not in Order.UNSHIPPED:
+        return dict.fromkeys(range(len(order.line_items)), 0)
+    owed = owed_units(order)
+    return {
+        line.index: line.to_ship - owed.get(line.index, 0)
+        for line in units_of(order)
+        if line.removing or line.index in owed or (line.bounced > 0 and line.removed)
+    }

@@ -1,0 +1,202 @@
+"""A store's packers learn what not to ship, and the merchant learns what they shipped anyway."""
+
+import pytest
+from django.utils import timezone
+
+from orders.mails.payment_notices import refund_failed
+from orders.models import Merchant, Order, StoreOrder
+from orders.reconciliation.restored_stores import recheck_stores
+from orders.stores.sender import sync_due
+from tests.http_store import http_store  # noqa: F401
+from tests.order_requests import decide, requested
+from tests.orders.fulfilment.test_failed_refunds import MUGS, fail_refund, parcels
+from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, CANCEL, codes, overrides
+from tests.orders.stores.test_following import buy, do, notes, shop, sync  # noqa: F401
+from tests.people import member_of
+from tests.vat_shop import units
+
+pytestmark = pytest.mark.slow
+
+NO_MUGS = [{"index": 1, "sku": "MUG", "quantity": 0}]
+CHECK = "Check what the buyer received"
+
+
+@pytest.fixture
+def store(alone, acme, http_store):  # noqa: F811
+    http_store.connect(acme)
+    return http_store
+
+
+@pytest.fixture
+def old_store(store):
+    store.edit("order.", lambda body: body["order"].pop("holds_reference", ""), times=100)
+    return store
+
+
+def updates(store):
+    return [request["holds"] for request in store.received("order.update_holds")]
+
+
+def writes(store):
+    return [r["action"].removeprefix("order.") for r in store.requests if "idempotency_key" in r]
+
+
+class TestHttpStore:
+    def test_gets_each_change_once_under_a_new_key(self, acme, store):
+        order_id = acme.bought(**BEANS_AND_MUGS)
+        sync(order_id)
+        assert writes(store) == ["create", "pay"]
+
+        for is_applied in (True, False):
+            request = requested(acme, order_id)
+            sync_due()
+            decide(acme, request, "decline")
+            store.drop("order.update_holds", after=is_applied)
+            sync(order_id)
+
+        held = [{"code": "cancellation_requested", "message": CANCEL}]
+        assert [update["shipping_holds"] for update in updates(store)] == [held, [], held, [], []]
+        assert len({r["idempotency_key"] for r in store.received("order.update_holds")}) == 4
+
+    def test_is_held_before_the_payment_and_released_after_the_items(self, acme, store):
+        order_id = acme.bought(**BEANS_AND_MUGS)
+        do(acme, order_id, "refund", amount=1800)
+        sync(order_id)
+
+        do(acme, order_id, "assign", **MUGS)
+        sync(order_id)
+
+        assert " ".join(writes(store)) == "create update_holds pay refund update_items update_holds"
+
+    def test_packs_nothing_of_a_refunded_order_that_it_keeps_open(self, acme, store):
+        store.edit("order.", lambda body: body["order"].update(status="open"), times=100)
+        order_id = acme.bought(**BEANS_AND_MUGS)
+        request = requested(acme, order_id)
+        sync(order_id)
+
+        decide(acme, request, "accept")
+        sync(order_id)
+
+        assert [line["quantity"] for line in updates(store)[-1]["pack_at_most"]] == [0, 0]
+
+    def test_is_released_from_a_hold_that_a_restore_lost(self, acme, store):
+        order_id = acme.bought(**BEANS_AND_MUGS)
+        requested(acme, order_id)
+        sync(order_id)
+
+        Order.objects.filter(id=order_id).update(noted_holds=None)
+        StoreOrder.objects.filter(order=order_id).update(holds=None)
+        sync(order_id)
+
+        assert codes(updates(store)[-1]) == []
+
+    def test_leaves_out_units_while_their_refund_is_pending(self, acme, store):
+        order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
+        sync(order_id)
+
+        acme.ask(order_id, "refund", MUGS)
+        sync_due()
+
+        assert [update["pack_at_most"] for update in updates(store)] == [NO_MUGS]
+
+    def test_is_held_while_a_full_refund_is_pending(self, acme, store):
+        order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
+        sync(order_id)
+
+        acme.ask(order_id, "refund")
+        sync_due()
+
+        assert [codes(update) for update in updates(store)] == [["refund_pending"]]
+
+    @pytest.mark.parametrize(
+        "way", [pytest.param("declined", marks=pytest.mark.fast), "pending", "bounced"]
+    )
+    def test_ships_without_the_units_of_a_failed_refund(self, acme, stripe, store, way):
+        order_id = fail_refund(acme, stripe, way)
+        sync(order_id)
+        assert [(codes(each), each["pack_at_most"]) for each in updates(store)] == [([], NO_MUGS)]
+
+        store.ship(order_id)
+        sync(order_id)
+        store.sql("UPDATE orders SET tracking_number = '1Z'")
+        sync(order_id)
+
+        assert parcels(acme, order_id) == [units(2)]
+        assert acme.order(order_id)["shipments"][0]["tracking_number"] == "1Z"
+        assert CHECK not in member_of(acme, "manager").see(f"/orders/{order_id}")
+        acme.ask(order_id, "refund", MUGS)
+        sync(order_id)
+
+    def test_that_shipped_before_it_was_told_has_shipped_everything(self, acme, stripe, store):
+        order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
+        sync(order_id)
+        store.ship(order_id)
+        refund = acme.ask(order_id, "refund", MUGS).json()["reference"]
+        sync(order_id)
+
+        stripe.end_refund(refund, "failed")
+        acme.deliver_events()
+
+        assert (updates(store), parcels(acme, order_id)) == ([], [units(2, 2)])
+        assert CHECK in member_of(acme, "manager").see(f"/orders/{order_id}")
+
+    @pytest.mark.parametrize(("body", "held"), [(MUGS, []), ({}, [["refund_failed"]])])
+    def test_without_the_action_ships_and_the_merchant_is_warned(
+        self, acme, stripe, old_store, body, held
+    ):
+        order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
+        stripe.end_refund(acme.ask(order_id, "refund", body).json()["reference"], "failed")
+        acme.deliver_events()
+        sync(order_id)
+
+        old_store.ship(order_id)
+        sync(order_id)
+
+        assert (writes(old_store), parcels(acme, order_id)) == (["create", "pay"], [units(2, 2)])
+        manager, order = member_of(acme, "manager"), Order.objects.get(id=order_id)
+        mail = str(refund_failed(order.operations.get(type="refund"), order))
+        pages = [manager.see(f"/orders/{order_id}{p}") for p in ("", "/refund", "/refund-items")]
+        for text in (mail, *pages):
+            assert CHECK in text
+            assert "Refund it again" not in text
+        assert overrides(acme, order_id) == held
+        assert "despite_refund" not in acme.order(order_id)["shipments"][0]
+
+
+@pytest.mark.usefixtures("shop")
+class TestWooCommerce:
+    def test_gets_a_note_when_holds_begin_change_end_and_return(self, acme, woo):
+        order_id = buy(acme)
+        sync(order_id)
+        request = requested(acme, order_id)
+        sync(order_id)
+        do(acme, order_id, "refund", amount=1500)
+        sync(order_id)
+        decide(acme, request, "decline")
+        do(acme, order_id, "assign", goodwill=True)
+        sync(order_id)
+        requested(acme, order_id)
+        sync(order_id)
+        sync(order_id)
+
+        begun, changed, ended, again = (note.split(" [Sarvex")[0] for note in notes(woo))
+        assert begun == again == f"On hold in Sarvex: do not ship. {CANCEL}"
+        assert "names no items" in changed
+        assert ended.startswith("No longer on hold")
+
+    def test_is_told_to_leave_out_the_units_of_a_failed_refund(self, acme, stripe, woo):
+        sync(fail_refund(acme, stripe, "pending"))
+
+        [note] = notes(woo)
+        assert "Do not pack Mug." in note
+
+    def test_is_told_again_after_a_restore(self, acme, woo):
+        order_id, merchant = buy(acme), Merchant.objects.get(id=acme.id)
+        requested(acme, order_id)
+        sync(order_id)
+
+        merchant.restored_since = timezone.now()
+        recheck_stores(merchant)
+        sync_due()
+
+        assert [CANCEL in note for note in notes(woo)] == [True, True]
