@@ -30,6 +30,7 @@ from orders.stores.transport import time_limit
 
 ADDRESS = ("name", "line1", "line2", "postal_code", "city", "state", "country")
 BEING_REFUNDED = str(HOLDS[Code.REFUND_PENDING])
+DO_NOT_SHIP, GOING_BACK = "disputed: do not ship", "being refunded: do not ship"
 SHIPPABLE = (Sign.TO_SHIP,)
 MAX_ESTIMATES = 20
 PRECISION = Decimal("0.0001")

@@ -13,6 +13,7 @@ from django.utils.html import format_html, format_html_join
 from django.utils.safestring import SafeString
 
 from audit.models import MutationAttempt
+from orders.anomalies.current_holds import holds_of
 from orders.core.wording import status_label
 from orders.currencies import format_amount
 from orders.models import Operation, Order
@@ -41,11 +42,8 @@ WARN = {"created", "accepted", "submitting", "open", "unresolved", "waiting", "p
 WARN |= {"authorized", "completing", "partially_refunded", "inquiry"}
 WARN |= {"waiting_for_buyer", "waiting_for_provider"}
 BAD = {"indeterminate", "failed", "parked", "lost", "contradicted", "refused", "disputed"}
-DO_NOT_SHIP = "disputed: do not ship"
-GOING_BACK = "being refunded: do not ship"
 DIFFERS = "differs at the provider"
-BAD |= {"disabled", "failing"}
-BAD |= {DO_NOT_SHIP, GOING_BACK, DIFFERS}
+BAD |= {"disabled", "failing", DIFFERS}
 
 
 def money(amount: int | None, currency: str) -> SafeString | str:
@@ -71,11 +69,12 @@ def mark_test(html: SafeString, *, is_test: bool) -> SafeString:
 
 
 def status_of(order: Order) -> SafeString | str:
-    """Return how far an order has come, and that it must not be shipped where that is so."""
-    status = state(order.status)
-    if order.must_not_ship or (order.capture_failed and order.status in Order.UNSHIPPED):
-        return lines([status, state(DO_NOT_SHIP)])
-    return lines([status, state(GOING_BACK)]) if order.is_being_refunded else status
+    """Return an order's status and its most severe shipping hold."""
+    status, holds = state(order.status), holds_of(order)
+    if not holds:
+        return status
+    warning = format_html('<span class="state bad">{}: do not ship</span>', holds[0].noun)
+    return lines([status, warning])
 
 
 def end_of(operation: Operation) -> SafeString:

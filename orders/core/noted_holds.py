@@ -1,11 +1,15 @@
-"""Keep `Order.noted_holds` current in the transaction that changes them. Makes no query.
+"""Keep `Order.noted_holds` current in the transaction that changes them.
 
-The order must be locked. `orders.fulfilment.announce_holds` notes every other change.
+The `note_` functions need a locked order, and make no query. `orders.fulfilment.announce_holds`
+notes every other change.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+
+from django.db.models import F, Func, JSONField, QuerySet, Value
+from django.db.models.functions import Coalesce
 
 from idempotency.rows import Rows
 from orders.core.audit_lines import Origin
@@ -14,11 +18,21 @@ from orders.core.owed_units import may_be_for_goods
 from orders.core.shipping_holds import REQUEST_HOLDS, Code, shipping_holds
 from orders.models import Order, OrderRequest
 
+# Not a hold's code, so `announce_holds` finds the order and removes it.
+UNANNOUNCED = "unannounced"
+
+
+def announce_later(orders: QuerySet[Order]) -> None:
+    """Have an event sent for these orders if they are open: a setting has changed their holds."""
+    noted = Coalesce(F("noted_holds"), Value([], JSONField()))
+    marked = Func(noted, Value([UNANNOUNCED], JSONField()), function="jsonb_concat")
+    orders.filter(status__in=Order.UNSHIPPED).update(noted_holds=marked)
+
 
 def note_holds(order: Order, codes: Iterable[str], *, origin: Origin) -> Rows:
     """Replace the noted codes. Return the order, with an event if its holds have changed."""
-    before = shipping_holds(order)
-    order.noted_holds = sorted(map(str, codes)) or None
+    before = None if UNANNOUNCED in (order.noted_holds or ()) else shipping_holds(order)
+    order.noted_holds = sorted(str(code) for code in codes if code != UNANNOUNCED) or None
     return [order] if shipping_holds(order) == before else order_updated(order, origin=origin)
 
 

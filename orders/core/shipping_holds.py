@@ -7,7 +7,7 @@ tables, and `Order.noted_holds` keeps their codes, so that an event needs no que
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 
 from orders.base.erased import is_known_address
@@ -50,6 +50,8 @@ class Hold:
     message: str
     advice: str = ""
     detail: str = ""
+    # Whether another table gives it. The order's amounts do not include such a dispute yet.
+    is_found: bool = field(default=False, compare=False)
 
     @property
     def label(self) -> str:
@@ -202,7 +204,7 @@ def shipping_holds(
     }
     texts = {Code.REFUND_PENDING: _PAID_ANOTHER_WAY} if order.amount_refunded_offline else {}
     return [
-        replace(texts.get(code, hold), detail=found.get(code, ""))
+        replace(texts.get(code, hold), detail=found.get(code, ""), is_found=code in found)
         for code, hold in HOLDS.items()
         if applies.get(code) or code in found
     ]

@@ -7,7 +7,7 @@ from collections.abc import Collection, Sequence
 from idempotency.rows import Rows
 from orders.core import audit_lines
 from orders.core.audit_lines import Origin
-from orders.core.rules.order_rules import WAITING_DISPUTE, BeingRefunded, InvalidTransition
+from orders.core.rules.order_rules import BeingRefunded, InvalidTransition
 from orders.core.shipping_holds import Code, Hold
 from orders.models import Order
 
@@ -69,5 +69,5 @@ def override_entries(
 def _is_payment_hold(hold: Hold, order: Order) -> bool:
     """A dispute counts if it covers, or may cover, the whole remaining payment."""
     if hold.code == Code.DISPUTED:
-        return not order.amount_undisputed or hold.detail == WAITING_DISPUTE
+        return not order.amount_undisputed or hold.is_found
     return hold.code in PAYMENT_HOLDS

@@ -6,6 +6,7 @@ from zoneinfo import ZoneInfo
 
 from django.urls import reverse
 
+from orders.anomalies.current_holds import holds_of
 from orders.core.refund_failures import failure_reason
 from orders.core.refunds_owed import amounts_owed
 from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
@@ -28,8 +29,8 @@ def dispute_opened(dispute: ExternalMovement, order: Order, *, status: str) -> L
         summary = f"The buyer disputed {money} of order {number}."
     reason = dispute.reason.replace("_", " ").rstrip(".") or "not given"
     paragraphs = [summary, f"Reason: {reason}.", _dispute_advice(dispute, order)]
-    if order.must_not_ship:
-        paragraphs.append("Do not ship this order.")
+    if reasons := ", ".join(hold.noun for hold in holds_of(order)):
+        paragraphs.append(f"Do not ship this order. On hold: {reasons}.")
     return order_notice(Mail.Kind.DISPUTE, order, subject, paragraphs)
 
 

@@ -6,6 +6,7 @@ from django.db import transaction
 from django.db.models import F
 from django.db.models.functions import Now
 
+from orders.core.noted_holds import announce_later
 from orders.handlers.modes import provider_mode, with_credentials
 from orders.handlers.registry import schema_of
 from orders.merchants.lookup import find_merchant
@@ -30,7 +31,9 @@ def update_mode(merchant_id: str, *, changed_handler: str = "") -> None:
         Merchant.objects.filter(id=merchant_id).update(is_live=is_live)
         if is_live:
             _release_test_orders(merchant)
-        elif Order.objects.filter(merchant=merchant, livemode=True).exists():
+            return
+        announce_later(Order.objects.filter(merchant=merchant, livemode=False))
+        if Order.objects.filter(merchant=merchant, livemode=True).exists():
             _disable_test_providers(merchant, keep=changed_handler)
 
 
@@ -55,7 +58,7 @@ def _has_live_provider(merchant: Merchant) -> bool:
 
 
 def _release_test_orders(merchant: Merchant) -> None:
-    """Free their order numbers, stock and budgets.
+    """Free their order numbers, stock and budgets, and announce their shipping hold.
 
     The rows are locked in the order in which payments lock them.
     """
@@ -63,6 +66,7 @@ def _release_test_orders(merchant: Merchant) -> None:
     # A cancelled order holds nothing, and its checkout may have been paid again.
     checkouts = orders.exclude(status=Order.Status.CANCELLED).values("checkout")
     CheckoutSession.objects.filter(id__in=checkouts).update(pays_merchant_order=None)
+    announce_later(orders)
     sold = merchant.products.filter(test_sold__gt=0)
     locked = list(sold.select_for_update(no_key=True).order_by("sku").values_list("id", flat=True))
     sold.filter(id__in=locked).update(stock=F("stock") + F("test_sold"), test_sold=0)

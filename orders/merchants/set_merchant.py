@@ -9,9 +9,12 @@ from typing import Any
 
 from django.core.exceptions import ValidationError
 from django.db import transaction
+from django.db.models import Q
 
 from audit.record import record
+from orders.base.erased import ERASED
 from orders.core.audit_lines import noted
+from orders.core.noted_holds import announce_later
 from orders.currencies import row_of
 from orders.handlers.base import CredentialsRefused
 from orders.handlers.registry import handler_for
@@ -25,7 +28,7 @@ from orders.merchants.credentials import schemas
 from orders.merchants.lookup import NoSuchMerchant as NoSuchMerchant
 from orders.merchants.lookup import find_merchant
 from orders.merchants.merchants import check_settings
-from orders.models import Merchant, ProviderCredential
+from orders.models import Merchant, Order, ProviderCredential
 from orders.refunds.set_refund_limit import change_limit, check_limit, notify_if_raised
 
 SECRET_KEY, WEBHOOK_SECRET = "stripe_secret_key", "stripe_webhook_secret"
@@ -116,6 +119,8 @@ def set_merchant(
         if change:
             change.store()
             change.notify(accounts, actor=actor, now=now)
+        if (holds := facts.get("shipping_holds")) and holds["before"] != holds["after"]:
+            _announce_address_holds(merchant)
         if facts.get(CONFIRMATIONS) == {"before": "required", "after": "optional"}:
             notify_managers(
                 merchant_id, "stopped requiring spending approvals", actor=actor, now=now
@@ -138,6 +143,15 @@ def key_problems(merchant_id: str) -> tuple[str, ...]:
         return handler_for("stripe", Merchant.objects.get(id=merchant_id)).check_key().problems
     except CredentialsRefused as error:
         return (f"{error}.",)
+
+
+def _announce_address_holds(merchant: Merchant) -> None:
+    """The setting decides whether a parcel that the merchant priced needs an address."""
+    parcels = Order.objects.filter(
+        merchant=merchant, checkout__pricing__isnull=True, checkout__shipping_amount__gt=0
+    )
+    is_absent = Q(shipping_address__line1__isnull=True)
+    announce_later(parcels.filter(is_absent | Q(shipping_address__line1__in=["", ERASED])))
 
 
 def _apply(merchant: Merchant, changes: Mapping[str, str]) -> dict[str, dict[str, Any]]:

@@ -6,6 +6,7 @@ from django.utils import timezone
 from orders.mails.payment_notices import refund_failed
 from orders.models import Merchant, Order, StoreOrder
 from orders.reconciliation.restored_stores import recheck_stores
+from orders.stores.http.example_store import Rejected
 from orders.stores.sender import sync_due
 from tests.http_store import http_store  # noqa: F401
 from tests.order_requests import decide, requested
@@ -50,6 +51,8 @@ class TestHttpStore:
         for is_applied in (True, False):
             request = requested(acme, order_id)
             sync_due()
+            with pytest.raises(Rejected):
+                store.ship(order_id)
             decide(acme, request, "decline")
             store.drop("order.update_holds", after=is_applied)
             sync(order_id)
@@ -69,7 +72,7 @@ class TestHttpStore:
         assert " ".join(writes(store)) == "create update_holds pay refund update_items update_holds"
 
     def test_packs_nothing_of_a_refunded_order_that_it_keeps_open(self, acme, store):
-        store.edit("order.", lambda body: body["order"].update(status="open"), times=100)
+        store.edit("order.refund", lambda body: store.set_status(body["order_id"], "open"))
         order_id = acme.bought(**BEANS_AND_MUGS)
         request = requested(acme, order_id)
         sync(order_id)

@@ -1,0 +1,66 @@
+"""The back office, the dispute mail and events follow the one list of shipping holds."""
+
+from dataclasses import replace
+
+import pytest
+
+from orders.admin.showing import status_of
+from orders.core.rules.order_rules import InvalidTransition
+from orders.core.shipping_holds import Code, shipping_holds
+from orders.fulfilment.overrides import refuse_if_held
+from orders.mails.payment_notices import dispute_opened
+from orders.models import Order
+from orders.tasks import announce_changed_holds
+from tests.modes import go_live
+from tests.order_requests import requested
+from tests.orders.fulfilment.test_disputed_orders import disputed_order
+from tests.orders.fulfilment.test_shipping_holds import BEANS_AND_MUGS, announced
+from tests.orders.merchants.test_set_merchant import told
+
+pytestmark = pytest.mark.slow
+
+
+def test_the_back_office_status_names_any_hold(acme):
+    order_id = acme.bought(**BEANS_AND_MUGS)
+    requested(acme, order_id)
+
+    assert "request to cancel: do not ship" in status_of(Order.objects.get(id=order_id))
+
+
+def test_the_mail_about_an_inquiry_says_not_to_ship(acme, stripe):
+    order = Order.objects.get(id=disputed_order(acme, stripe, 500, "warning_needs_response"))
+
+    letter = dispute_opened(order.external_movements.get(), order, status="inquiry")
+
+    assert "Do not ship this order. On hold: bank inquiry." in str(letter)
+
+
+def test_a_dispute_of_an_unknown_amount_stops_the_api_whatever_its_text(acme):
+    order = Order.objects.get(id=acme.bought())
+    [hold] = shipping_holds(order, {Code.DISPUTED: ""})
+
+    with pytest.raises(InvalidTransition):
+        refuse_if_held(order, [replace(hold, detail="Reworded.")], despite=())
+
+
+def test_going_live_announces_the_hold_of_open_test_orders(acme):
+    order_id, shipped = acme.bought(), acme.bought()
+    acme.ask(shipped, "ship")
+
+    go_live(acme)
+    announce_changed_holds()
+    announce_changed_holds()
+
+    assert (announced(order_id), announced(shipped)) == ([["test_order"]], [[]])
+
+
+def test_the_setting_announces_only_the_holds_that_it_changes(acme):
+    parcel, service = acme.bought(), acme.bought(shipping_amount=0)
+    addressed = acme.bought(**BEANS_AND_MUGS | {"shipping_amount": 500})
+
+    for setting in ("all", "all", "payment"):
+        told(acme.id, f"--shipping-holds={setting}")
+        announce_changed_holds()
+
+    assert announced(parcel) == [["address_missing"], []]
+    assert announced(service) == announced(addressed) == []
