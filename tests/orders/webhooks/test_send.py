@@ -39,6 +39,12 @@ from tests.shop import Shop
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
+@pytest.fixture(autouse=True)
+def no_earlier_deliveries(alone):
+    """An earlier test's retry would become due at any time, and give the sender another round."""
+    WebhookEndpoint.objects.update(disabled_at=timezone.now(), disabled_reason="staff")
+
+
 def tell(merchant: Merchant, count: int = 1) -> None:
     """Have so many orders change."""
     events = [about_an_order(merchant, a_name("order"), 1) for _ in range(count)]
