@@ -72,12 +72,17 @@ class ItemRefund(TypedDict):
     paid: NotRequired[int]
     # Other money that was assigned to the entry, by reference. Any beyond its price is goodwill.
     covers: NotRequired[dict[str, int]]
-    # Failed refunds were owed when this one began, and all were for other units.
-    is_separate: NotRequired[bool]
+    # The most of its money that counts towards earlier failed refunds. Without it, all does.
+    repays: NotRequired[int]
 
 
 def price_of(refund: ItemRefund) -> int:
     return refund["shipping_amount"] + sum(line["amount"] for line in refund["lines"])
+
+
+def money_of(refund: ItemRefund) -> int:
+    """Return the amount of the entry's own refund, plus what was assigned to it."""
+    return refund.get("paid", price_of(refund)) + sum(refund.get("covers", {}).values())
 
 
 def restocked(refund: ItemRefund) -> dict[int, int]:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from orders import currencies
-from orders.base.order_items import BOUNCED, PENDING, ItemRefund, price_of, restocked
+from orders.base.order_items import BOUNCED, PENDING, ItemRefund, money_of, restocked
 from orders.base.shares import portion, spread
 from orders.core.order_units import Units, units_of
 from orders.core.paid_amounts import Paid, paid_amounts
@@ -158,10 +158,7 @@ def _offline(order: Order) -> list[SplitRefund]:
 def _amount_unassigned(order: Order, entries: list[ItemRefund]) -> int:
     """Once all the money is back, it was for everything."""
     kept = order.amount_kept - order.amount_refunded_offline
-    assigned = sum(
-        entry.get("paid", price_of(entry)) + sum(entry.get("covers", {}).values())
-        for entry in entries
-    )
+    assigned = sum(map(money_of, entries))
     return max(order.amount_total - kept - assigned, 0) if kept > 0 else 0
 
 

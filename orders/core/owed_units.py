@@ -7,8 +7,8 @@ remembers how many of each line the merchant meant to take off the order.
 from __future__ import annotations
 
 from orders.base.shares import portion
+from orders.core.order_account import account_of
 from orders.core.order_units import units_of
-from orders.core.paid_amounts import paid_amounts
 from orders.models import Order
 
 
@@ -38,12 +38,12 @@ def is_only_owed(order: Order) -> bool:
 
 def may_be_for_goods(order: Order, amount_owed: int) -> bool:
     """Whether the part of an owed amount that names no units reaches a unit that would ship."""
-    paid, owed = paid_amounts(order.checkout), owed_units(order)
+    account, owed = account_of(order), owed_units(order)
     named, prices = 0, []
-    for line, share in zip(units_of(order), paid.lines, strict=True):
-        aside = owed.get(line.index, 0)
+    for line in account.lines:
+        share, aside = account.ordered[line.index], owed.get(line.index, 0)
         named += portion(share.total, aside + max(line.bounced, 0), line.ordered, 1)
         if share.total and line.to_ship > aside:
-            prices.append(share.total // line.ordered)
+            prices.append(account.unit_price(line.index))
     unnamed = amount_owed - named
     return unnamed > 0 and any(unnamed >= price for price in prices)

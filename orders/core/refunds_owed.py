@@ -3,7 +3,7 @@
 A failed refund adds its amount, and every refund started afterwards subtracts its own, down to
 zero. So a replacement that fails too is owed once, and refunds that were open together add up.
 Of the attempts under one key, only the latest counts. A payment made another way counts
-as a refund. A refund that is known to be for other items subtracts nothing.
+as a refund. Money that is known to be for something else subtracts nothing (`most_repaid`).
 """
 
 from __future__ import annotations
@@ -24,13 +24,14 @@ class UncoveredRefunds(Func):
     # A refund that a look-up found missing fails at submission, so that one sent while its
     # outcome was unknown replaces it. A contradicted one counts as the row that recovered it.
     template = """(
-        WITH refund (id, amount, started_at, failed_at, is_separate) AS (
+        WITH refund (id, amount, started_at, failed_at, reference, separate) AS (
             SELECT ours.id::text, ours.amount, ours.created_at, CASE
                 WHEN ours.status <> 'failed' THEN ours.reversed_at
                 WHEN (ours.reference = '' AND ours.looks > 0) OR ours.error_code = 'settled_by_hand'
                     THEN GREATEST(ours.created_at, ours.submitted_at)
                 ELSE ours.settled_at
-            END, ours.handler_request -> 'items' -> 'is_separate' IS NOT NULL
+            END, ours.root_id::text,
+                GREATEST(ours.amount - (ours.handler_request -> 'items' ->> 'repays')::bigint, 0)
             FROM orders_operation ours
             WHERE ours.order_id = %(expressions)s AND ours.type = 'refund'
                 AND ours.status <> 'cancelled'
@@ -43,22 +44,32 @@ class UncoveredRefunds(Func):
                 )
             UNION ALL
             SELECT theirs.id::text, theirs.amount, theirs.created_at,
-                CASE WHEN theirs.status = 'failed' THEN theirs.updated_at END, false
+                CASE WHEN theirs.status = 'failed' THEN theirs.updated_at END,
+                COALESCE(NULLIF(theirs.operation_name, ''), theirs.reference), 0
             FROM orders_externalmovement theirs
             WHERE theirs.order_id = %(expressions)s AND theirs.kind = 'refund'
                 AND theirs.operation_id IS NULL AND theirs.amount > 0
             UNION ALL
-            SELECT 'offline' || paid.id, paid.amount, paid.created_at, NULL, false
+            SELECT 'offline' || paid.id, paid.amount, paid.created_at, NULL, NULL, 0
             FROM orders_offlinerefund paid WHERE paid.order_id = %(expressions)s
         )
         SELECT COALESCE(MAX((
             SELECT SUM(CASE
                 WHEN other.id = failure.id THEN other.amount
-                WHEN (other.started_at < failure.failed_at OR other.is_separate)
-                    AND other.failed_at >= failure.failed_at THEN other.amount
+                WHEN other.started_at < failure.failed_at AND other.failed_at >= failure.failed_at
+                    THEN other.amount
+                WHEN other.failed_at >= failure.failed_at THEN separate.amount
                 WHEN other.started_at >= failure.failed_at AND other.failed_at IS NULL
-                    AND NOT other.is_separate THEN -other.amount
-            END) FROM refund other
+                    THEN separate.amount - other.amount
+            END) FROM refund other, LATERAL (
+                SELECT LEAST(other.amount, other.separate + COALESCE(SUM(GREATEST(
+                    (entry -> 'covers' ->> other.reference)::bigint - (entry ->> 'repays')::bigint,
+                    0
+                )), 0))
+                FROM orders_order assigned, jsonb_array_elements(assigned.item_refunds) entry
+                WHERE assigned.order_id = %(expressions)s
+                    AND (entry ->> 'status' <> 'bounced' OR other.failed_at IS NOT NULL)
+            ) separate (amount)
         )), 0)::bigint
         FROM refund failure WHERE failure.failed_at IS NOT NULL
     )"""

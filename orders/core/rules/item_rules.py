@@ -56,7 +56,7 @@ class ItemChoice:
         return not (self.quantities or self.shipping or self.is_goodwill)
 
     @classmethod
-    def of(cls, refund: ItemRefund) -> ItemChoice:
+    def of(cls, refund: ItemRefund, *, has_bounced: bool = False) -> ItemChoice:
         """Return the choice that repeats a refund's items."""
         lines = refund["lines"]
         return cls(
@@ -65,6 +65,7 @@ class ItemChoice:
             shipping=refund["shipping_amount"],
             restock=refund["restock"],
             covers=refund.get("covers", {}),
+            skips_bounced=not (has_bounced or any(line["repeated"] for line in lines)),
             replaces=refund.get("replaces", refund["id"]),
         )
 

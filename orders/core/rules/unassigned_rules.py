@@ -4,17 +4,16 @@ from __future__ import annotations
 
 from datetime import datetime
 
-from django.db.models import Q
-
 from orders.base.order_items import ItemRefund, price_of
 from orders.base.shares import portion
+from orders.core.failed_refunds import failed_refunds_of
 from orders.core.order_account import OFFLINE, UNCAPTURED, Account, SplitRefund, account_of
 from orders.core.owed_units import owed_units
 from orders.core.refund_records import read_account
 from orders.core.rules.item_rules import ItemChoice, plan_item_refund
 from orders.core.rules.order_rules import InvalidTransition
 from orders.currencies import format_amount
-from orders.models import Operation, Order
+from orders.models import Order
 
 
 class PerhapsPaid(InvalidTransition):
@@ -96,16 +95,11 @@ def _price_of_unpacked(account: Account) -> int:
 def _first_failure(order: Order, items: ItemRefund) -> datetime | None:
     """Return when the first failed refund of any of these lines was requested."""
     indexes = {line["index"] for line in items["lines"]}
-    failures = order.operations.filter(
-        Q(status=Operation.Status.FAILED) | Q(reversed_at__isnull=False),
-        type=Operation.Type.REFUND,
-        handler_request__has_key="items",
-    )
-    for refund in failures.order_by("created_at"):
-        failed = refund.handler_request["items"]
-        is_shipping = failed["shipping_amount"] and items["shipping_amount"]
-        if is_shipping or indexes & {line["index"] for line in failed["lines"]}:
-            return refund.created_at
-    # A refund that was assigned to them has no operation with their items.
+    starts = [
+        failure.started_at
+        for failure in failed_refunds_of(order)
+        if indexes & failure.indexes or (failure.has_shipping and items["shipping_amount"])
+    ]
+    # An assigned refund that failed while it was pending leaves no entry.
     is_owed = indexes & owed_units(order).keys() or any(line["repeated"] for line in items["lines"])
-    return order.created_at if is_owed else None
+    return min(starts, default=order.created_at if is_owed else None)

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import replace
 
-from django.db.models import Q
-
 from orders.base.order_items import BOUNCED, PENDING, RELEASED, SUCCEEDED, ItemRefund, restocked
+from orders.core.failed_refunds import most_repaid, unreplaced_failures
 from orders.core.order_account import OFFLINE, uncaptured_reference
 from orders.core.owed_units import keep_owed
 from orders.core.refund_records import read_account
@@ -47,24 +46,20 @@ def hold_for_refund(
     if choice := as_replacement(choice, order) if choice else replaced_by(amount, order, earlier):
         for goodwill in assigned:
             _release(order, goodwill)
-        failures, items = _unreplaced_failures(order), hold(order, choice, amount)
-        if failures and not _may_repay(order, items, failures):
-            items["is_separate"] = True
+        _hold_beside_failures(order, choice, amount, retry_of=earlier.root_id if earlier else "")
+
+
+def _hold_beside_failures(
+    order: Order, choice: ItemChoice, paid: int, *, retry_of: str = ""
+) -> ItemRefund:
+    """Hold the items, and record how much of their money may repay other, failed refunds."""
+    failures = [one for one in unreplaced_failures(order) if one.reference != retry_of]
+    items = hold(order, choice, paid)
+    if (repays := most_repaid(items, failures)) is not None:
+        items["repays"] = repays
+        if not (repays or retry_of):
             items.pop("replaces", None)
-
-
-def _may_repay(order: Order, items: ItemRefund, failures: list[Operation]) -> bool:
-    """Whether a failed refund may have been for any of these items."""
-    if any(line["repeated"] for line in items["lines"]):
-        return True
-    indexes = {line["index"] for line in items["lines"]}
-    for failure in failures:
-        failed = _items_of(failure)
-        if failed is None or (failed.shipping and items["shipping_amount"]):
-            return True
-        if not failure.reversed_at and indexes & failed.quantities.keys():
-            return True
-    return order.external_movements.filter(status=ExternalMovement.Status.FAILED).exists()
+    return items
 
 
 def replaced_by(amount: int, order: Order, earlier: Operation | None = None) -> ItemChoice | None:
@@ -73,33 +68,22 @@ def replaced_by(amount: int, order: Order, earlier: Operation | None = None) -> 
     A refund of any other amount may be for something else, so it takes no items.
     """
     if earlier:
-        return _items_of(earlier)
-    failed = next((row for row in _unreplaced_failures(order) if row.amount == amount), None)
-    items = _items_of(failed) if failed else None
+        return _choice_of(earlier.handler_request.get("items"), earlier.reversed_at is not None)
+    failed = next((one for one in unreplaced_failures(order) if one.amount == amount), None)
+    items = _choice_of(failed.items, failed.has_bounced) if failed else None
     return items if items and _is_owed(amount, order) else None
 
 
 def as_replacement(choice: ItemChoice, order: Order) -> ItemChoice:
     """Return the choice, marked as replacing a failed refund of the same units if there is one."""
-    for failed in filter(None, map(_items_of, _unreplaced_failures(order))):
+    for failed in (ItemChoice.of(one.items) for one in unreplaced_failures(order) if one.items):
         if failed.quantities == choice.quantities:
             return replace(choice, replaces=failed.replaces)
     return choice
 
 
-def _items_of(refund: Operation) -> ItemChoice | None:
-    items = refund.handler_request.get("items")
-    return ItemChoice.of(items) if items else None
-
-
-def _unreplaced_failures(order: Order) -> list[Operation]:
-    """Return the failed refunds whose items no other refund has, newest first."""
-    taken = {one.get("replaces") for one in order.item_refunds or () if one["status"] != BOUNCED}
-    failures = order.operations.filter(
-        Q(status=Operation.Status.FAILED) | Q(reversed_at__isnull=False),
-        type=Operation.Type.REFUND,
-    ).order_by("-created_at")
-    return [row for row in failures if not ((items := _items_of(row)) and items.replaces in taken)]
+def _choice_of(items: ItemRefund | None, has_bounced: bool) -> ItemChoice | None:
+    return ItemChoice.of(items, has_bounced=has_bounced) if items else None
 
 
 def _is_owed(amount: int, order: Order) -> bool:
@@ -165,7 +149,7 @@ def without_refund(order: Order, choice: ItemChoice) -> None:
 
     They are only held while a refund that covers them is pending.
     """
-    items = hold(order, choice, 0)
+    items = _hold_beside_failures(order, choice, 0)
     covers = items.get("covers", {})
     if not any(one.is_pending and one.reference in covers for one in read_account(order).history):
         _complete(order, items, items)

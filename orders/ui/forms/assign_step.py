@@ -9,7 +9,9 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
-from orders.core.order_account import account_of
+from orders.base.order_items import ItemRefund
+from orders.core.failed_refunds import most_repaid, unreplaced_failures
+from orders.core.order_account import OFFLINE, account_of
 from orders.core.refund_records import read_account
 from orders.core.rules.item_rules import plan_item_refund, value_of
 from orders.core.rules.unassigned_rules import describe_unassigned
@@ -23,6 +25,10 @@ from orders.ui.forms.order_steps import OrderStep
 from orders.ui.forms.refund_step import WITHOUT_LIMIT
 from orders.ui.forms.step_forms import StepForm
 from orders.ui.forms.steps import Button
+
+CHANGES_TAX = (
+    "The amount takes its items' tax on its original date, also in a month that you have filed."
+)
 
 
 class AssignForm(ItemFields):
@@ -71,6 +77,7 @@ class Assign(OrderStep):
         return [
             "The items that this money was for do not ship, and cannot be refunded again.",
             "This moves no money, and cannot be undone.",
+            *[CHANGES_TAX] * bool(self.row.checkout.tax_amount),
         ]
 
     def button(self, form: StepForm) -> Button:
@@ -84,12 +91,22 @@ class Assign(OrderStep):
         items = plan_assignment(
             order, form_data["refund"], chosen_items(order, form_data), despite_shortfall=True
         )
-        amount, price = sum(items.covers.values()), value_of(order, plan_item_refund(order, items))
+        entry: ItemRefund = {
+            **plan_item_refund(order, items),
+            "paid": 0,
+            "covers": {**items.covers},
+        }
+        amount, price = sum(items.covers.values()), value_of(order, entry)
         money = format_amount(amount, order.currency)
         explanation = f"{money} was for {items.describe(order)}."
         if price > amount:
             short = format_amount(price - amount, order.currency)
             explanation += f" The buyer does not get the other {short} of their price back."
+        if OFFLINE not in items.covers and most_repaid(entry, unreplaced_failures(order)) == 0:
+            explanation += (
+                " It does not repay the failed refund. If it was meant to, choose that refund's"
+                " items instead."
+            )
         return Button(words=f"Assign {money}", explanation=explanation)
 
     def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any, ClassVar
 
@@ -9,6 +10,7 @@ from django import forms
 from django.utils import timezone
 
 from idempotency.responses import Answer, Claim
+from orders.core.order_account import account_of
 from orders.core.pending import amounts_unfunded
 from orders.core.purchase_status.warnings import top_up
 from orders.core.refunds_owed import amounts_owed
@@ -132,14 +134,31 @@ class Refund(OrderStep):
 
     def sentences(self) -> list[str]:
         """Say what follows, and what the viewer may do alone."""
+        return [self._authority(), *(self._about_owed() if self.verb == Refund.verb else ())]
+
+    def _authority(self) -> str:
         if self.viewer.may(WITHOUT_LIMIT):
-            return ["The refund goes to the original payment method. It cannot be undone."]
+            return "The refund goes to the original payment method. It cannot be undone."
         if not self.alone:
-            return ["Finance must approve this refund before it is sent."]
+            return "Finance must approve this refund before it is sent."
         alone = format_amount(self.alone, self.row.currency)
-        return [
+        return (
             f"You can refund up to {alone} yourself. A larger refund needs approval from finance."
-        ]
+        )
+
+    def _about_owed(self) -> Iterator[str]:
+        order = self.row
+        if not (owed := amounts_owed([order.id])[order.id]):
+            return
+        yield (
+            f"It counts towards the {format_amount(owed, order.currency)} that the buyer is owed"
+            " after a failed refund. If it is for something else, assign it afterwards."
+        )
+        if unassigned := account_of(order).amount_unassigned:
+            yield (
+                f"An earlier {format_amount(unassigned, order.currency)} names no items, and may"
+                " have been counted too. Assign it first."
+            )
 
     def button(self, form: StepForm) -> Button:
         """Return words with the amount as it stands in the form.

@@ -8,6 +8,7 @@ from decimal import Decimal
 
 from django.utils import timezone
 
+from orders.core.refunds_owed import amounts_owed
 from tests.adversarial.goods.model import FAILED, PENDING, PRICES, RATES, STOCK, SUCCEEDED, counts
 from tests.orders.printing.reading import text_of
 from tests.orders.ui.test_exports import lines
@@ -59,6 +60,14 @@ def check_holds(sale):
     }
     optional = {"refund_failed"} if order.refunds(FAILED) else set()
     assert sale.holds - optional == {code for code, applies in reasons.items() if applies}
+
+
+def check_owed(sale):
+    order, owed = sale.order, amounts_owed([sale.id])[sale.id]
+    assert owed <= order.amount(FAILED)
+    for purpose in order.having(FAILED):
+        if order.refunds(FAILED) == [purpose.refund]:
+            assert owed >= order.least_owed_for(purpose)
 
 
 def check_stock(shop, orders):

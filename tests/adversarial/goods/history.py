@@ -105,6 +105,7 @@ class History:
         checks.check_order(sale.order, sale.shown)
         checks.check_requests(sale)
         checks.check_holds(sale)
+        checks.check_owed(sale)
         checks.check_stock(self.shop, self.orders)
         checks.check_provider(self.shop, self.sales)
         page = self.manager.see(f"/orders/{sale.id}/print-receipt")

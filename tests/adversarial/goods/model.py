@@ -189,6 +189,15 @@ class Order:
         skus = {unit.sku for unit in units if unit.price}
         return refunded >= cheapest(units) or any(money.may_repay & skus for money, _ in unassigned)
 
+    def least_owed_for(self, failed):
+        """A failed refund of units, less all later money that is not known to be for others."""
+        skus, later = counts(failed.units), self.money[self.money.index(failed.refund) + 1 :]
+        repaid = Counter({money: money.amount for money in later if money.status != FAILED})
+        for purpose in self.having(PENDING, SUCCEEDED):
+            if not (counts(purpose.units) & skus or (purpose.shipping and failed.shipping)):
+                repaid -= Counter(purpose.shares)
+        return min(failed.refund.amount - repaid.total(), self.refundable)
+
     @property
     def stock_taken(self):
         return counts(unit for unit in self.units if not unit.is_restocked) + self.resent

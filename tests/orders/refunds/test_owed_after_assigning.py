@@ -1,0 +1,98 @@
+"""What is owed after a failed refund, once later money is known to be for other things."""
+
+import pytest
+
+from orders.core.refunds_owed import amounts_owed
+from tests.orders.refunds.test_unassigned_amounts import MUGS, bounce, buy, refund_outside
+from tests.people import member_of
+from tests.vat_shop import units
+
+pytestmark = pytest.mark.slow
+GOODWILL, BAG = {"goodwill": True}, {"line_items": units(1)}
+
+
+def owed(order_id):
+    return amounts_owed([order_id])[order_id]
+
+
+def refund(shop, order_id, body):
+    return shop.ask(order_id, "refund", body).json()["reference"]
+
+
+def assign(shop, order_id, body):
+    assert shop.ask(order_id, "assign", body).status == 200
+
+
+@pytest.mark.parametrize(
+    ("amount", "purpose", "left"),
+    [
+        (500, GOODWILL, 1800),
+        (2000, GOODWILL, 1800),
+        (1500, BAG, 1800),
+        (1600, BAG, 1700),
+        (2400, {"line_items": units(1, 1)}, 900),
+        (1850, MUGS | GOODWILL, 0),
+    ],
+)
+def test_an_amount_repays_the_mugs_only_if_it_may_be_for_them(acme, stripe, amount, purpose, left):
+    order_id = buy(acme)
+    bounce(acme, stripe, refund(acme, order_id, MUGS))
+    refund(acme, order_id, {"amount": amount})
+
+    assign(acme, order_id, purpose)
+
+    assert owed(order_id) == left
+
+
+def test_goodwill_from_the_dashboard_is_owed_as_well_if_it_fails(acme, stripe):
+    order_id = buy(acme)
+    mugs = refund_outside(acme, stripe, order_id, 1800)
+    assign(acme, order_id, MUGS)
+    bounce(acme, stripe, mugs)
+    goodwill = refund_outside(acme, stripe, order_id, 500)
+
+    assign(acme, order_id, GOODWILL)
+    assert owed(order_id) == 1800
+    bounce(acme, stripe, goodwill)
+    assert owed(order_id) == 2300
+    refund(acme, order_id, MUGS)
+    assert owed(order_id) == 500
+
+
+@pytest.mark.parametrize("was_assigned", [False, True])
+def test_goodwill_repays_failed_goodwill(acme, stripe, was_assigned):
+    order_id = buy(acme)
+    first = refund(acme, order_id, {"amount": 500})
+    if was_assigned:
+        assign(acme, order_id, GOODWILL)
+    bounce(acme, stripe, first)
+    if was_assigned:
+        refund(acme, order_id, BAG)
+    assert owed(order_id) == 500
+
+    refund(acme, order_id, {"amount": 500})
+    assign(acme, order_id, GOODWILL)
+
+    assert owed(order_id) == 0
+
+
+def test_a_refund_of_several_lines_repays_only_the_failed_one(acme, stripe):
+    order_id = buy(acme)
+    bounce(acme, stripe, refund(acme, order_id, MUGS))
+
+    refund(acme, order_id, {"line_items": units(1, 1)})
+
+    assert owed(order_id) == 900
+
+
+def test_the_forms_say_what_counts_towards_the_failed_refund(acme, stripe):
+    order_id, manager = buy(acme), member_of(acme, "manager")
+    bounce(acme, stripe, refund(acme, order_id, MUGS))
+    path = f"/orders/{order_id}"
+    assert "counts towards the 18.00 USD" in manager.see(f"{path}/refund")
+    reference = refund_outside(acme, stripe, order_id, 500)
+    assert "5.00 USD names no items" in manager.see(f"{path}/refund")
+
+    form = manager.opens(f"{path}/assign", says="Review", refund=reference, goodwill="on")
+
+    assert "It does not repay the failed refund" in form.send().text
