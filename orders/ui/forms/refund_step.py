@@ -16,6 +16,7 @@ from orders.core.purchase_status.warnings import top_up
 from orders.core.refunds_owed import amounts_owed
 from orders.core.rules.item_rules import ItemChoice, amounts_left
 from orders.core.rules.transitions import obstacles
+from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
 from orders.core.wording import provider_name
 from orders.currencies import (
     AmountUnreadable,
@@ -118,13 +119,16 @@ class Refund(OrderStep):
         }
 
     def notice(self) -> str:
-        """Warn against repeating a refund that was paid another way."""
+        """Warn against repeating a refund that was paid another way, or whose items shipped."""
+        notice = super().notice()
+        if has_shipped_despite_refund(self.row) and amounts_owed([self.row.id])[self.row.id]:
+            notice = f"{CHECK_PARCELS} {notice}".strip()
         if not self.row.amount_refunded_offline:
-            return super().notice()
+            return notice
         money = format_amount(self.row.amount_refunded_offline, self.row.currency)
         return (
             f"The buyer was already paid {money} another way, in place of a failed refund. A refund"
-            f" made here is in addition to that. {super().notice()}"
+            f" made here is in addition to that. {notice}"
         ).strip()
 
     def facts(self) -> list[tuple[str, Any]]:
