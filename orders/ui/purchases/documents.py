@@ -42,7 +42,7 @@ def packing_slips(request: HttpRequest, viewer: Viewer) -> HttpResponse:
         render_to_string(
             "documents/packing_slip.html",
             packing_slip_context(order)
-            | {"state": states[order.id], "layout": "documents/sheet.html"},
+            | {"state": states[order.id], "viewer": viewer, "layout": "documents/sheet.html"},
         )
         for order in orders
     ]

@@ -120,3 +120,13 @@ def test_the_selected_orders_slips_print_together(acme, rival, order_id, manager
     assert ("Order #1001" in older, "MUG" in older) == (True, True)
     assert ("Order #1002" in newer, "MUG" in newer) == (True, False)
     assert "Select the orders" in manager.client.get("/orders/packing-slips", follow=True).text
+
+
+def test_slips_print_together_when_one_order_is_on_hold(acme):
+    held, other = acme.bought(), acme.bought(shipping_amount=700)
+    assert acme.ask(held, "requests", {"type": "cancel"}).status == 201
+
+    page = member_of(acme, "shipper").see(f"/orders/packing-slips?order={held}&order={other}")
+
+    assert page.count("On hold: do not ship") == 1
+    assert "Ask a manager to decide" in page
