@@ -126,7 +126,7 @@ MONTH_COLUMNS = (
     "month", "type", "provider", "currency", "payments", "sales", "refunds", "disputes", "fees",
     "net", "tax_collected", "tax_refunded", "tax", "bank_payouts", "incomplete", "notes", "amount",
     "amount_returned", "status", "payee", "invoice_reference", "date_local", "merchant_id",
-    "tax_disputed", "country", "tax_rate", "net_sales",
+    "tax_disputed", "country", "tax_rate", "net_sales", "tax_refunded_offline", "tax_to_report",
 )  # fmt: skip
 # `GET /orders/export` and `POST /admin/export/orders/` keep the columns of version 0.1.0.
 SHORT_ORDER_COLUMNS = {

@@ -80,8 +80,7 @@ class Source:
         ]
         if not (entries and with_tax and self.tax_sign):
             return entries
-        are_disputes = entries[0].kind == "dispute"
-        taxes = daily_taxes(groups, columns, sign=self.tax_sign, are_disputes=are_disputes)
+        taxes = daily_taxes(groups, columns, sign=self.tax_sign, kind=entries[0].kind)
         return [_with_tax(entry, taxes.get(entry[:4], [])) for entry in entries]
 
 

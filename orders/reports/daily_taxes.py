@@ -20,6 +20,7 @@ from orders.core.tax_by_rate import UNTAXED, ByRate, Taxed, stated_rates, tax_by
 from orders.models import Order
 from orders.purchases.purchase_dates import dated_disputes
 from orders.reports.dispute_taxes import dispute_taxes
+from orders.reports.offline_taxes import OFFLINE_REFUND, offline_taxes
 
 BATCH_SIZE = 2000
 Day = tuple[Any, ...]
@@ -36,7 +37,7 @@ class RateSum(NamedTuple):
 
 
 def daily_taxes(
-    rows: QuerySet[Any], columns: tuple[str, ...], *, sign: int, are_disputes: bool
+    rows: QuerySet[Any], columns: tuple[str, ...], *, sign: int, kind: str
 ) -> dict[Day, list[RateSum]]:
     """Return the rows' sums for each value of `columns`. `sign` is 1 where the merchant gains."""
     sums: dict[Day, dict[tuple[str, str | None, bool], list[int]]] = defaultdict(dict)
@@ -49,7 +50,8 @@ def daily_taxes(
             known[1] += sign * taxed.tax
 
     places, order_ids = {}, set()
-    for group in _groups(rows, columns, are_disputes=are_disputes):
+    are_disputes, are_offline = kind == "dispute", kind == OFFLINE_REFUND
+    for group in _groups(rows, columns, splits_all=are_disputes or are_offline):
         day, (country, lines, whole_total, tax, count, total, ids, orders) = group[:-8], group[-8:]
         lines = orjson.loads(lines or "[]")
         if whole_total is None and (tax or lines):
@@ -62,7 +64,9 @@ def daily_taxes(
             add(day, country, stated_rates(lines, whole, count=count))
     ids = sorted(order_ids)
     for start in range(0, len(ids), BATCH_SIZE):
-        for row_id, amount, rates in _split(ids[start : start + BATCH_SIZE], sign * are_disputes):
+        batch = ids[start : start + BATCH_SIZE]
+        splits = offline_taxes(batch) if are_offline else _split(batch, sign * are_disputes)
+        for row_id, amount, rates in splits:
             if row_id in places:
                 add(*places[row_id], rates)
                 add(*places[row_id], {UNTAXED: Taxed(-amount)})
@@ -72,7 +76,7 @@ def daily_taxes(
     }
 
 
-def _groups(rows: QuerySet[Any], columns: tuple[str, ...], *, are_disputes: bool) -> Any:
+def _groups(rows: QuerySet[Any], columns: tuple[str, ...], *, splits_all: bool) -> Any:
     """Group the rows whose orders have the same country and the same amounts at each rate."""
     if rows.model is Order:
         order, amount, is_whole = "", "amount_captured", Q(amount_captured=F("amount_total"))
@@ -83,7 +87,7 @@ def _groups(rows: QuerySet[Any], columns: tuple[str, ...], *, are_disputes: bool
             amount__gte=F("order__amount_refunded"),
             currency=F("order__currency"),
         )
-    if are_disputes:
+    if splits_all:
         is_whole = Q(amount=0)  # none: each depends on its order's refunds
     tax = f"{order}checkout__tax_amount"
     # The checkout's address set the tax. The order's can be corrected later.

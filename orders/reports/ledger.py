@@ -21,12 +21,14 @@ from orders.models import (
     DailyRollup,
     ExternalMovement,
     Merchant,
+    OfflineRefund,
     Operation,
     Order,
 )
 from orders.models.orders import CAPTURE_FAILED
 from orders.purchases.purchase_dates import dated_disputes
 from orders.reports.daily_sums import Entry, Source
+from orders.reports.offline_taxes import OFFLINE_REFUND
 from orders.reports.totals import start_of_day
 
 Status, External = Operation.Status, ExternalMovement.Status
@@ -131,6 +133,17 @@ RECORDS = (
         kind=DISPUTE,
         tax_sign=1,
     ),
+)
+# No provider moved this money, so only its tax is in a report's figures.
+OFFLINE_REFUNDS = Source(
+    rows=lambda merchant: OfflineRefund.objects.filter(order__merchant=merchant).annotate(
+        currency=F("order__currency")
+    ),
+    at="created_at",
+    amount=-F("amount"),
+    kind=Value(OFFLINE_REFUND),
+    handler="order__payment_handler",
+    tax_sign=-1,
 )
 BALANCE = Source(
     rows=lambda merchant: BalanceTransaction.objects.filter(merchant=merchant),

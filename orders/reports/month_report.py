@@ -13,7 +13,8 @@ from orders.handlers.registry import label_of
 from orders.models import BalanceTransaction, Merchant, Payout
 from orders.reports.balance_gaps import BalanceGaps, balance_gaps
 from orders.reports.daily_sums import Entry
-from orders.reports.month_taxes import RATE_FIGURES, RateLine, rate_lines
+from orders.reports.month_taxes import OFFLINE_FIGURES, RATE_FIGURES, RateLine, rate_lines
+from orders.reports.offline_taxes import OFFLINE_REFUND
 from orders.reports.period_totals import (
     Amounts,
     Period,
@@ -35,6 +36,7 @@ FIGURES = {
     "tax_refunded": "Tax refunded",
     "tax_disputed": "Tax disputed",
     "tax": "Net tax",
+    **OFFLINE_FIGURES,
     "bank_payouts": "Bank payouts",
 }
 ALL_PROVIDERS = "All providers"
@@ -182,6 +184,8 @@ def _taxes(recorded: list[Entry]) -> dict[str, Figure]:
         "tax_refunded": tax_in(Kind.REFUND, sign=-1),
         "tax_disputed": tax_in(Kind.DISPUTE, sign=-1),
         "tax": tax_in(Kind.CHARGE, Kind.REFUND, Kind.DISPUTE),
+        "tax_refunded_offline": tax_in(OFFLINE_REFUND, sign=-1),
+        "tax_to_report": tax_in(Kind.CHARGE, Kind.REFUND, Kind.DISPUTE, OFFLINE_REFUND),
     }
 
 

@@ -10,19 +10,26 @@ from decimal import Decimal
 from orders.core.tax_by_rate import UNSTATED, UNTAXED
 from orders.reports.daily_sums import Entry
 from orders.reports.daily_taxes import RateSum
+from orders.reports.offline_taxes import OFFLINE_REFUND
 
 # Each figure's column in the file, and its label.
+OFFLINE_FIGURES = {
+    "tax_refunded_offline": "Tax refunded another way",
+    "tax_to_report": "Tax to report",
+}
 RATE_FIGURES = {
     "net_sales": "Net sales",
     "tax": "Net tax",
     "tax_collected": "Tax collected",
     "tax_refunded": "Tax refunded",
     "tax_disputed": "Tax disputed",
+    **OFFLINE_FIGURES,
 }
 _COLUMNS = {
     "charge": ("tax_collected", 1),
     "refund": ("tax_refunded", -1),
     "dispute": ("tax_disputed", -1),
+    OFFLINE_REFUND: ("tax_refunded_offline", -1),
 }
 _NOTES = {None: UNTAXED.name, "": UNSTATED.name}
 PENDING = "Still being calculated"
@@ -54,9 +61,11 @@ def rate_lines(recorded: Iterable[Entry]) -> list[RateLine]:
         for country, rate, has_net, net, tax in sums:
             key = country, rate or "", PENDING if is_pending else _NOTES.get(rate, "")
             line = lines.get(key) or lines.setdefault(key, RateLine(*key))
-            line.amounts.update({"net_sales": net, "tax": tax, column: sign * tax})
+            line.amounts.update({"net_sales": net, "tax_to_report": tax, column: sign * tax})
+            if entry.kind != OFFLINE_REFUND:
+                line.amounts["tax"] += tax
             if entry.tax is None:
-                line.incomplete |= {"net_sales", "tax", column}
+                line.incomplete |= {"net_sales", "tax", "tax_to_report", column}
             elif not has_net:
                 line.incomplete.add("net_sales")
     if all(line.note == UNTAXED.name and not line.country for line in lines.values()):

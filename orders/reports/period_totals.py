@@ -11,11 +11,10 @@ from django.db.models import Sum
 from django.utils import timezone
 
 from audit.snapshot import one_moment
-from orders.core.mode_filters import counted_for
 from orders.handlers.registry import coverage_of
-from orders.models import BalanceTransaction, Merchant, OfflineRefund
+from orders.models import BalanceTransaction, Merchant
 from orders.reports.daily_sums import Entry
-from orders.reports.ledger import BALANCE, PENDING, RECORDS, entries
+from orders.reports.ledger import BALANCE, OFFLINE_REFUNDS, PENDING, RECORDS, entries
 from orders.reports.money_movements import overdue_balances, read_until_by_handler
 from orders.reports.totals import start_of_day
 
@@ -93,12 +92,13 @@ def read_period(merchant: Merchant, *, first: date, last: date, with_tax: bool =
     """Read the days from `first` to `last` inclusive, in the merchant's time zone."""
     zone = ZoneInfo(merchant.time_zone)
     begin, end = start_of_day(first, zone), start_of_day(last + timedelta(days=1), zone)
+    sources = (*RECORDS, OFFLINE_REFUNDS) if with_tax else RECORDS
     with one_moment():
         return Period(
             merchant=merchant,
             begin=begin,
             end=end,
-            recorded=list(entries(merchant, *RECORDS, begin=begin, end=end, with_tax=with_tax)),
+            recorded=list(entries(merchant, *sources, begin=begin, end=end, with_tax=with_tax)),
             reported=list(entries(merchant, BALANCE, begin=begin, end=end)),
             pending=list(entries(merchant, *PENDING, begin=begin, end=end)),
             read_until=read_until_by_handler(merchant.id),
@@ -107,12 +107,9 @@ def read_period(merchant: Merchant, *, first: date, last: date, with_tax: bool =
 
 
 def offline_refunds_of(period: Period) -> dict[str, int]:
-    """Sum by currency the refunds recorded as paid another way. They are not in the ledger."""
-    refunds = OfflineRefund.objects.filter(
-        counted_for(period.merchant, OfflineRefund),
-        order__merchant=period.merchant,
-        created_at__gte=period.begin,
-        created_at__lt=period.end,
+    """Sum by currency the refunds recorded as paid another way. They are in no total."""
+    refunds = OFFLINE_REFUNDS.counted(period.merchant).filter(
+        created_at__gte=period.begin, created_at__lt=period.end
     )
     return dict(refunds.order_by().values_list("order__currency").annotate(Sum("amount")))
 

@@ -31,7 +31,7 @@ from orders.reports.month_report import (
     month_report,
     rate_figures,
 )
-from orders.reports.month_taxes import RATE_FIGURES, RateLine
+from orders.reports.month_taxes import OFFLINE_FIGURES, RATE_FIGURES, RateLine
 from orders.reports.totals import start_of_day
 from orders.ui.exports import (
     ASK_FOR,
@@ -48,7 +48,7 @@ from orders.ui.totals import NOT_REPORTED
 from orders.ui.viewer import Viewer
 
 MAX_PAYOUTS = 200  # on the page; the file has all
-SUMS = ("net", "tax")
+SUMS = ("net", "tax", "tax_to_report")
 
 
 class MonthForm(forms.Form):
@@ -164,6 +164,8 @@ def _table(report: CurrencyReport) -> dict[str, Any]:
     lines = report.providers
     if len(lines) > 1:
         lines = [report.total, *lines]
+    hidden = {} if report.total.figures["tax_refunded_offline"].amount else OFFLINE_FIGURES
+    columns = {name: label for name, label in RATE_FIGURES.items() if name not in hidden}
     return {
         "currency": report.currency.upper(),
         "lines": lines,
@@ -174,25 +176,28 @@ def _table(report: CurrencyReport) -> dict[str, Any]:
                 [_cell(name, line.figures[name], line.currency) for line in lines],
             )
             for name, label in FIGURES.items()
+            if name not in hidden
         ],
-        "rate_labels": RATE_FIGURES.values(),
-        "rates": [_rate_row(line, report.currency) for line in report.rates],
+        "rate_labels": columns.values(),
+        "rates": [_rate_row(line, columns, report.currency) for line in report.rates],
         "rate_totals": [
             _cell(name, report.total.figures[name], report.currency)
             if name in FIGURES
             else ("", False)
-            for name in RATE_FIGURES
+            for name in columns
         ],
         "notes": list(dict.fromkeys(note for line in lines for note in line.notes)),
     }
 
 
-def _rate_row(line: RateLine, currency: str) -> tuple[str, str, list[tuple[str, bool]]]:
-    country = countries().get(line.country)
+def _rate_row(
+    line: RateLine, columns: dict[str, str], currency: str
+) -> tuple[str, str, list[tuple[str, bool]]]:
+    country, figures = countries().get(line.country), rate_figures(line)
     return (
         country.name if country else line.country or "Unknown",
         line.note or f"{line.rate}%",
-        [_cell(name, figure, currency) for name, figure in rate_figures(line).items()],
+        [_cell(name, figures[name], currency) for name in columns],
     )
 
 

@@ -6,6 +6,7 @@ from django.utils import timezone
 from tests.german_shop import buy, open_roastery
 from tests.journeys.browser import WIDTHS
 from tests.orders.printing.reading import buyer_path
+from tests.orders.reports.test_offline_tax import MUGS, pay_another_way
 from tests.people import member_of
 from tests.vat_shop import units
 
@@ -35,7 +36,7 @@ def test_a_shop_files_two_rates_in_two_countries(visit, acme, stripe, size):
         browser.press("Save")
     inspect("rates", "AT (reduced)")
 
-    buy(acme)
+    pay_another_way(acme, stripe, buy(acme), MUGS)
     order = buy(acme, "AT", capture="manual", discount_codes=["TEN"])
     charged = {"line_items": units(2, 1), "shipping_amount": 480}
     assert acme.ask(order.id, "capture", charged).status == 200
@@ -46,3 +47,4 @@ def test_a_shop_files_two_rates_in_two_countries(visit, acme, stripe, size):
     inspect("receipt", "27.28 EUR")
     browser.go(f"/orders/month-end?month={timezone.now():%Y-%m}")
     inspect("month", "27.28 EUR")
+    browser.see("Tax to report")

@@ -1,0 +1,65 @@
+"""Month end takes the tax of a refund that was paid another way off the tax to report."""
+
+from datetime import timedelta
+
+import pytest
+from django.utils import timezone
+
+from orders.models import OfflineRefund
+from tests.german_shop import buy, open_roastery
+from tests.orders.reports.test_month_end import downloaded, page_text
+from tests.people import member_of
+from tests.vat_shop import units
+
+pytestmark = pytest.mark.slow
+MUGS = {"line_items": units(0, 2)}
+
+
+@pytest.fixture
+def shop(acme, stripe):
+    return open_roastery(acme)
+
+
+def pay_another_way(shop, stripe, order, refund):
+    stripe.end_refund(shop.ask(order.id, "refund", refund).json()["reference"], "failed")
+    shop.deliver_events()
+    member_of(shop, "manager").do(f"/orders/{order.id}/paid-another-way", note="Bank transfer")
+
+
+def figures(shop, *names):
+    rows = (row for row in downloaded(shop) if row["type"] in ("total", "tax_rate"))
+    return {row["tax_rate"] or row["type"]: [row[name] for name in names] for row in rows}
+
+
+@pytest.mark.fast
+def test_it_has_its_items_rate_and_changes_no_figure_of_the_provider(shop, stripe):
+    pay_another_way(shop, stripe, buy(shop), MUGS)
+
+    assert figures(
+        shop, "refunds", "tax", "tax_refunded_offline", "tax_to_report", "net_sales"
+    ) == {
+        "total": ["0.00", "5.32", "2.87", "2.45", ""],
+        "19": ["", "3.16", "2.87", "0.29", "1.51"],
+        "7": ["", "2.16", "0.00", "2.16", "30.84"],
+    }
+
+
+@pytest.mark.parametrize("refunds", [[{}], [MUGS], [{"amount": 333}, {"amount": 500}]])
+def test_no_tax_is_left_once_all_the_money_is_back(shop, stripe, refunds):
+    order = buy(shop)
+    for refund in refunds:
+        pay_another_way(shop, stripe, order, refund)
+
+    shop.ask(order.id, "refund")
+
+    assert figures(shop, "tax_to_report") == {name: ["0.00"] for name in ("total", "19", "7")}
+
+
+def test_it_counts_in_its_own_month_even_without_a_sale(shop, stripe):
+    order, month = buy(shop), timezone.now() - timedelta(days=40)
+    pay_another_way(shop, stripe, order, MUGS)
+
+    OfflineRefund.objects.filter(order=order).update(created_at=month)
+
+    assert "Tax to report -2.87 EUR" in page_text(shop, f"?month={month:%Y-%m}").replace("−", "-")
+    assert "Tax to report" not in page_text(shop, f"?month={timezone.now():%Y-%m}")
