@@ -11,6 +11,7 @@ from idempotency.fingerprints import fingerprint
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows, write
 from orders.core.api_objects.request_documents import request_document
+from orders.core.order_account import OFFLINE
 from orders.core.refund_records import read_account
 from orders.core.request_results import (
     PaymentAction,
@@ -112,9 +113,22 @@ def _must_choose(request: OrderRequest, plan: Acceptance, decision: Decision) ->
     return bool(
         decision.seen
         or order.merchant.enforces_all_holds
-        or any(refund.at >= request.created_at for refund in read_account(order).unassigned)
+        or _has_later_unassigned(request)
         or doubt_about(order, plan.items, is_strict=False)
     )
+
+
+def _has_later_unassigned(request: OrderRequest) -> bool:
+    """A refund counts from when it began, however late it was settled or reported."""
+    order, since = request.order, request.created_at
+    ours = order.operations.filter(created_at__lt=since)
+    # Providers report whole seconds.
+    external = order.external_movements.filter(made_at__lt=since.replace(microsecond=0))
+    earlier = {str(pk) for rows in (ours, external) for pk in rows.values_list("pk", flat=True)}
+    if not order.offline_refunds.filter(created_at__gte=since).exists():
+        earlier.add(OFFLINE)
+    unassigned = read_account(order).unassigned
+    return any(refund.at >= since and refund.id not in earlier for refund in unassigned)
 
 
 def _check_deduction(request: OrderRequest, plan: Acceptance, decision: Decision) -> None:

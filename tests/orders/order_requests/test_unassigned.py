@@ -1,9 +1,14 @@
 """Accepting a request when some of the order's money names no units."""
 
+from datetime import timedelta
+
 import pytest
 import stripe as sdk
+from django.db.models import F
 
+from orders.models import ExternalMovement
 from tests.order_requests import current, decide, requested, shipped_items
+from tests.people import member_of
 from tests.vat_shop import units
 
 pytestmark = pytest.mark.slow
@@ -99,3 +104,28 @@ def test_a_resend_keeps_the_choice_and_a_refund_is_deducted_once(acme, stripe, d
     second = decide(acme, requested(acme, order_id, 1), "accept", deduct_unassigned=True)
 
     assert [first.json()["amount"], second.json()["amount"]] == amounts
+
+
+@pytest.mark.parametrize("way", ["pending", "dashboard", "offline"])
+def test_goodwill_that_began_before_the_request_stops_no_released_client(acme, stripe, way):
+    order_id = shipped_items(
+        acme, "pm_card_visa" if way == "dashboard" else "pm_card_pendingRefund"
+    )
+    if way == "dashboard":
+        refund = acme.refund_at_the_desk(stripe, order_id, 400)
+    else:
+        refund = acme.ask(order_id, "refund", {"amount": 400}).json()
+    if way == "offline":
+        stripe.end_refund(refund["reference"], "failed")
+        acme.deliver_events()
+        member_of(acme, "manager").do(f"/orders/{order_id}/paid-another-way", note="Cash")
+    request = requested(acme, order_id, 1)
+    if way == "pending":
+        stripe.end_refund(refund["reference"], "succeeded")
+    acme.deliver_events()
+    # The provider's times are whole seconds.
+    movements = ExternalMovement.objects.filter(order=order_id)
+    movements.update(made_at=F("made_at") - timedelta(seconds=2))
+    acme.ask(order_id, "shipping", {"carrier": "DHL"})
+
+    assert decide(acme, request, "accept").json().get("amount") == 999
