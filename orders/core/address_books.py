@@ -54,6 +54,19 @@ def correct_address(order: Order, address: dict[str, str] | None, *, now: dateti
             book.correct(order.shipping_address, address, at=now)
 
 
+def redirect_address(order: Order, address: dict[str, str], *, now: datetime) -> None:
+    """Follow a buyer's request to send the locked order elsewhere.
+
+    An unknown place can mean a move or a typing error, so budgets stop using the old one.
+    """
+    old_id, new_id = address_id_of(order.shipping_address), address_id_of(address)
+    for buyer_id in buyers_of(order):
+        # This also stores the book, which would otherwise be derived from the correction.
+        with changing_book(buyer_id) as book:
+            if new_id not in book.entries:
+                book.remove(old_id, at=now)
+
+
 def note_stored_address(order: Order, stored: dict[str, str], *, now: datetime) -> None:
     """Stop using the locked order's address if the store's staff have replaced it."""
     address = order.shipping_address

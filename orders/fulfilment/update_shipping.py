@@ -11,10 +11,9 @@ from typing import Any
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from idempotency.rows import Rows
-from orders.base.addresses import place_of
 from orders.base.order_items import Parcel
 from orders.core import audit_lines, events, mail_events
-from orders.core.address_books import buyers_of, correct_address, create_book
+from orders.core.address_books import correct_address, redirect_address
 from orders.core.api_objects.documents import order_document
 from orders.core.audit_lines import Origin
 from orders.core.order_units import parcels_of
@@ -98,12 +97,9 @@ def change_address(order: Order, address: dict[str, str], *, origin: Origin) -> 
         return []
     _refuse(order, "status", shipping_obstacles(order))
     previous = {"shipping_address": order.shipping_address}
-    if place_of(address) == place_of(order.shipping_address):
-        for buyer_id in buyers_of(order):
-            create_book(buyer_id)  # or it would later be derived from this correction
-        order.shipping_address = address  # the saved address keeps its recipient and phone number
-    else:
-        _set_address(order, address, now=origin.now)
+    require_valid_address(order, address)
+    redirect_address(order, address, now=origin.now)
+    order.shipping_address = address
     return _record(order, previous, {"shipping_address": address}, origin)
 
 

@@ -68,6 +68,20 @@ def test_an_assistant_needs_no_confirmation_of_an_approved_address(acme):
     assert [result["request"]["waiting_for"] for result in results] == ["buyer", "merchant"]
 
 
+@pytest.mark.parametrize("is_approved", [True, False])
+def test_the_old_address_stays_approved_only_if_the_new_one_is_too(acme, is_approved):
+    assistant, other = Assistant.of(stocked(acme)), HOME | {"line1": "9 Pier Street"}
+    order_id = paid_order(assistant, 3, HOME)
+    if is_approved:
+        paid_order(assistant, 1, other)
+    result = assistant.call("request_address_change", order_id=order_id, shipping_address=other)
+    answer(result["request"])
+
+    assert decide(acme, result["request"], "accept").status == 200
+
+    assert (address_id_of(HOME) in read_book(assistant.connection.buyer_id).entries) == is_approved
+
+
 def test_the_order_page_confirms_an_address_only_in_its_buyers_session(acme):
     assistant, browser = Assistant.of(stocked(acme)), Client()
     order_id, buyer = paid_order(assistant, 1, HOME), assistant.connection.buyer
