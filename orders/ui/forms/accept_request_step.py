@@ -57,10 +57,7 @@ class AcceptForm(MessageForm):
         super().__init__(*args, **named)
         step: AcceptRequest = self.step
         is_new = step.request.status == OrderRequest.Status.PENDING
-        checkout = step.row.checkout
-        # A connected store restocks only with a refund.
-        can_restock = step.plan.action == REFUND or checkout.pricing_store_id is None
-        has_stock = checkout.pricing is not None and step.plan.items is not None and can_restock
+        has_stock = step.row.checkout.pricing is not None and step.plan.items is not None
         self.ask_only_if("message", is_asked=is_new)
         self.ask_only_if("restock", is_asked=has_stock and not step.is_resend)
         self.ask_only_if("refund_shipping", is_asked=step.with_shipping > step.plan.amount)

@@ -6,9 +6,11 @@ from django.test import Client
 from orders.core.buyer_links import buyer_url
 from orders.models import Merchant, Order
 from tests.order_requests import current, requested, shipped_items
+from tests.orders.reconciliation.test_stores import connect
+from tests.orders.stores.test_following import buy
 from tests.orders.ui.purchases.test_ship_many import pasted
 from tests.people import filled_in, member_of, staff_of
-from tests.stores import stock_of
+from tests.stores import items, stock_of
 from tests.vat_shop import buy_items
 
 pytestmark = pytest.mark.slow
@@ -136,3 +138,18 @@ def test_the_form_asks_if_the_deduction_matters_only_for_fewer_units(acme):
     assert "decline the return" in manager.do(accept, received_0="0", received_1="0")
     assert "No: refund 20.00 USD" in manager.do(accept, received_0="0", received_1="1")
     assert "20.00 USD refunded" in manager.do(accept, received_0="0", received_1="1", deduct="no")
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("alone")
+def test_a_store_restocks_a_return_without_a_refund_only_if_the_form_asked(acme, woo):
+    woo.add_product("MUG", "9.00")
+    woo.add_product("SAMPLE", "0")
+    woo.add_shipping("Post", "5.00")
+    connect(acme, woo)
+    order_id = buy(acme, items(MUG=1, SAMPLE=1))
+    acme.ask(order_id, "ship")
+
+    form = member_of(acme, "manager").see(step(requested(acme, order_id, 0, 1), "accept"))
+
+    assert "Put the items back in stock" in form
