@@ -42,5 +42,5 @@ NOT_SHIPPED = [Inline(status) for status in Order.Status.values if status != Ord
 FULFILMENT_STATUSES = {
     "": ANY,
     "unshipped": StatusFilter("Not shipped, or only in part", Q(status__in=NOT_SHIPPED)),
-    "shipped": StatusFilter("Shipped", Q(status=Inline(Order.Status.SHIPPED))),
+    "shipped": StatusFilter("Shipped or collected", Q(status=Inline(Order.Status.SHIPPED))),
 }
