@@ -17,11 +17,11 @@ from orders.api.validation.cart_inputs import CartAddress
 from orders.api.validation.inputs import (
     OF_LISTS,
     Integer,
-    ItemQuantityInput,
     Matching,
     Members,
     Text,
 )
+from orders.api.validation.order_inputs import ItemQuantityInput
 from orders.core.access import Principal
 from orders.core.paging import MOST
 from orders.errors import Invalid

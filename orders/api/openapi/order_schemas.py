@@ -11,7 +11,7 @@ from orders.api.openapi import examples
 from orders.api.openapi.document_schemas import schema_of
 from orders.api.openapi.responses import WITH_A_BODY, WITH_A_KEY, answers, ok, page
 from orders.api.openapi.schemas import EMPTY_OBJECT, LOST, PAGE, PREFER, key_parameter, query, sent
-from orders.api.validation.inputs import (
+from orders.api.validation.order_inputs import (
     AssignInput,
     CaptureInput,
     ConfirmInput,

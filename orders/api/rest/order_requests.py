@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any
 
 from django.http import HttpResponse
@@ -11,7 +12,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
-from idempotency.responses import Claim
+from idempotency.responses import Answer, Claim
 from orders.api.authentication import AGENT, MERCHANT, OPERATOR
 from orders.api.capacity import slow_request
 from orders.api.idempotent import claim_from, key_of, reply, required_key
@@ -21,7 +22,6 @@ from orders.api.rest.endpoints import Endpoint
 from orders.api.validation.inputs import validated
 from orders.api.validation.request_inputs import (
     AcceptRequestInput,
-    ApproveReturnInput,
     DeclineRequestInput,
     OrderRequestInput,
 )
@@ -52,6 +52,19 @@ def _claim(view: Endpoint, route: str, *, key: str, body: Any) -> Claim:
         path=view.kwargs,
         body=body,
     )
+
+
+def _decide(view: Endpoint, route: str, action: Callable[..., Answer]) -> HttpResponse:
+    """Apply a decision whose only option is a message to the buyer."""
+    body, key = view.body, key_of(view.request._request)
+    message = validated(DeclineRequestInput, body).get("message", "")
+    response = action(
+        claim=_claim(view, route, key=key, body=body),
+        request_id=view.kwargs["request_id"],
+        message=message,
+        now=timezone.now(),
+    )
+    return reply(response, key=key)
 
 
 class OrderRequests(Endpoint):
@@ -138,13 +151,7 @@ class ApproveReturn(Endpoint):
         self, request: Request, merchant_id: str, order_id: str, request_id: str
     ) -> HttpResponse:
         """Asks the buyer to send the items back. Accept the request when they have arrived."""
-        body, key = self.body, key_of(request._request)
-        message = validated(ApproveReturnInput, body).get("message", "")
-        claim = _claim(self, "approve_return", key=key, body=body)
-        response = approve_return(
-            claim=claim, request_id=request_id, message=message, now=timezone.now()
-        )
-        return reply(response, key=key)
+        return _decide(self, "approve_return", approve_return)
 
 
 class DeclineRequest(Endpoint):
@@ -155,13 +162,7 @@ class DeclineRequest(Endpoint):
         self, request: Request, merchant_id: str, order_id: str, request_id: str
     ) -> HttpResponse:
         """Declines a pending request. The order does not change."""
-        body, key = self.body, key_of(request._request)
-        message = validated(DeclineRequestInput, body).get("message", "")
-        claim = _claim(self, "decline_request", key=key, body=body)
-        response = decline_request(
-            claim=claim, request_id=request_id, message=message, now=timezone.now()
-        )
-        return reply(response, key=key)
+        return _decide(self, "decline_request", decline_request)
 
 
 REQUESTS = f"{M}/orders/<order:order_id>/requests"

@@ -20,15 +20,17 @@ from orders.api.idempotent import claim_from, prefers_async, reply, required_key
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.endpoints import DirectEndpoint
 from orders.api.validation.inputs import (
+    Members,
+    NothingInput,
+    validated,
+)
+from orders.api.validation.order_inputs import (
     AssignInput,
     CaptureInput,
     ConfirmInput,
-    Members,
-    NothingInput,
     RefundInput,
     ShipInput,
     ShippingInput,
-    validated,
 )
 from orders.core import access
 from orders.core.rules.item_rules import ItemChoice, are_free, quantities_of

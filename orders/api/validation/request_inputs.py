@@ -7,11 +7,11 @@ from orders.api.validation.inputs import (
     Address,
     Amount,
     Choice,
-    ItemQuantityInput,
     Members,
     Text,
     Truth,
 )
+from orders.api.validation.order_inputs import ItemQuantityInput
 from orders.models import OrderRequest
 
 

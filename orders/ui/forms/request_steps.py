@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
@@ -87,8 +88,27 @@ class RequestStep(OrderStep):
         return ""
 
 
-class DeclineRequest(RequestStep):
-    verb, route, form_class = "decline-order-request", "decline_request", MessageForm
+class MessageStep(RequestStep):
+    """A decision whose only option is a message to the buyer."""
+
+    form_class = MessageForm
+    decide: Callable[..., Answer]
+
+    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
+        try:
+            return self.decide(
+                claim=claim,
+                request_id=self.request.id,
+                message=form_data["message"],
+                now=timezone.now(),
+            )
+        finally:
+            self.reload()
+
+
+class DeclineRequest(MessageStep):
+    verb, route = "decline-order-request", "decline_request"
+    decide = staticmethod(decline_request)
 
     @property
     def title(self) -> str:
@@ -102,23 +122,13 @@ class DeclineRequest(RequestStep):
             return ["You approved this return. Tell the buyer why nothing is refunded."]
         return ["The order and its payment do not change."]
 
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        try:
-            return decline_request(
-                claim=claim,
-                request_id=self.request.id,
-                message=form_data["message"],
-                now=timezone.now(),
-            )
-        finally:
-            self.reload()
-
     def done(self, form_data: dict[str, Any]) -> str:
         return f"The {self.result.noun} is declined."
 
 
-class ApproveReturn(RequestStep):
-    verb, route, form_class = "approve-return", "approve_return", MessageForm
+class ApproveReturn(MessageStep):
+    verb, route = "approve-return", "approve_return"
+    decide = staticmethod(approve_return)
     title = "Approve return"
 
     def obstacles(self) -> list[str]:
@@ -129,17 +139,6 @@ class ApproveReturn(RequestStep):
             "The buyer is asked to send the items back. Use the message to say where and how.",
             "No money moves until you record their arrival.",
         ]
-
-    def do(self, form_data: dict[str, Any], claim: Claim) -> Answer:
-        try:
-            return approve_return(
-                claim=claim,
-                request_id=self.request.id,
-                message=form_data["message"],
-                now=timezone.now(),
-            )
-        finally:
-            self.reload()
 
     def done(self, form_data: dict[str, Any]) -> str:
         return "The return is approved. Refund it when the items arrive."

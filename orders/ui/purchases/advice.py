@@ -53,15 +53,15 @@ def fit_advice(advice: str, viewer: Viewer, actions: dict[str, Action] = ACTIONS
 
 
 def _delegated(sentence: str, actions: dict[str, Action], viewer: Viewer) -> str:
-    asked = set[str]()
+    named_people = set[str]()
 
     def reword(match: re.Match[str]) -> str:
         phrase = match[0]
         if not (person := _person_to_ask(actions[phrase], viewer)):
             return phrase
-        if person in asked:
+        if person in named_people:
             return f"to {phrase}"
-        asked.add(person)
+        named_people.add(person)
         ask = "Ask" if phrase[0].isupper() else "ask"
         return f"{ask} {person} to {phrase[0].lower()}{phrase[1:]}"
 

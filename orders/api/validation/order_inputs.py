@@ -1,0 +1,124 @@
+"""The bodies of the actions on an order."""
+
+from __future__ import annotations
+
+from rest_framework import serializers
+
+from orders.api.validation.inputs import (
+    OF_LISTS,
+    Address,
+    Amount,
+    Choice,
+    Currency,
+    Integer,
+    Members,
+    ReturnUrl,
+    Text,
+    Time,
+    Truth,
+)
+from orders.base.tracking_links import MAX_URL_LENGTH
+from orders.core.shipping_holds import Code
+
+
+class ConfirmInput(Members):
+    """Parameters for confirming an order."""
+
+    stock_available = Truth(required=False)
+
+
+class ItemQuantityInput(Members):
+    """Some units of one of the order's lines. `index` is counted from 0."""
+
+    index = Integer(least=0, most=1_000_000)
+    quantity = Integer(least=1, most=1_000_000)
+
+
+class CaptureInput(Members):
+    """Parameters for a capture. With `amount` or `line_items`, the rest is released."""
+
+    amount = Amount(required=False, least=1)
+    line_items = ItemQuantityInput(  # type: ignore[call-arg]
+        required=False, many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
+    )
+    shipping_amount = Amount(
+        required=False, help_text="With line_items. Before tax; defaults to all of the shipping."
+    )
+    restock = Truth(required=False, help_text="Restocks the other units. Defaults to true.")
+
+
+class RefundItemInput(ItemQuantityInput):
+    """Units to refund. Unshipped units are taken first, so they no longer ship."""
+
+    quantity_returned = Integer(
+        required=False, least=0, most=1_000_000, help_text="How many of them had shipped."
+    )
+
+
+class ShipInput(Members):
+    """Parameters for shipping a parcel. Without `line_items`, it has all that is left to ship."""
+
+    line_items = ItemQuantityInput(  # type: ignore[call-arg]
+        required=False, many=True, allow_empty=False, max_length=500, error_messages=OF_LISTS
+    )
+    carrier = Text(required=False, allow_null=True, most=100)
+    tracking_number = Text(required=False, allow_null=True, most=200)
+    tracking_url = ReturnUrl(required=False, allow_null=True, most=MAX_URL_LENGTH)
+    replaces = Text(required=False, most=100, help_text="The id of a shipment to send again.")
+    despite_refund = Truth(required=False)
+    despite_dispute = Truth(required=False)
+    despite_failed_capture = Truth(required=False)
+    despite_cancellation = Truth(required=False)
+    despite_holds = serializers.ListField(
+        child=Choice([code.value for code in Code]),
+        required=False,
+        max_length=100,
+        error_messages=OF_LISTS,
+        help_text="The codes of the order's shipping_holds to override.",
+    )
+
+
+class ShippingInput(Members):
+    """Corrected shipping details. Send at least one field; an address replaces the old one."""
+
+    shipment_id = Text(required=False, most=100, help_text="Defaults to the newest shipment.")
+    carrier = Text(required=False, allow_null=True, most=100)
+    tracking_number = Text(required=False, allow_null=True, most=200)
+    tracking_url = ReturnUrl(required=False, allow_null=True, most=MAX_URL_LENGTH)
+    delivered_at = Time(required=False, allow_null=True, most=40)
+    shipping_address = Address(required=False)
+
+
+class RefundedItemsInput(Members):
+    line_items = RefundItemInput(  # type: ignore[call-arg]
+        required=False, many=True, max_length=500, error_messages=OF_LISTS
+    )
+    shipping_amount = Amount(
+        required=False, help_text="As in the checkout, before tax. Its tax is refunded too."
+    )
+    restock = Truth(required=False)
+
+
+class AssignInput(RefundedItemsInput):
+    """The items that a refund by amount, or the rest of a partial capture, was for."""
+
+    refund = Text(
+        required=False,
+        most=255,
+        help_text="An operation's or the provider's id, `uncaptured` or `offline`.",
+    )
+    despite_shortfall = Truth(required=False, help_text="The items may cost more than the amount.")
+    goodwill = Truth(required=False, help_text="The amount, or the rest of it, was for no item.")
+
+
+class RefundInput(RefundedItemsInput):
+    """Parameters for a refund. Without an amount, items or shipping, it is for all that is left."""
+
+    amount = Amount(required=False, least=1)
+    despite_unassigned = Truth(
+        required=False, help_text="Confirms that amount_unassigned was not for these items."
+    )
+    currency = Currency(required=False)
+    reason = Text(required=False, most=500)
+    expected_amount_refunded = Amount(required=False)
+    expected_amount_refunded_offline = Amount(required=False)
