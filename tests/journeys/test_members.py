@@ -36,12 +36,12 @@ class TestFinding:
         do(acme, shipped, "ship")
         manager.go("/orders/")
         manager.page.get_by_text("Filter", exact=True).click()
-        manager.choose("Fulfilment status", "Shipped")
+        manager.choose("Fulfilment status", "Shipped or collected")
         manager.press("Apply")
         manager.see("1 result")
         manager.see(shipped.name)
         assert order.name not in manager.text
-        manager.follow("Remove filter Fulfilment: Shipped")
+        manager.follow("Remove filter Fulfilment: Shipped or collected")
         manager.see(order.name)
 
 
