@@ -89,6 +89,8 @@ class StoreOrder(models.Model):
     lacks_items = models.BooleanField(default=False, db_default=False)
     # The newest `HoldsUpdate`: see `orders.stores.holds`. An empty object has it sent again.
     holds = models.JSONField(null=True)
+    # Set when an order with discount codes ends unshipped. 0.4.0 left such codes used.
+    returns_codes = models.BooleanField(default=False, db_default=False)
     # The `Order.event_sequence` that the last finished sync saw.
     synced_sequence = models.PositiveIntegerField(default=0)
     synced_at = models.DateTimeField(null=True)

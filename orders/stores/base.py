@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import timedelta
 from typing import ClassVar, Protocol, runtime_checkable
 
+from orders.base.order_items import ItemQuantity
 from orders.stores.quotes import Cart, ProductPage, Quote
 from orders.stores.records import (
     Changes,
@@ -176,4 +177,22 @@ class OrderNotes(Protocol):
 
     def add_note(self, stored: StoredOrder, note: Note) -> None:
         """Add the note under its reference. The buyer must not see it."""
+        ...
+
+
+@runtime_checkable
+class Adjustments(OrderNotes, Protocol):
+    """Optional methods of a `Connector` whose store does not adjust stock and codes by itself.
+
+    Each keeps its `Progress` in the copy. `record_refund` also gets restocks with an amount of 0.
+    """
+
+    def deduct_stock(
+        self, order: OrderSnapshot, stored: StoredOrder, name: str, units: ItemQuantity
+    ) -> StoredOrder:
+        """Deduct the units at most once, however often this is called with that name."""
+        ...
+
+    def return_codes(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        """Stop counting a fully refunded copy's discount codes. Repeating this is harmless."""
         ...

@@ -15,7 +15,9 @@ from orders.models import Operation, Order
 from orders.stores.records import ItemsUpdate, Refund, Removal, RemovedUnits
 
 
-def refunds_and_items(order: Order) -> tuple[tuple[Refund, ...], ItemsUpdate | None]:
+def refunds_and_items(
+    order: Order, returned_codes: tuple[str, ...]
+) -> tuple[tuple[Refund, ...], ItemsUpdate | None]:
     """Return the refunds to write, and the update if they do not say everything."""
     refunds, entries = _refunds(order), order.item_refunds or []
     at_capture = entries[:1] if _was_captured_by_item(order) else []
@@ -30,8 +32,8 @@ def refunds_and_items(order: Order) -> tuple[tuple[Refund, ...], ItemsUpdate | N
         unassigned.item_refunds = at_capture + uncovered
         as_made = _refunds(unassigned)
     is_restated = [refund.parts for refund in refunds] != [refund.parts for refund in as_made]
-    update = ItemsUpdate(removals=removals, refunds=refunds)
-    return as_made, update if removals or is_restated else None
+    update = ItemsUpdate(removals=removals, refunds=refunds, returned_codes=returned_codes)
+    return as_made, update if removals or is_restated or returned_codes else None
 
 
 def _refunds(order: Order) -> tuple[Refund, ...]:

@@ -65,7 +65,8 @@ class Lease:
         return StoreOrder.objects.filter(order_id=self.row.order_id, claims=self.row.claims)
 
     def snapshot(self) -> OrderSnapshot:
-        return snapshot_of(self.row.order, shipping=shipping_update_of(self.row.order))
+        shipping = shipping_update_of(self.row.order)
+        return snapshot_of(self.row.order, shipping=shipping, returns_codes=self.row.returns_codes)
 
 
 def claim_due(*, limit: int, with_failing: bool, merchant_id: str = "") -> list[Lease]:

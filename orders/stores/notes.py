@@ -8,21 +8,31 @@ from orders.base.order_items import ItemQuantity, Parcel
 from orders.core.line_items import line_name
 from orders.core.replacements import parcel_purpose
 from orders.currencies import format_amount, row_of
+from orders.stores import adjustments
 from orders.stores.compare import is_closed
-from orders.stores.records import HoldsUpdate, Note, OrderSnapshot, StoredOrder, StoredStatus
+from orders.stores.records import (
+    HoldsUpdate,
+    Note,
+    OrderSnapshot,
+    Progress,
+    Refund,
+    StoredOrder,
+    StoredStatus,
+)
 
 
 def notes_for(order: OrderSnapshot, stored: StoredOrder) -> list[Note]:
     """Return the notes that the copy should have."""
     if stored.status == StoredStatus.DELETED:
         return []
+    restocks = adjustments.unrecorded_restocks(order, stored)
     notes = (
         note_for(order, stored),
         *_replaced_refunds(order, stored),
-        *(item_notes(order) if stored.items_reference is None else ()),
+        *(item_notes(order, restocks) if stored.items_reference is None else ()),
         _used_codes(order, stored),
         _parcels(order),
-        *_replacements(order),
+        *_replacements(order, stored),
     )
     return list(filter(None, notes))
 
@@ -80,11 +90,7 @@ def _replaced_refunds(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Not
     recorded = {refund.reference for refund in stored.refunds}
     for refund in order.refunds if "" in recorded else ():
         tax = sum(part.tax for part in refund.parts)
-        units = [
-            ItemQuantity(index=index, quantity=part.restocked)
-            for index, part in enumerate(refund.parts)
-            if part.restocked
-        ]
+        units = _restocked(refund)
         if refund.reference not in recorded and (tax or units):
             checks = [f"includes {format_amount(tax, order.currency)} of tax"] if tax else []
             checks += [f"restocked {_items(order, units)}"] if units else []
@@ -95,22 +101,31 @@ def _replaced_refunds(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Not
             yield Note(reference=f"entered {refund.reference}", text=text)
 
 
-def item_notes(order: OrderSnapshot) -> Iterator[Note]:
+def restock_note(order: OrderSnapshot, refund: Refund) -> Note:
+    units = _items(order, _restocked(refund))
+    text = f"Put {units} back in stock by hand, unless a refund in the store has done so."
+    return Note(reference=refund.reference, text=text)
+
+
+def _restocked(refund: Refund) -> list[ItemQuantity]:
+    return [
+        ItemQuantity(index=index, quantity=part.restocked)
+        for index, part in enumerate(refund.parts)
+        if part.restocked
+    ]
+
+
+def item_notes(order: OrderSnapshot, restocks: list[Refund]) -> Iterator[Note]:
     """Tell staff what to do by hand if their store takes no `ItemsUpdate`."""
     if order.items is None:
         return
     for removal in order.items.removals:
-        sentences = []
-        for sentence, counts in (
-            ("Do not pack {}.", [line.unshipped for line in removal.lines]),
-            ("Put {} back in stock by hand.", [line.restocked for line in removal.lines]),
-        ):
-            pairs = zip(removal.lines, counts, strict=True)
-            if units := [ItemQuantity(index=line.index, quantity=n) for line, n in pairs if n]:
-                sentences.append(sentence.format(_items(order, units)))
-        if sentences:
-            text = f"Items were taken off the order. {' '.join(sentences)} Enter no refund."
+        lines = (line for line in removal.lines if line.unshipped)
+        if units := [ItemQuantity(index=line.index, quantity=line.unshipped) for line in lines]:
+            names = _items(order, units)
+            text = f"Items were taken off the order. Do not pack {names}. Enter no refund."
             yield Note(reference=f"removed {removal.id}", text=text)
+    yield from (restock_note(order, refund) for refund in restocks)
     written, assigned = (
         sum(part.tax for refund in refunds for part in refund.parts)
         for refunds in (order.refunds, order.items.refunds)
@@ -126,19 +141,18 @@ def item_notes(order: OrderSnapshot) -> Iterator[Note]:
 
 
 def _used_codes(order: OrderSnapshot, stored: StoredOrder) -> Note | None:
-    """WooCommerce returns a coupon's use for a cancelled order, but not for a refunded one."""
-    if not (order.is_cancelled_unshipped and order.quote):
+    codes = ", ".join(adjustments.limited_codes(order))
+    progress = stored.adjustments.get(adjustments.CODES)
+    is_settled = stored.status in (StoredStatus.CANCELLED, StoredStatus.SHIPPED)
+    if not codes or is_settled or progress == Progress.SKIPPED:
         return None
-    codes = ", ".join(
-        discount.code
-        for discount in order.quote.discounts
-        if (discount.uses_left, discount.buyer_uses_left) != (None, None)
-    )
-    if not codes or stored.status in (StoredStatus.CANCELLED, StoredStatus.SHIPPED):
-        return None
+    if progress == Progress.DONE:
+        text = f"Sarvex set the order to Cancelled for a moment, so that {codes} can be used again."
+        return Note(reference="returned codes", text=text)
     text = (
         f"The order was cancelled before it shipped, but the store still counts its use of {codes}."
-        " To let the buyer have the discount again, raise the usage limit or send a new code."
+        " Unless the rest of the payment is still to be refunded in Sarvex, raise the usage limit"
+        " or send the buyer a new code."
     )
     return Note(reference="used codes", text=text)
 
@@ -151,14 +165,18 @@ def _parcels(order: OrderSnapshot) -> Note | None:
     return Note(reference=f"parcels {order.shipping.parcels_reference}", text=text)
 
 
-def _replacements(order: OrderSnapshot) -> Iterator[Note]:
-    for parcel in order.shipping.parcels if order.shipping else ():
-        if "replaces" in parcel:
-            text = (
-                f"Sent again free of charge: {_items(order, parcel['line_items'])}."
-                " Deduct this from your stock: Sarvex has not changed it."
-            )
-            yield Note(reference=f"replacement {parcel['id']}", text=text)
+def _replacements(order: OrderSnapshot, stored: StoredOrder) -> Iterator[Note]:
+    for parcel in adjustments.replacements(order):
+        sentences = [f"Sent again free of charge: {_items(order, parcel['line_items'])}."]
+        lines = adjustments.deductions(parcel)
+        for progress, sentence in (
+            (Progress.DONE, "Sarvex has deducted {} from the stock."),
+            (Progress.MANUAL, "Sarvex could not confirm that {} left the stock. Count it."),
+            (None, "Deduct {} from your stock."),
+        ):
+            if units := [lines[name] for name in lines if stored.adjustments.get(name) == progress]:
+                sentences.append(sentence.format(_items(order, units)))
+        yield Note(reference=f"replacement {parcel['id']}", text=" ".join(sentences))
 
 
 def _describe(order: OrderSnapshot, parcel: Parcel) -> str:

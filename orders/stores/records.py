@@ -55,12 +55,14 @@ class ItemsUpdate:
 
     removals: tuple[Removal, ...]
     refunds: tuple[Refund, ...]
+    # The discount codes of a paid order that ended before anything shipped.
+    returned_codes: tuple[str, ...] = ()
 
     @property
     def reference(self) -> str:
         """Changes whenever there is something new to write."""
         splits = [(r.reference, [(p.amount, p.quantity) for p in r.parts]) for r in self.refunds]
-        facts = [removal.id for removal in self.removals], splits
+        facts = [removal.id for removal in self.removals], splits, *self.returned_codes
         return sha256(repr(facts).encode()).hexdigest()[:16]
 
 
@@ -138,7 +140,15 @@ class OrderSnapshot:
     refunded: int = 0
     shipping: ShippingUpdate | None = None
     items: ItemsUpdate | None = None
-    is_cancelled_unshipped: bool = False  # after it was paid
+
+
+class Progress(StrEnum):
+    """How far an adjustment has come. Only a started one is taken up again."""
+
+    STARTED = "started"
+    DONE = "done"
+    SKIPPED = "skipped"  # there was nothing to change
+    MANUAL = "manual"  # left to the store's staff
 
 
 class StoredStatus(StrEnum):
@@ -161,6 +171,7 @@ class StoredOrder:
     the last `ShippingUpdate` written: empty before the first, and None if the store takes none.
     `items_reference` is the same for an `ItemsUpdate`, and `holds_reference` for a `HoldsUpdate`.
     `address` has the store's values for `ADDRESS_FIELDS`, if it gives them.
+    `adjustments` has the `Progress` of each of the connector's `Adjustments`, by name.
     """
 
     id: str
@@ -180,6 +191,7 @@ class StoredOrder:
     items_reference: str | None = field(default=None, compare=False)
     holds_reference: str | None = field(default=None, compare=False)
     address: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
+    adjustments: dict[str, str] = field(default_factory=dict, compare=False, repr=False)
 
     @property
     def refunded(self) -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import datetime
 
 from orders.base.erased import ERASED
-from orders.core.order_units import is_cancelled_unshipped, parcels_of
+from orders.core.order_units import parcels_of
 from orders.core.replacements import last_shipped_at
 from orders.core.shipments import is_pickup
 from orders.models import Order, ShippingCorrection
@@ -17,14 +17,18 @@ from orders.stores.records import AddressCorrection, OrderSnapshot, ShippingUpda
 PARCEL_FIELDS = {"carrier", "tracking_number", "tracking_url"}
 
 
-def snapshot_of(order: Order, *, shipping: ShippingUpdate | None = None) -> OrderSnapshot:
+def snapshot_of(
+    order: Order, *, shipping: ShippingUpdate | None = None, returns_codes: bool = False
+) -> OrderSnapshot:
     """Return an order for its store. Only an order with refunds costs queries beyond `checkout`.
 
     A store's total is the agreed one, so the rest of a partial capture counts as a refund.
     """
     checkout, captured = order.checkout, order.amount_captured
     uncaptured = max(order.amount_total - captured, 0) if captured else 0
-    refunds, items = refunds_and_items(order)
+    quote = Quote.load(checkout.pricing["quote"]) if checkout.pricing else None
+    returned = quote.discounts if quote and returns_codes else ()
+    refunds, items = refunds_and_items(order, tuple(discount.code for discount in returned))
     return OrderSnapshot(
         order_id=order.id,
         currency=order.currency,
@@ -33,7 +37,7 @@ def snapshot_of(order: Order, *, shipping: ShippingUpdate | None = None) -> Orde
         shipping_amount=checkout.shipping_amount,
         tax_amount=checkout.tax_amount,
         discount_amount=checkout.discount_amount,
-        quote=Quote.load(checkout.pricing["quote"]) if checkout.pricing else None,
+        quote=quote,
         buyer=checkout.buyer | order.buyer,
         shipping_address=order.shipping_address,
         metadata=order.metadata,
@@ -42,7 +46,6 @@ def snapshot_of(order: Order, *, shipping: ShippingUpdate | None = None) -> Orde
         created_at=order.created_at,
         is_paid=is_captured(order) and not order.capture_failed,
         is_cancelled=order.status == Order.Status.CANCELLED,
-        is_cancelled_unshipped=is_cancelled_unshipped(order),
         refunds=refunds,
         items=items,
         kept=captured - order.amount_refunded,

@@ -1,9 +1,9 @@
 """Bring a store's copy of one order up to date, writing nothing twice.
 
 A sync reads the copy and writes only what it lacks: the order, then its payment or cancellation,
-then refunds, items, shipping and any notes. Each write is announced in the database first. If its
-outcome stays unknown, the next sync looks for it, and does not take its absence as proof while it
-could still be running.
+then refunds, items, shipping, adjustments and any notes. Each write is announced in the database
+first. If its outcome stays unknown, the next sync looks for it, and does not take its absence as
+proof while it could still be running.
 
 Shipping holds are written before the payment, and lifted after everything that changes the parcel.
 """
@@ -18,8 +18,9 @@ from typing import Protocol, TypeVar
 import structlog
 
 from audit.masking import error_line
-from orders.stores import results, writes
+from orders.stores import adjustments, results, writes
 from orders.stores.base import (
+    Adjustments,
     Connector,
     HoldsUpdates,
     ItemsUpdates,
@@ -33,8 +34,8 @@ from orders.stores.base import (
 from orders.stores.compare import unrecorded_refunds
 from orders.stores.holds import holds_update
 from orders.stores.leases import Lease
-from orders.stores.notes import holds_note, notes_for
-from orders.stores.records import HoldsUpdate, Note, StoredOrder, StoredStatus
+from orders.stores.notes import holds_note, notes_for, restock_note
+from orders.stores.records import HoldsUpdate, Note, Progress, Refund, StoredOrder, StoredStatus
 from orders.stores.registry import connector_for
 from orders.stores.transport import time_limit
 
@@ -101,13 +102,39 @@ class _Sync:
             stored = self._write("cancel", partial(connector.record_cancellation, order, stored))
         elif stored.status == StoredStatus.OPEN and order.is_paid and not stored.is_paid:
             stored = self._write(writes.PAY, partial(connector.record_payment, order, stored))
-        refunds = unrecorded_refunds(order, stored)
+        # Restocks come first, since a copy takes none after its last refund.
+        refunds = [*self._due_restocks(stored), *unrecorded_refunds(order, stored)]
         for refund in refunds:
             name = f"refund {refund.reference}"
-            self._write(name, partial(connector.record_refund, order, stored, refund))
+            try:
+                self._write(name, partial(connector.record_refund, order, stored, refund))
+            except WriteRejected:
+                if refund.amount:
+                    raise
+                continue  # a note leaves the restock to staff
             stored = self.stored = replace(stored, refunds=(*stored.refunds, refund))
         copy = connector.read_order(order.order_id, stored.id) if refunds else stored
-        return copy and self._update_shipping(self._update_items(copy))
+        return copy and self._adjust(self._update_shipping(self._update_items(copy)))
+
+    def _due_restocks(self, stored: StoredOrder) -> list[Refund]:
+        """Leave out those that staff have been asked to make."""
+        connector, refunds = self._connector, adjustments.unrecorded_restocks(self.order, stored)
+        if not (refunds and isinstance(connector, Adjustments) and adjustments.can_restock(stored)):
+            return []
+        return [r for r in refunds if not connector.has_note(stored, restock_note(self.order, r))]
+
+    def _adjust(self, stored: StoredOrder) -> StoredOrder:
+        connector, order = self._connector, self.order
+        if stored.status == StoredStatus.DELETED or not isinstance(connector, Adjustments):
+            return stored
+        for parcel in adjustments.replacements(order):
+            for name, units in adjustments.deductions(parcel).items():
+                if stored.adjustments.get(name) in (None, Progress.STARTED):
+                    send = partial(connector.deduct_stock, order, stored, name, units)
+                    stored = self._write(name, send)
+        if adjustments.are_codes_due(order, stored):
+            return self._write(adjustments.CODES, partial(connector.return_codes, order, stored))
+        return stored
 
     def _update_holds(self, stored: StoredOrder, update: HoldsUpdate) -> StoredOrder:
         connector = self._connector
@@ -207,6 +234,7 @@ def _visible_writes(stored: StoredOrder) -> set[str]:
     names = {writes.CREATE, *(f"refund {refund.reference}" for refund in stored.refunds)}
     names |= {f"shipping {stored.shipping_reference}", f"items {stored.items_reference}"}
     names.add(f"holds {stored.holds_reference}")
+    names |= {name for name, value in stored.adjustments.items() if value != Progress.STARTED}
     if stored.is_paid:
         names.add(writes.PAY)
     return names | {"cancel"} if stored.status == StoredStatus.CANCELLED else names

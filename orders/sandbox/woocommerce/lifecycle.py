@@ -55,11 +55,14 @@ def set_status(shop: Shop, order: Record, status: str) -> None:
         order["completed"] = shop.now
     if status == "completed" or (status in TAKES_STOCK and previous in UNPAID):
         _send_email(shop, order, status)
-    if status in TAKES_STOCK + RETURNS_STOCK:
+    if status in TAKES_STOCK or (status in RETURNS_STOCK and order.get("stock_reduced", True)):
+        order["stock_reduced"] = status in TAKES_STOCK
         _move_stock(shop, order, take=status in TAKES_STOCK)
+    was_counted = order.get("coupons_counted", previous not in RETURNS_COUPONS)
+    is_counted = was_counted if status == "refunded" else status not in RETURNS_COUPONS
+    order["coupons_counted"] = is_counted
     for line in order["coupon_lines"]:
-        change = (previous in RETURNS_COUPONS) - (status in RETURNS_COUPONS)
-        coupons.count_use(shop, line["code"], order, change)
+        coupons.count_use(shop, line["code"], order, is_counted - was_counted)
     if status == "refunded" and (rest := refundable(shop, order)):
         refund(shop, order, rest, "Order fully refunded.")
 

@@ -148,6 +148,9 @@ def _write_fields(shop: Shop, order: Record, params: Params) -> None:
     for entry in [entry for entry in order["meta_data"] if entry["key"] in names]:
         order["shipping"][names[entry["key"]]] = entry["value"]
         order["meta_data"].remove(entry)
+    for entry in [entry for entry in order["meta_data"] if entry["key"] == "_order_stock_reduced"]:
+        order["stock_reduced"] = entry["value"] == "yes"
+        order["meta_data"].remove(entry)
     order_lines.write_lines(shop, order, params)
 
 

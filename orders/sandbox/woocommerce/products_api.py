@@ -6,7 +6,7 @@ import re
 from functools import partial
 from zlib import crc32
 
-from . import attributes, products
+from . import attributes, order_lines, products
 from .shop import Record, Shop
 from .wire import ApiError, Params, Reply, list_posts, paginate
 
@@ -53,6 +53,16 @@ def show_product(shop: Shop, params: Params, product_id: int) -> Reply:
     if product is None:
         raise ApiError(404, "woocommerce_rest_product_invalid_id", "Invalid ID.")
     return Reply(_render(shop, product))
+
+
+def update_stock(shop: Shop, params: Params, product_id: int) -> Reply:
+    """A variation that shares its parent's count does not change it."""
+    if product := shop.get("products", product_id):
+        if product["stock"] is not None:
+            product["stock"] += params.integer("inventory_delta", 0)
+        product.setdefault("meta_data", [])
+        order_lines.write_meta(shop, product, params)
+    return show_product(shop, params, product_id)
 
 
 def list_taxonomy(shop: Shop, params: Params, taxonomy: str) -> Reply:
@@ -154,7 +164,7 @@ def _render(shop: Shop, product: Record) -> Record:
         "images": [{"id": 1, "src": product["image"], "alt": ""}] if product["image"] else [],
         "attributes": attributes.render(shop, product),
         "variations": [variation["id"] for variation in variations],
-        "meta_data": [],
+        "meta_data": product.get("meta_data", []),
         "stock_status": status,
         "_links": {"self": [{"href": shop.link(f"products/{product['id']}")}]},
     }

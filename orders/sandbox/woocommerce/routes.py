@@ -29,6 +29,8 @@ ROUTES: list[tuple[str, str, Callable[..., Reply]]] = [
     ("GET", "products", products_api.list_products),
     ("GET", r"products/(\d+)", products_api.show_product),
     ("GET", r"products/(\d+)/variations", products_api.list_variations),
+    ("PUT", r"products/(\d+)", products_api.update_stock),
+    ("PUT", r"products/\d+/variations/(\d+)", products_api.update_stock),
     ("GET", "variations", products_api.list_variations),
     ("GET", r"settings/(\w+)", settings_api.list_settings),
     ("GET", r"settings/(\w+)/(\w+)", settings_api.show_setting),

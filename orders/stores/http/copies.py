@@ -86,7 +86,8 @@ def items_document(order: OrderSnapshot, update: ItemsUpdate) -> dict[str, Any]:
     for refund in refunds:
         for line in refund["line_items"]:
             del line["restock"]
-    return {"reference": update.reference, "removals": removals, "refunds": refunds}
+    codes = {"returned_codes": list(update.returned_codes)} if update.returned_codes else {}
+    return {"reference": update.reference, "removals": removals, "refunds": refunds, **codes}
 
 
 def holds_document(order: OrderSnapshot, update: HoldsUpdate) -> dict[str, Any]:

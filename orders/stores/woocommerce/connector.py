@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from datetime import timedelta
 from typing import Any, ClassVar
 
+from orders.base.order_items import ItemQuantity
 from orders.currencies import is_currency, row_of
 from orders.stores.base import StoreUnavailable, UnknownProducts
 from orders.stores.quotes import Cart, ProductPage, Quote
@@ -92,6 +93,14 @@ class WooCommerce:
         self, order: OrderSnapshot, stored: StoredOrder, update: ShippingUpdate
     ) -> StoredOrder:
         return OrderWriter(self._client).record_shipping(order, stored, update)
+
+    def deduct_stock(
+        self, order: OrderSnapshot, stored: StoredOrder, name: str, units: ItemQuantity
+    ) -> StoredOrder:
+        return OrderWriter(self._client).deduct_stock(order, stored, name, units)
+
+    def return_codes(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        return OrderWriter(self._client).return_codes(order, stored)
 
     def has_note(self, stored: StoredOrder, note: Note) -> bool:
         return OrderWriter(self._client).has_note(stored, note)

@@ -18,6 +18,7 @@ EXACT_TAX_KEY = "_sarvex_exact_tax"
 # A custom field with the codes that the store should count, and its reasons for rejecting any.
 CODES_KEY, REJECTION_KEY = "Discount codes", "_sarvex_coupon_error"
 SHIPPING_KEY = "_sarvex_shipping"
+ADJUSTMENT_PREFIX = "_sarvex_adjustment_"
 # A custom field with a corrected address that Sarvex could not give the order.
 UNAPPLIED_ADDRESS_KEY = "Corrected address"
 TRACKING_KEY = "_wc_shipment_tracking_items"
@@ -39,7 +40,7 @@ FIELDS = (
 LINE_FIELDS = "prices_include_tax,needs_processing,line_items,shipping_lines,fee_lines"
 # Without `dp`, amounts are rounded to the store's current number of decimals.
 SUMMARY = {"dp": "6", "_fields": FIELDS}
-DETAIL = {"dp": "6", "_fields": f"{FIELDS},{LINE_FIELDS}"}
+DETAIL = {"dp": "6", "_fields": f"{FIELDS},date_completed_gmt,{LINE_FIELDS}"}
 
 
 def copy_of(record: dict[str, Any]) -> StoredOrder | None:
@@ -68,6 +69,11 @@ def copy_of(record: dict[str, Any]) -> StoredOrder | None:
         problems=(*_coupon_problems(record), *_address_problems(record)),
         shipping_reference=str(meta_value(record, SHIPPING_KEY) or ""),
         address=stored_address(record.get("shipping") or {}),
+        adjustments={
+            entry["key"].removeprefix(ADJUSTMENT_PREFIX): str(entry["value"])
+            for entry in _meta_entries(record)
+            if str(entry["key"]).startswith(ADJUSTMENT_PREFIX) and entry["value"]
+        },
     )
 
 
@@ -127,10 +133,13 @@ def _refund(record: dict[str, Any], currency: str) -> Refund:
 
 
 def meta_value(record: dict[str, Any], key: str) -> object:
+    return next((entry["value"] for entry in _meta_entries(record) if entry["key"] == key), None)
+
+
+def _meta_entries(record: dict[str, Any]) -> list[dict[str, Any]]:
     entries = record["meta_data"]
     # PHP encodes a list with gaps, which a plugin's filter can leave, as an object.
-    entries = entries.values() if isinstance(entries, dict) else entries
-    return next((entry["value"] for entry in entries if entry["key"] == key), None)
+    return list(entries.values() if isinstance(entries, dict) else entries)
 
 
 def _tracking(record: dict[str, Any]) -> tuple[str | None, str | None]:

@@ -9,10 +9,12 @@ from itertools import combinations
 from math import ceil
 from typing import Any
 
+from orders.base.order_items import ItemQuantity
 from orders.currencies import decimal_text
+from orders.stores.adjustments import CODES
 from orders.stores.base import StoreError, StoreUnavailable, WriteRejected, WriteUnconfirmed
-from orders.stores.records import Note, OrderSnapshot, Refund, ShippingUpdate, StoredOrder
-from orders.stores.woocommerce import copies, new_orders, shipping
+from orders.stores.records import Note, OrderSnapshot, Progress, Refund, ShippingUpdate, StoredOrder
+from orders.stores.woocommerce import copies, new_orders, shipping, stock
 from orders.stores.woocommerce.client import UNKNOWN_ORDER, Client, Rejected
 from orders.stores.woocommerce.corrections import (
     Correction,
@@ -20,7 +22,7 @@ from orders.stores.woocommerce.corrections import (
     corrections_for,
     restore_subtotals,
 )
-from orders.stores.woocommerce.refund_lines import KINDS, refund_lines
+from orders.stores.woocommerce.refund_lines import KINDS, refund_lines, stored_line
 from orders.stores.woocommerce.responses import expected_shape
 from orders.stores.woocommerce.values import plain_name
 
@@ -92,6 +94,51 @@ class OrderWriter:
             return _copy(
                 self._update(order, record, shipping.final_update(update, address, record))
             )
+
+    def deduct_stock(
+        self, order: OrderSnapshot, stored: StoredOrder, name: str, units: ItemQuantity
+    ) -> StoredOrder:
+        """The attempt is recorded in the copy first, where it outlasts a restore of Sarvex."""
+        record = self._read_again(order, stored)
+
+        def mark(progress: str) -> StoredOrder:
+            return _copy(self._update(order, record, {"meta_data": [_progress(name, progress)]}))
+
+        with expected_shape():
+            line = stored_line(order, record, units["index"])
+            count = stock.find_count(self._client, line) if line else None
+        if count is None:
+            return mark(Progress.SKIPPED if line else Progress.MANUAL)
+        if name in _copy(record).adjustments:
+            return mark(Progress.DONE if count.last_deduction == name else Progress.MANUAL)
+        if name not in mark(Progress.STARTED).adjustments:
+            raise WriteUnconfirmed("The store's response does not show the update.")
+        try:
+            stock.deduct(self._client, count, name, units["quantity"])
+        except WriteRejected:
+            return mark(Progress.MANUAL)
+        except StoreUnavailable:
+            mark("")
+            raise
+        return mark(Progress.DONE)
+
+    def return_codes(self, order: OrderSnapshot, stored: StoredOrder) -> StoredOrder:
+        """Cancelled returns a coupon's use, once, and Refunded does not count it again.
+
+        The order must not stay Cancelled, which would take its sale out of past reports.
+        """
+        record = self._read_again(order, stored)
+        if CODES not in _copy(record).adjustments and (outcome := _codes_outcome(record)):
+            return _copy(self._update(order, record, {"meta_data": [_progress(CODES, outcome)]}))
+        # Without `_order_stock_reduced`, Cancelled does not restock the units that the order has.
+        for status, progress, is_reduced in (
+            ("cancelled", Progress.STARTED, "no"),
+            ("refunded", Progress.DONE, "yes"),
+        ):
+            flag = {"key": "_order_stock_reduced", "value": is_reduced}
+            body = {"status": status, "meta_data": [_progress(CODES, progress), flag]}
+            record = self._update(order, record, body)
+        return _copy(record)
 
     def has_note(self, stored: StoredOrder, note: Note) -> bool:
         notes = self._client.get_list(f"orders/{stored.id}/notes", {"_fields": "note"})
@@ -170,6 +217,20 @@ class OrderWriter:
                 with suppress(WriteRejected):
                     record = self._update(order, record, body)
         return record
+
+
+def _progress(name: str, progress: str) -> Record:
+    return {"key": copies.ADJUSTMENT_PREFIX + name, "value": progress}
+
+
+def _codes_outcome(record: Record) -> Progress | None:
+    """Return how the return of the coupons ends if the order must keep its status."""
+    is_counted = record["coupon_lines"] and record["status"] not in ("cancelled", "failed", "trash")
+    if not is_counted or record["date_completed_gmt"]:
+        return Progress.SKIPPED
+    # After a floating-point error, WooCommerce adds an empty refund at each change to Refunded.
+    has_residue = not all(refund.reference or refund.amount for refund in _copy(record).refunds)
+    return Progress.MANUAL if has_residue else None
 
 
 def _uncounted(record: Record, codes: Sequence[str]) -> list[str]:

@@ -14,6 +14,7 @@ from typing import Any
 from orders.base.shares import portion, spread
 from orders.core.order_account import RefundPart
 from orders.currencies import row_of
+from orders.stores.adjustments import restocks
 from orders.stores.records import OrderSnapshot, Refund
 from orders.stores.woocommerce import copies
 from orders.stores.woocommerce.lines import FEES, ITEMS, SHIPPING, TAX_FEE, lines_of
@@ -78,14 +79,20 @@ def refund_lines(
         _take_amounts(refund, lines, items, order.currency)
         _take_units(order, refund, items, {copies.refund_reference(entry) for entry in earlier})
     rest = decimal(record["total"]) - sum(decimal(entry["amount"]) for entry in earlier)
-    if major(refund.amount, order.currency) >= rest:
+    if refund.amount and major(refund.amount, order.currency) >= rest:
         for line in lines:
             line.take_all()
             line.taken_units = line.units
     # WooCommerce restocks every unit that a refund names, or none.
-    restocks = any(line.restocked for line in lines)
-    entries = (_entry(line, line.restocked if restocks else line.taken_units) for line in lines)
-    return {"line_items": list(filter(None, entries)), "api_restock": restocks}
+    is_restock = any(line.restocked for line in lines)
+    entries = (_entry(line, line.restocked if is_restock else line.taken_units) for line in lines)
+    return {"line_items": list(filter(None, entries)), "api_restock": is_restock}
+
+
+def stored_line(order: OrderSnapshot, record: Record, index: int) -> Record | None:
+    """Return the store's line for one of the order's, unless staff have removed it."""
+    items = _match_items(order, [line for line in _lines_left(record, ()) if line.kind == ITEMS])
+    return items[index].record if index in items else None
 
 
 def _lines_left(record: Record, refunds: Sequence[Record]) -> list[_Line]:
@@ -166,6 +173,7 @@ def _take_units(
     order: OrderSnapshot, refund: Refund, items: dict[int, _Line], recorded: set[str]
 ) -> None:
     others = [r for r in order.refunds if r.parts and r.reference != refund.reference]
+    others += [r for r in restocks(order) if r.reference in recorded]
     for index, part in enumerate(refund.parts[:-1]):
         if (line := items.get(index)) is None:
             continue

@@ -8,7 +8,11 @@ from django.utils import timezone
 
 from orders.anomalies.anomaly_kinds import STORE_ORDER_DOUBLED
 from orders.models import Finding, Order
+from orders.stores.adjustments import restocks
+from orders.stores.base import Adjustments
 from orders.stores.notes import item_notes
+from orders.stores.records import Note
+from orders.stores.registry import connector_class
 from orders.stores.retry import writes_again
 from orders.stores.snapshots import snapshot_of
 from orders.ui.stores.retry_step import PERMISSION
@@ -26,8 +30,15 @@ def sync_context(viewer: Viewer, order: Order | None) -> dict[str, Any]:
     return {
         "sync": status,
         "doubled": doubled,
-        "item_notes": list(item_notes(snapshot_of(order))) if row.lacks_items else [],
+        "item_notes": _item_notes(order, row.store.kind) if row.lacks_items else [],
         "has_store_problem": status.has_problem or bool(doubled),
         "may_retry": viewer.may(PERMISSION),
         "retry_writes_again": writes_again(row, order),
     }
+
+
+def _item_notes(order: Order, kind: str) -> list[Note]:
+    """A store that Sarvex restocks gets a note of its own about any units that are left."""
+    snapshot = snapshot_of(order)
+    is_restocked = issubclass(connector_class(kind), Adjustments)
+    return list(item_notes(snapshot, [] if is_restocked else restocks(snapshot)))

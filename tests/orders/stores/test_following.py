@@ -277,7 +277,7 @@ class TestAnHttpStore:
         assert store.received("order.update_shipping") == []
 
 
-def test_woocommerce_gets_one_note_to_deduct_a_replacement(shop, woo):
+def test_woocommerce_gets_one_note_of_a_replacement(shop, woo):
     order_id = buy(shop)
     do(shop, order_id, "ship")
     sync(order_id)

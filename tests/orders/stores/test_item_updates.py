@@ -40,7 +40,7 @@ class TestWooCommerce:
 
     @BY_AMOUNT
     @pytest.mark.parametrize("is_recorded", [True, False])
-    def test_gets_one_note_for_an_assignment_and_later_refunds(self, acme, woo, verb, is_recorded):
+    def test_restocks_an_assignment_and_later_refunds(self, acme, woo, verb, is_recorded):
         woo.edit_product("TEE", name="Tee")
         order_id = take_amount(acme, verb)
         if is_recorded:
@@ -48,14 +48,15 @@ class TestWooCommerce:
 
         assign(acme, order_id)
         sync(order_id)
+        assert "back in stock by hand" not in member_of(acme, "shipper").see(f"/orders/{order_id}")
         do(acme, order_id, "refund", line_items=units(3), restock=True)
         sync(order_id)
         do(acme, order_id, "refund")
         sync(order_id)
 
-        [note] = notes(woo)
-        assert "Do not pack 1 × Tee. Put 1 × Tee back in stock by hand." in note
-        assert (woo.stock("MUG"), woo.stock("TEE")) == (10, 9)
+        [note] = [note for note in notes(woo) if "[Sarvex: holds" not in note]
+        assert "Do not pack 1 × Tee. Enter no refund." in note
+        assert (woo.stock("MUG"), woo.stock("TEE")) == (10, 10)
         assert net_tax(woo) == {"State": 0, "City": 0}
 
     def test_is_told_the_tax_of_the_assigned_items(self, acme, woo):
@@ -80,15 +81,6 @@ class TestWooCommerce:
         assert "Do not pack 1 × Sample." in note
         assert "stock" not in note
         assert woo.refunds() == []
-
-    def test_is_told_that_a_cancelled_order_still_uses_its_coupon(self, acme, woo):
-        woo.add_coupon("once", "10", usage_limit=1)
-        order_id = buy(acme, discount_codes=["once"])
-
-        do(acme, order_id, "refund")
-        sync(order_id)
-
-        assert "still counts its use of once" in notes(woo)[-1]
 
 
 class TestHttpStore:
@@ -131,3 +123,16 @@ class TestHttpStore:
         assert sum(refund["line_items"][0]["amount"] for refund in refunds) == 2592
         assert store.received("order.update_items") == []
         assert "Do not pack 1 × Poster." in member_of(acme, "shipper").see(f"/orders/{order_id}")
+
+    @pytest.mark.parametrize("is_shipped", [True, False])
+    def test_gets_the_codes_of_an_order_that_ends_unshipped(self, acme, store, is_shipped):
+        order_id = buy(acme, items(MUG=1), discount_codes=["WELCOME10"])
+        if is_shipped:
+            do(acme, order_id, "ship")
+
+        do(acme, order_id, "refund")
+        sync(order_id)
+        sync(order_id)
+
+        codes = [each["items"]["returned_codes"] for each in store.received("order.update_items")]
+        assert codes == ([] if is_shipped else [["WELCOME10"]])

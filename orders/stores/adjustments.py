@@ -1,0 +1,64 @@
+"""The stock and discount codes that Sarvex has to adjust in a store. Pure functions."""
+
+from __future__ import annotations
+
+from orders.base.order_items import ItemQuantity, Parcel
+from orders.core.order_account import RefundPart
+from orders.stores.records import OrderSnapshot, Progress, Refund, StoredOrder, StoredStatus
+
+CODES = "codes"
+
+
+def restocks(order: OrderSnapshot) -> list[Refund]:
+    """Return a refund of no money for each removal that puts units back in stock."""
+    refunds = []
+    for removal in order.items.removals if order.items else ():
+        units = {line.index: line.restocked for line in removal.lines}
+        counts = [units.get(index, 0) for index in range(len(order.line_items) + 1)]
+        if any(counts):
+            parts = tuple(RefundPart(amount=0, tax=0, quantity=n, restocked=n) for n in counts)
+            reference, reason = f"restock {removal.id}", "Items taken off the order"
+            refunds.append(Refund(reference=reference, amount=0, reason=reason, parts=parts))
+    return refunds
+
+
+def unrecorded_restocks(order: OrderSnapshot, stored: StoredOrder) -> list[Refund]:
+    """An unpaid or cancelled copy has no stock to put back."""
+    if not stored.is_paid or stored.status == StoredStatus.CANCELLED:
+        return []
+    recorded = {refund.reference for refund in stored.refunds}
+    return [refund for refund in restocks(order) if refund.reference not in recorded]
+
+
+def can_restock(stored: StoredOrder) -> bool:
+    """Staff may have restocked with their own refund, and one after the last counts as full."""
+    is_refunded = stored.status == StoredStatus.REFUNDED or stored.refunded >= (stored.total or 1)
+    return not is_refunded and all(refund.reference for refund in stored.refunds)
+
+
+def replacements(order: OrderSnapshot) -> list[Parcel]:
+    parcels = order.shipping.parcels if order.shipping else ()
+    return [parcel for parcel in parcels if "replaces" in parcel]
+
+
+def deductions(parcel: Parcel) -> dict[str, ItemQuantity]:
+    """Return a replacement's lines by the name of their adjustment."""
+    return {f"{parcel['id']}_{item['index']}": item for item in parcel["line_items"]}
+
+
+def limited_codes(order: OrderSnapshot) -> list[str]:
+    """Return the codes to give back that have a usage limit."""
+    if not (order.quote and order.items and order.items.returned_codes):
+        return []
+    return [
+        discount.code
+        for discount in order.quote.discounts
+        if (discount.uses_left, discount.buyer_uses_left) != (None, None)
+    ]
+
+
+def are_codes_due(order: OrderSnapshot, stored: StoredOrder) -> bool:
+    """Whether their return has to be finished, or can begin because the copy has no money left."""
+    if progress := stored.adjustments.get(CODES):
+        return progress == Progress.STARTED
+    return bool(limited_codes(order)) and stored.refunded == stored.total
