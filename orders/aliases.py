@@ -12,6 +12,8 @@ ALIASES: dict[str, str] = {
     "idempotency.nudges": "idempotency.wake_ups",
     "idempotency.reap": "idempotency.prune",
     "idempotency.turns": "idempotency.fair_share",
+    "orders.admin.showing:DO_NOT_SHIP": "orders.retired:DO_NOT_SHIP",
+    "orders.admin.showing:GOING_BACK": "orders.retired:GOING_BACK",
     "orders.api.anomalies": "orders.api.rest.anomalies",
     "orders.api.buyer_page": "orders.api.buyer.buyer_page",
     "orders.api.buyer_responses": "orders.api.buyer.buyer_responses",

@@ -51,7 +51,7 @@ class Hold:
     advice: str = ""
     detail: str = ""
     # Whether another table gives it. The order's amounts do not include such a dispute yet.
-    is_found: bool = field(default=False, compare=False)
+    is_found: bool = field(default=False, compare=False, kw_only=True)
 
     @property
     def label(self) -> str:

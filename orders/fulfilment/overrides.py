@@ -4,9 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from idempotency.rows import Rows
-from orders.core import audit_lines
-from orders.core.audit_lines import Origin
 from orders.core.rules.order_rules import BeingRefunded, InvalidTransition
 from orders.core.shipping_holds import Code, Hold
 from orders.models import Order
@@ -47,23 +44,6 @@ def refuse_if_held(
         preconditions=[{"name": name, "passed": False} for name in dict.fromkeys(names)],
         violations=violations,
     )
-
-
-def override_entries(
-    order: Order, holds: Sequence[Hold], *, despite: Collection[str], origin: Origin
-) -> Rows:
-    """Return the audit entry that names the overridden holds, if there are any."""
-    overridden = {hold.code.value: hold.message for hold in holds if hold.code in despite}
-    if not overridden:
-        return []
-    entry = audit_lines.of_order(
-        order,
-        "override_holds",
-        origin=origin,
-        handler_response={"shipping_holds": list(overridden)},
-        error_message=" ".join(overridden.values()),
-    )
-    return [entry]
 
 
 def _is_payment_hold(hold: Hold, order: Order) -> bool:

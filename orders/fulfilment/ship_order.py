@@ -13,6 +13,7 @@ from orders.base.order_items import PlannedParcel
 from orders.base.tracking_links import carrier_link
 from orders.core.api_objects.documents import order_document
 from orders.core.audit_lines import Origin
+from orders.core.hold_overrides import override_entries
 from orders.core.order_account import account_of
 from orders.core.owed_units import is_only_owed, owed_units
 from orders.core.responses import done
@@ -24,7 +25,7 @@ from orders.core.rules.order_rules import (
 from orders.core.rules.restore_rules import refuse_after_restore
 from orders.core.shipping_holds import HOLDS, Code, Hold, shipping_holds
 from orders.errors import Refusal
-from orders.fulfilment.overrides import override_entries, refuse_if_held
+from orders.fulfilment.overrides import refuse_if_held
 from orders.fulfilment.parcel_contents import CHANGED, left_to_ship, parcel_contents, shipping_error
 from orders.fulfilment.replacement_contents import replacement_contents
 from orders.fulfilment.replacement_holds import replacement_holds

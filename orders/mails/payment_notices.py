@@ -6,10 +6,10 @@ from zoneinfo import ZoneInfo
 
 from django.urls import reverse
 
-from orders.anomalies.current_holds import holds_of
 from orders.core.refund_failures import failure_reason
 from orders.core.refunds_owed import amounts_owed
 from orders.core.shipped_refunds import CHECK_PARCELS, has_shipped_despite_refund
+from orders.core.shipping_holds import Code, shipping_holds
 from orders.core.wording import provider_name
 from orders.currencies import format_amount
 from orders.mails.write import Letter, link
@@ -29,7 +29,10 @@ def dispute_opened(dispute: ExternalMovement, order: Order, *, status: str) -> L
         summary = f"The buyer disputed {money} of order {number}."
     reason = dispute.reason.replace("_", " ").rstrip(".") or "not given"
     paragraphs = [summary, f"Reason: {reason}.", _dispute_advice(dispute, order)]
-    if reasons := ", ".join(hold.noun for hold in holds_of(order)):
+    found = {code: "" for code in order.noted_holds or () if code != Code.INQUIRY}
+    if order.external_movements.filter(status=Status.INQUIRY).exists():  # these are noted late
+        found[Code.INQUIRY] = ""
+    if reasons := ", ".join(hold.noun for hold in shipping_holds(order, found)):
         paragraphs.append(f"Do not ship this order. On hold: {reasons}.")
     return order_notice(Mail.Kind.DISPUTE, order, subject, paragraphs)
 

@@ -14,9 +14,9 @@ from orders.base import storable
 from orders.core import audit_lines, events, locks
 from orders.core.address_books import note_stored_address
 from orders.core.audit_lines import Origin
+from orders.core.hold_overrides import override_entries
 from orders.core.order_units import parcels_of
 from orders.core.shipping_holds import shipping_holds
-from orders.fulfilment.overrides import override_entries
 from orders.models import Order, StockHold, StoreOrder
 from orders.models.orders import is_captured
 from orders.payments.effects import balance
