@@ -2,29 +2,31 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
 from django.db.models import Q
 
 from orders.base.order_items import BOUNCED, ItemRefund, money_of, price_of
+from orders.core.order_units import units_of
+from orders.core.rules.item_rules import ItemChoice
 from orders.models import ExternalMovement, Operation, Order
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailedRefund:
-    """`items` are those of its request, and `assigned` the entries that it paid for otherwise."""
+    """`items` are those of its request, and `bounced` the order's entries that it had paid for."""
 
     reference: str
     amount: int
     started_at: datetime
+    failed_at: datetime
     items: ItemRefund | None = None
-    assigned: list[ItemRefund]
-    has_bounced: bool = False
+    bounced: list[ItemRefund]
 
     @property
     def entries(self) -> list[ItemRefund]:
-        return [self.items] if self.items else self.assigned
+        return [self.items] if self.items else self.bounced
 
     @property
     def indexes(self) -> set[int]:
@@ -36,11 +38,30 @@ class FailedRefund:
 
     @property
     def has_goodwill(self) -> bool:
-        return any(money_of(entry) > price_of(entry) for entry in self.assigned)
+        return any(money_of(entry) > price_of(entry) for entry in self.bounced)
 
     @property
     def is_unassigned(self) -> bool:
-        return not self.items and sum(map(money_of, self.assigned)) < self.amount
+        return not self.items and sum(map(money_of, self.bounced)) < self.amount
+
+    @property
+    def replacement(self) -> ItemChoice | None:
+        """The items that a new refund of the same amount takes, if they are known."""
+        if not self.items and list(map(money_of, self.bounced)) != [self.amount]:
+            return None
+        choice = ItemChoice.of(self.entries[0], has_bounced=bool(self.bounced))
+        if choice.is_everything:  # it named nothing
+            return None
+        return choice if self.items else replace(choice, covers={})
+
+    def is_replaced(self, order: Order) -> bool:
+        """Whether other refunds have taken its items. They may have been for less."""
+        entries = (entry for entry in order.item_refunds or () if entry["status"] != BOUNCED)
+        if self.replacement and self.replacement.replaces in {e.get("replaces") for e in entries}:
+            return True
+        lines = [line for line in units_of(order) if line.index in self.indexes]
+        left = (line.bounced if self.bounced else line.refundable for line in lines)
+        return bool(lines) and max(left) <= 0
 
 
 def failed_refunds_of(order: Order) -> list[FailedRefund]:
@@ -57,9 +78,9 @@ def failed_refunds_of(order: Order) -> list[FailedRefund]:
             reference=row.root_id,
             amount=row.amount,
             started_at=row.created_at,
+            failed_at=row.reversed_at or row.settled_at or row.created_at,
             items=row.handler_request.get("items"),
-            assigned=_bounced_with(order, row.root_id),
-            has_bounced=row.reversed_at is not None,
+            bounced=_bounced_with(order, row.root_id),
         )
         for row in ours.order_by("-created_at")
     ] + [
@@ -67,34 +88,35 @@ def failed_refunds_of(order: Order) -> list[FailedRefund]:
             reference=row.operation_name or row.reference,
             amount=row.amount,
             started_at=row.created_at,
-            assigned=_bounced_with(order, row.operation_name or row.reference),
+            failed_at=row.updated_at,
+            bounced=_bounced_with(order, row.operation_name or row.reference),
         )
         for row in external
     ]
 
 
 def unreplaced_failures(order: Order) -> list[FailedRefund]:
-    """Return the failed refunds whose items no other refund has."""
-    taken = {one.get("replaces") for one in order.item_refunds or () if one["status"] != BOUNCED}
-    return [
-        failure
-        for failure in failed_refunds_of(order)
-        if not (failure.items and failure.items.get("replaces", failure.items["id"]) in taken)
-    ]
+    return [failure for failure in failed_refunds_of(order) if not failure.is_replaced(order)]
 
 
-def most_repaid(entry: ItemRefund, failures: list[FailedRefund]) -> int | None:
-    """Return how much of a new entry's money may repay the failures, or None if all of it may."""
+def most_repaid(order: Order, entry: ItemRefund, *, retry_of: str = "") -> int | None:
+    """Return how much of an entry's money may repay failed refunds, or None if all of it may.
+
+    The entry must not be on the order yet. Its own earlier attempts do not count.
+    """
+    failures = [one for one in failed_refunds_of(order) if one.reference != retry_of]
     if not failures or any(failure.is_unassigned for failure in failures):
         return None
+    unreplaced = [failure for failure in failures if not failure.is_replaced(order)]
     # The units of a refund that bounced are marked as `repeated` instead.
-    released = {n for one in failures if one.items and not one.has_bounced for n in one.indexes}
+    released = {index for one in unreplaced if not one.bounced for index in one.indexes}
     same = sum(
         line["amount"] for line in entry["lines"] if line["repeated"] or line["index"] in released
     )
     if any(failure.has_shipping for failure in failures):
         same += entry["shipping_amount"]
-    if same or any(failure.has_goodwill for failure in failures):
+    # What a replacement left unpaid has no units, so only goodwill can name it.
+    if same or unreplaced != failures or any(failure.has_goodwill for failure in failures):
         same += max(money_of(entry) - price_of(entry), 0)
     return same if same < money_of(entry) else None
 

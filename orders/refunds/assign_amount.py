@@ -10,6 +10,7 @@ from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
 from orders.core import audit_lines, mail_events
 from orders.core.api_objects.documents import order_document
+from orders.core.failed_refunds import failed_refunds_of
 from orders.core.order_account import SplitRefund
 from orders.core.refund_records import read_account
 from orders.core.responses import done
@@ -45,7 +46,8 @@ def assign_amount(
         if expected_unassigned not in (None, read_account(order).amount_unassigned):
             raise _conflict(order, CHANGED)
         planned = plan_assignment(order, refund, items, despite_shortfall=despite_shortfall)
-        return refunded_items.as_replacement(planned, order) if items.quantities else planned
+        may_replace = planned.quantities and not planned.skips_bounced
+        return refunded_items.as_replacement(planned, order) if may_replace else planned
 
     return _take_off(claim, "assign_amount", choose, now=now)
 
@@ -66,6 +68,8 @@ def plan_assignment(
         raise _invalid("line_items", "Name the items or shipping, or call the amount goodwill.")
     account = read_account(order)
     source = _source(order, account.unassigned, refund)
+    if source.at < min((one.failed_at for one in failed_refunds_of(order)), default=source.at):
+        items = replace(items, skips_bounced=True)  # it cannot have repaid a later failure
     price = value_of(order, plan_item_refund(order, items))
     cheapest = min(filter(None, map(account.unit_price, items.quantities)), default=0)
     paid, money = (format_amount(n, order.currency) for n in (price, source.unassigned))

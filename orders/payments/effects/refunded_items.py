@@ -16,7 +16,7 @@ from orders.models import DailyRollup, ExternalMovement, Operation, Order
 from orders.payments.effects import stock
 
 
-def hold(order: Order, choice: ItemChoice, paid: int) -> ItemRefund:
+def hold(order: Order, choice: ItemChoice, paid: int, *, retry_of: str = "") -> ItemRefund:
     """Hold what is left of the chosen items for a new refund of the amount `paid`."""
     items = plan_item_refund(order, choice, is_made=True)
     items["paid"] = paid
@@ -26,7 +26,9 @@ def hold(order: Order, choice: ItemChoice, paid: int) -> ItemRefund:
             for refund in read_account(order).unassigned
             if choice.covers.get(refund.reference)
         }
-    if choice.replaces:
+    if (repays := most_repaid(order, items, retry_of=retry_of)) is not None:
+        items["repays"] = repays
+    if choice.replaces and (repays != 0 or retry_of):
         items["replaces"] = choice.replaces
     order.item_refunds = [*(order.item_refunds or ()), items]
     return items
@@ -46,20 +48,7 @@ def hold_for_refund(
     if choice := as_replacement(choice, order) if choice else replaced_by(amount, order, earlier):
         for goodwill in assigned:
             _release(order, goodwill)
-        _hold_beside_failures(order, choice, amount, retry_of=earlier.root_id if earlier else "")
-
-
-def _hold_beside_failures(
-    order: Order, choice: ItemChoice, paid: int, *, retry_of: str = ""
-) -> ItemRefund:
-    """Hold the items, and record how much of their money may repay other, failed refunds."""
-    failures = [one for one in unreplaced_failures(order) if one.reference != retry_of]
-    items = hold(order, choice, paid)
-    if (repays := most_repaid(items, failures)) is not None:
-        items["repays"] = repays
-        if not (repays or retry_of):
-            items.pop("replaces", None)
-    return items
+        hold(order, choice, amount, retry_of=earlier.root_id if earlier else "")
 
 
 def replaced_by(amount: int, order: Order, earlier: Operation | None = None) -> ItemChoice | None:
@@ -68,22 +57,19 @@ def replaced_by(amount: int, order: Order, earlier: Operation | None = None) -> 
     A refund of any other amount may be for something else, so it takes no items.
     """
     if earlier:
-        return _choice_of(earlier.handler_request.get("items"), earlier.reversed_at is not None)
+        first = earlier.handler_request.get("items")
+        return ItemChoice.of(first, has_bounced=bool(earlier.reversed_at)) if first else None
     failed = next((one for one in unreplaced_failures(order) if one.amount == amount), None)
-    items = _choice_of(failed.items, failed.has_bounced) if failed else None
+    items = failed.replacement if failed else None
     return items if items and _is_owed(amount, order) else None
 
 
 def as_replacement(choice: ItemChoice, order: Order) -> ItemChoice:
     """Return the choice, marked as replacing a failed refund of the same units if there is one."""
-    for failed in (ItemChoice.of(one.items) for one in unreplaced_failures(order) if one.items):
+    for failed in filter(None, (one.replacement for one in unreplaced_failures(order))):
         if failed.quantities == choice.quantities:
             return replace(choice, replaces=failed.replaces)
     return choice
-
-
-def _choice_of(items: ItemRefund | None, has_bounced: bool) -> ItemChoice | None:
-    return ItemChoice.of(items, has_bounced=has_bounced) if items else None
 
 
 def _is_owed(amount: int, order: Order) -> bool:
@@ -134,7 +120,7 @@ def succeeded(operation: Operation, order: Order) -> None:
 def made_late(operation: Operation, order: Order, *, reference: str) -> None:
     """Count the items of a refund that was recorded as failed, but exists at the provider."""
     if first := operation.handler_request.get("items"):
-        items = hold(order, ItemChoice.of(first), operation.amount)
+        items = hold(order, ItemChoice.of(first), operation.amount, retry_of=operation.root_id)
         _complete(order, items, {**items, "id": first["id"], "refund": reference})
 
 
@@ -149,7 +135,7 @@ def without_refund(order: Order, choice: ItemChoice) -> None:
 
     They are only held while a refund that covers them is pending.
     """
-    items = _hold_beside_failures(order, choice, 0)
+    items = hold(order, choice, 0)
     covers = items.get("covers", {})
     if not any(one.is_pending and one.reference in covers for one in read_account(order).history):
         _complete(order, items, items)

@@ -156,7 +156,7 @@ class Refund(OrderStep):
             return
         yield (
             f"It counts towards the {format_amount(owed, order.currency)} that the buyer is owed"
-            " after a failed refund. If it is for something else, assign it afterwards."
+            " after a failed refund. For something else, refund another amount and assign it."
         )
         if unassigned := account_of(order).amount_unassigned:
             yield (

@@ -45,6 +45,7 @@ class Money:
     amount: int
     reference: str
     status: str = SUCCEEDED
+    follows_failure: bool = False
     may_repay: frozenset = frozenset()  # the SKUs whose refund had failed before
 
 

@@ -142,7 +142,10 @@ def repay_the_same_amount(sale):
 def assign(sale):
     order = sale.order
     money, amount = sale.random.choice(list(order.unassigned.items()))
-    units = sale.some(order.unrefunded) if sale.chance(0.8) else []
+    left = order.unrefunded
+    if not money.follows_failure:
+        left.sort(key=lambda unit: unit.is_taken_off)
+    units = sale.some(left) if sale.chance(0.8) else []
     while price_of(units) > amount:
         units.pop()
     is_goodwill = not price_of(units) or sale.chance(0.3)

@@ -123,12 +123,14 @@ class Sale:
         self.log.append(f"    {refund.amount} becomes {status}")
         self.stripe.end_refund(refund.reference, status)
         refund.status = status
+        refund.follows_failure |= status == SUCCEEDED and bool(self.order.refunds(FAILED))
         self.order.record()
 
     def _record(self, refund, purpose):
         order = self.order
         failed = [unit for one in order.having(FAILED) if one.refund for unit in one.units]
         refund.may_repay = frozenset(unit.sku for unit in failed if unit in order.unrefunded)
+        refund.follows_failure = bool(order.refunds(FAILED))
         order.money.append(refund)
         if purpose:
             purpose.refund = refund

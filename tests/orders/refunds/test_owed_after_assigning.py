@@ -3,12 +3,19 @@
 import pytest
 
 from orders.core.refunds_owed import amounts_owed
-from tests.orders.refunds.test_unassigned_amounts import MUGS, bounce, buy, refund_outside
+from tests.orders.refunds.test_unassigned_amounts import (
+    MUGS,
+    bounce,
+    buy,
+    counts,
+    refund_outside,
+    ship,
+)
 from tests.people import member_of
-from tests.vat_shop import units
+from tests.vat_shop import buy_items, units
 
 pytestmark = pytest.mark.slow
-GOODWILL, BAG = {"goodwill": True}, {"line_items": units(1)}
+GOODWILL, BAG, MUG = {"goodwill": True}, {"line_items": units(1)}, {"line_items": units(0, 1)}
 
 
 def owed(order_id):
@@ -83,6 +90,63 @@ def test_a_refund_of_several_lines_repays_only_the_failed_one(acme, stripe):
     refund(acme, order_id, {"line_items": units(1, 1)})
 
     assert owed(order_id) == 900
+
+
+def test_an_exact_repayment_takes_the_items_that_the_failed_refund_was_assigned_to(acme, stripe):
+    order_id = buy(acme)
+    mugs = refund_outside(acme, stripe, order_id, 1850)
+    assign(acme, order_id, MUGS | GOODWILL)
+    bounce(acme, stripe, mugs)
+
+    refund(acme, order_id, {"amount": 1850})
+
+    order = acme.order(order_id)
+    assert (owed(order_id), counts(order, "refunded"), order["shipping_holds"]) == (0, [0, 2], [])
+
+
+def test_goodwill_repays_what_smaller_replacements_left_unpaid(acme, stripe):
+    order_id = buy(acme)
+    bounce(acme, stripe, refund(acme, order_id, MUGS))
+    for body in (MUG, MUG | {"amount": 400}, BAG):
+        refund(acme, order_id, body)
+    assert owed(order_id) == 500
+
+    refund(acme, order_id, {"amount": 500})
+    assign(acme, order_id, GOODWILL)
+
+    assert owed(order_id) == 0
+
+
+def test_the_shipping_stays_owed_until_it_is_refunded_again(acme, stripe):
+    order_id, shipping = buy_items(acme, MUG=3, TEE=1), {"shipping_amount": 495}
+    mug, tee = {"line_items": units(1)}, {"line_items": units(0, 1)}
+    bounce(acme, stripe, refund(acme, order_id, tee | shipping))
+
+    for body, left in ((tee, 495), (mug, 495), (shipping, 0)):
+        refund(acme, order_id, body)
+        assert owed(order_id) == left
+
+
+def test_money_from_before_a_failure_is_for_another_unit(acme, stripe):
+    order_id = buy(acme)
+    first = refund(acme, order_id, MUG)
+    refund_outside(acme, stripe, order_id, 900)
+    bounce(acme, stripe, first)
+
+    assign(acme, order_id, MUG)
+
+    assert (owed(order_id), ship(acme, order_id)) == (900, [2, 0])
+
+
+def test_a_failure_that_was_repaid_passes_on_no_items(acme, stripe):
+    order_id = buy(acme)
+    bounce(acme, stripe, refund(acme, order_id, MUG))
+    refund(acme, order_id, {"line_items": units(1, 1)})
+    bounce(acme, stripe, refund_outside(acme, stripe, order_id, 900))
+
+    refund(acme, order_id, {"amount": 900})
+
+    assert (owed(order_id), counts(acme.order(order_id), "refunded")) == (0, [1, 1])
 
 
 def test_the_forms_say_what_counts_towards_the_failed_refund(acme, stripe):
