@@ -128,7 +128,7 @@ def _just_failed(sale):
     return None
 
 
-@action(5, _just_failed)
+@action(15, _just_failed)
 def repay_the_same_amount(sale):
     purpose = replace(_just_failed(sale))
     amount = purpose.refund.amount
@@ -136,6 +136,15 @@ def repay_the_same_amount(sale):
         sale.refund_in_dashboard(amount, purpose)
     else:
         sale.refund("refund", {"amount": amount}, amount, purpose)
+
+
+@action(20, lambda sale: _just_failed(sale) and sale.order.refundable > 300)
+def apologise_for_the_failure(sale):
+    order, amount = sale.order, sale.amount(300)
+    sale.refund_in_dashboard(amount)
+    sale.shop.catch_up()
+    sale.expect(200, "assign", {"refund": order.money[-1].reference, "goodwill": True})
+    order.record(Purpose(assigned={order.money[-1]: amount}))
 
 
 @action(6, lambda sale: sale.order.unassigned)
