@@ -16,6 +16,7 @@ from django.conf import settings
 from orders.clock import RemoteClock, Stopwatch
 from orders.handlers.base import Outcome, Result
 from orders.handlers.connections import MOST_KEPT, answer_within, failed_to_connect
+from orders.handlers.exchanges import begin_exchange
 from orders.handlers.sessions import PunctualAdapter
 
 CONNECT_TIMEOUT = 2.0  # seconds; a connection that takes longer is as good as refused
@@ -72,6 +73,7 @@ class ProviderSession(requests.Session):
                 self._clock.miss(is_reachable=True)
 
     def _send(self, request: requests.PreparedRequest, *, seconds: float) -> requests.Response:
+        exchange = begin_exchange(request.method or "", request.url or "", request.body)
         asked_at = Stopwatch.now()
         with answer_within(seconds):
             response = super().send(
@@ -81,6 +83,8 @@ class ProviderSession(requests.Session):
                 proxies=self._proxies,
                 stream=False,
             )
+        if exchange:
+            exchange.complete(response.status_code, response.headers, response.content)
         answered_at = time_in(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
         if answered_at is not None and "json" in response.headers.get("Content-Type", ""):

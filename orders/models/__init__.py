@@ -37,6 +37,7 @@ from orders.models.platforms import (
     PlatformProfile,
     SigningKey,
 )
+from orders.models.probe_runs import ProbeRun
 from orders.models.provider_accounts import ProviderAccount
 from orders.models.provider_comparisons import ProviderComparison
 from orders.models.provider_credentials import ProviderCredential
@@ -101,6 +102,7 @@ __all__ = [
     "Payout",
     "Platform",
     "PlatformProfile",
+    "ProbeRun",
     "Product",
     "ProductImport",
     "ProviderAccount",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.urls import re_path
 
-from orders.api.buyer import payment_views
+from orders.api.buyer import payment_views, provider_check
 from orders.api.buyer.address_confirmation import address_confirmation
 from orders.api.buyer.buyer_page import buyer_page, buyer_receipt
 from orders.api.buyer.challenges import end_challenge
@@ -12,12 +12,18 @@ from orders.api.buyer.disconnected_links import unless_disconnected
 from orders.api.buyer.request_view import send_request
 
 VISIT = r"^buyer/pay/(?P<checkout_id>\w+)/visit_secret_(?P<secret>[0-9a-f]+)"
+CHECK = r"^buyer/check/run_secret_(?P<secret>[0-9a-f]+)"
+CHECK_STEP = rf"{CHECK}/(?P<step>[0-9a-f]+)"
 
 urlpatterns = [
     re_path(f"{VISIT}$", payment_views.review),
     re_path(f"{VISIT}/attempts$", payment_views.submit),
     re_path(f"{VISIT}/return$", payment_views.returned),
     re_path(f"{VISIT}/cancel$", payment_views.cancel),
+    re_path(f"{CHECK}$", provider_check.show_step),
+    re_path(f"{CHECK_STEP}/card$", provider_check.submit_card),
+    re_path(f"{CHECK_STEP}/return$", provider_check.returned),
+    re_path(f"{CHECK_STEP}/skip$", provider_check.skip),
     re_path(
         r"^buyer/address/(?P<request_id>\w+)_secret_(?P<secret>[0-9a-f]+)$", address_confirmation
     ),

@@ -13,6 +13,7 @@ from django.conf import settings
 
 from orders.clock import Stopwatch
 from orders.handlers.connections import answer_within, punctual_pools
+from orders.handlers.exchanges import begin_exchange
 from orders.handlers.transport import CONNECT_TIMEOUT, clock_at, is_not_connected, time_in
 
 TIME_TIMEOUT = timedelta(seconds=2)  # what time it is takes no work to say
@@ -37,6 +38,7 @@ class _HttpClient(stripe.HTTPClient):
         **_: Any,
     ) -> tuple[Any, int, Mapping[str, str]]:
         """Send a request once. Raises `stripe.APIConnectionError`."""
+        exchange = begin_exchange(method, url, post_data)
         asked_at = Stopwatch.now()
         try:
             with answer_within(self._timeout):
@@ -52,6 +54,8 @@ class _HttpClient(stripe.HTTPClient):
         except urllib3.exceptions.HTTPError as error:
             message = "Stripe did not respond."
             raise stripe.APIConnectionError(message) from error  # type: ignore[no-untyped-call]
+        if exchange:
+            exchange.complete(response.status, response.headers, response.data)
         answered_at = time_in(response.headers)
         # A response without JSON may come from a proxy, whose clock can be wrong.
         if answered_at is not None and "json" in response.headers.get("Content-Type", ""):

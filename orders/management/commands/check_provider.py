@@ -4,22 +4,30 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import timedelta
+from functools import partial
+from pathlib import Path
 from typing import Any
 
+from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
 from orders.currencies import format_amount, is_currency
 from orders.handlers.base import CredentialsRefused, Handler
 from orders.handlers.registry import configured_handlers, handler_for, known_handlers, label_of
+from orders.management.provider_check import report, runner
+from orders.management.provider_check.run import Run
 from orders.management.provider_check.steps import ProviderCheck, Status, Step
+from orders.management.provider_check.suites import suite_of
 from orders.management.provider_check.tokens import MissingTokens, find_tokens, sandbox_account
-from orders.models import Merchant, ProviderCredential
+from orders.merchants.probe_results import account_digest
+from orders.models import Merchant, ProbeRun, ProviderCredential
 
 DEFAULT_AMOUNT = 1000
 SHOP_PAY_WARNING = (
     "Warning: Shopify uses the same credentials in test and live mode, so Sarvex relies on the"
     " stored environment. Unless Shopify Payments is in test mode, this check moves real money."
 )
+PROBE_OPTIONS = ("probes", "browser", "resume", "only", "transcript")
 ROW = "{:<10} {:<14} {:<30} {}"
 
 
@@ -27,7 +35,8 @@ class Command(BaseCommand):
     help = (
         "Run a charge, replay, look-up, refund, authorisation and void against a merchant's test"
         " account, and print each result. Refuses live credentials and creates no orders. Exits"
-        " with an error if a step fails or cannot be confirmed."
+        " with an error if a step fails or cannot be confirmed. With --probes, check each of"
+        " Sarvex's assumptions about the provider, and report which features are safe to use."
     )
 
     def add_arguments(self, parser: CommandParser) -> None:
@@ -53,12 +62,39 @@ class Command(BaseCommand):
             metavar="SECONDS",
             help="how long to wait for each pending outcome (default: 30)",
         )
+        probes = parser.add_argument_group("probes", "Each of these options implies --probes.")
+        probes.add_argument(
+            "--probes", action="store_true", help="run the probes, and store the result for Setup"
+        )
+        probes.add_argument(
+            "--browser", action="store_true", help="print a link for the probes that need a person"
+        )
+        probes.add_argument(
+            "--resume", action="store_true", help="continue the last run's pending probes"
+        )
+        probes.add_argument(
+            "--only",
+            action="append",
+            default=[],
+            metavar="PROBE",
+            help="run this probe; repeatable",
+        )
+        probes.add_argument(
+            "--transcript",
+            type=Path,
+            metavar="FILE",
+            help="the redacted transcript (default: check-MERCHANT-HANDLER.json)",
+        )
 
     def handle(self, *args: Any, **options: Any) -> None:
         merchant = Merchant.objects.filter(id=options["merchant"]).first()
         if merchant is None:
             raise CommandError(f"merchant {options['merchant']} does not exist")
         handler = _test_handler(merchant, options["handler"])
+        _validate_probe_options(handler, options)
+        if options["resume"]:
+            resumed = _resumable(merchant, handler)
+            options |= {"amount": resumed.amount, "currency": resumed.currency}
         currency = (options["currency"] or merchant.currency).lower()
         amount = _amount(handler, options["amount"], currency)
         money = format_amount(amount, currency)
@@ -66,6 +102,13 @@ class Command(BaseCommand):
         if handler.name == "shop_pay":
             self.stderr.write(SHOP_PAY_WARNING)
         self._check_key(handler)
+        if any(options[name] for name in PROBE_OPTIONS):
+            run = self._open_run(
+                merchant, handler, options | {"amount": amount, "currency": currency}
+            )
+            self._probe(run, options["only"], options["transcript"])
+            return
+        self.stderr.write("This is the short check. Before you go live, run it with --probes.")
         sandbox = sandbox_account(merchant, handler.name)
         try:
             tokens = find_tokens(
@@ -75,6 +118,7 @@ class Command(BaseCommand):
             raise CommandError(str(error)) from error
         check = ProviderCheck(
             handler=handler,
+            merchant_id=merchant.id,
             amount=amount,
             currency=currency,
             timeout=timedelta(seconds=max(options["wait"], 0)),
@@ -83,6 +127,55 @@ class Command(BaseCommand):
             capture_mode=ProviderCredential.of(merchant, handler.name).value("capture_mode"),
         )
         self._report(check.run(*tokens), merchant, handler)
+
+    def _open_run(self, merchant: Merchant, handler: Handler, options: dict[str, Any]) -> Run:
+        run_of = partial(
+            Run,
+            handler=handler,
+            suite=suite_of(handler.name),
+            timeout=timedelta(seconds=max(options["wait"], 0)),
+            progress=self.stderr.write,
+            tokens=list(options["token"]),
+            sandbox=sandbox_account(merchant, handler.name),
+            has_person=options["browser"],
+        )
+        if options["resume"]:
+            return run_of(row=_resumable(merchant, handler))
+        if previous := merchant.probe_runs.filter(handler=handler.name).first():
+            self._clean_up(run_of(row=previous))  # its command may have been killed
+        amount, currency = options["amount"], options["currency"]
+        return run_of(row=runner.start(merchant, handler, amount=amount, currency=currency))
+
+    def _probe(self, run: Run, only: list[str], transcript: Path | None) -> None:
+        self.stdout.write(report.HEADING)
+        results = []
+        try:
+            for result in runner.run_probes(run, only):
+                self.stdout.write("\n".join(report.result_lines(result)))
+                results.append(result)
+        finally:
+            is_clean = self._clean_up(run)
+        self.stdout.write("\n".join(report.summary_lines(run.row)))
+        problems = report.problems(results)
+        if not is_clean:
+            problems.append("A saved method may remain. --resume tries to remove it again.")
+        path = transcript or Path(f"check-{run.merchant.id}-{run.handler.name}.json")
+        try:
+            path.write_bytes(report.transcript(run.row))
+        except OSError as error:
+            problems.append(
+                f"Cannot write {path}: {error.strerror}. Use --resume --transcript FILE."
+            )
+        else:
+            self.stdout.write(f"\nRedacted transcript for a bug report: {path}")
+        if problems:
+            raise CommandError("\n".join(problems))
+
+    def _clean_up(self, run: Run) -> bool:
+        customers = runner.clean_up(run)
+        for customer in customers:
+            self.stderr.write(f"Warning: test customer {customer} may still have a saved method.")
+        return not customers
 
     def _check_key(self, handler: Handler) -> None:
         try:
@@ -112,6 +205,21 @@ class Command(BaseCommand):
             )
         if problems:
             raise CommandError(" ".join(problems))
+
+
+def _validate_probe_options(handler: Handler, options: dict[str, Any]) -> None:
+    names = [probe.name for probe in suite_of(handler.name).probes]
+    if unknown := [name for name in options["only"] if name not in names]:
+        raise CommandError(f"--only {unknown[0]}: choose from {', '.join(names)}")
+    if options["browser"] and not settings.SARVEX_URL:
+        raise CommandError("--browser needs SARVEX_URL, the URL of this running installation")
+
+
+def _resumable(merchant: Merchant, handler: Handler) -> ProbeRun:
+    row = merchant.probe_runs.filter(handler=handler.name, account=account_digest(handler)).first()
+    if row is None:
+        raise CommandError("There is no run with these credentials. Start one with --probes.")
+    return row
 
 
 def _test_handler(merchant: Merchant, name: str) -> Handler:

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from time import monotonic, sleep
+from typing import Any, TypeVar
 
 from django.conf import settings
 from django.utils import timezone
@@ -21,10 +22,16 @@ from orders.handlers.base import (
     Result,
 )
 from orders.handlers.look_up_request import CLOCK_SLACK, LookUpRequest, Span
+from orders.handlers.payment_forms import Browser
+from orders.handlers.registry import default_method_of
+from orders.management.provider_check.purchase import Purchase
+
+T = TypeVar("T")
 
 POLL_INTERVAL = 0.5  # seconds
 PROGRESS_INTERVAL = 5.0  # seconds
 ID_LENGTH = len("op_") + 32
+NO_RESPONSE = Outcome(result=Result.UNKNOWN)
 
 
 def _new_operation_id() -> str:
@@ -36,6 +43,7 @@ class Attempt:
     """An operation without a row in the database, so it creates no order or event."""
 
     handler: Handler
+    merchant_id: str
     type: str
     amount: int
     currency: str
@@ -45,6 +53,24 @@ class Attempt:
     id: str = field(default_factory=_new_operation_id)
     prepared: str = ""
     sent_at: datetime = field(default_factory=timezone.now)
+    # As in `ChargeRequest`. `overrides` replaces any of its other fields.
+    browser: Browser | None = None
+    return_url: str = ""
+    customer: str = ""
+    saves_method: bool = False
+    is_saved_method: bool = False
+    overrides: dict[str, Any] = field(default_factory=dict)
+    # A probe's progress.
+    response: Outcome = NO_RESPONSE  # to the request itself
+    outcome: Outcome = NO_RESPONSE  # the latest
+    request_id: str = ""
+    was_redirected: bool = False
+    was_continued: bool = False
+    cancel_requested: bool = False
+
+    @property
+    def purchase(self) -> Purchase:
+        return Purchase(self.amount, self.currency, self.id)
 
     @property
     def key(self) -> str:
@@ -52,15 +78,16 @@ class Attempt:
 
     @property
     def metadata(self) -> dict[str, str]:
-        return {"sarvex_operation": self.id}
+        return {"sarvex_operation": self.id} | self.purchase.metadata(self.merchant_id)
 
-    def send(self) -> Outcome:
+    def send(self, before_submit: Callable[[], None] = lambda: None) -> Outcome:
         """Send the request for the first time."""
         if self.type == "charge":
             prepared = self.handler.prepare_charge(self._charge_request())
             if isinstance(prepared, Outcome):
                 return prepared
             self.prepared = prepared
+        before_submit()
         return self.submit()
 
     def submit(self) -> Outcome:
@@ -79,10 +106,14 @@ class Attempt:
         return modify(request)
 
     def look_up(self, reference: str = "") -> Outcome:
+        look_up: Callable[[LookUpRequest], Outcome] = getattr(self.handler, f"look_up_{self.type}")
+        return look_up(self.look_up_request(reference))
+
+    def look_up_request(self, reference: str = "") -> LookUpRequest:
         age = timezone.now() - self.sent_at
         provider_now = self.handler.clock.now()
         sent_at = provider_now - age if provider_now else None
-        request = LookUpRequest(
+        return LookUpRequest(
             operation_id=self.id,
             reference=reference,
             amount=self.amount,
@@ -97,9 +128,14 @@ class Attempt:
             metadata=self.metadata,
             sent_ago=age,
             first_sent_ago=age,
+            type=self.type,
+            request_digits=self.metadata["sarvex_request"],
+            hands_off=bool(self.return_url),
+            is_saved_method=self.is_saved_method,
+            cancel_requested=self.cancel_requested,
+            was_redirected=self.was_redirected,
+            continued_ago=age if self.was_continued else None,
         )
-        look_up: Callable[[LookUpRequest], Outcome] = getattr(self.handler, f"look_up_{self.type}")
-        return look_up(request)
 
     def _charge_request(self) -> ChargeRequest:
         return ChargeRequest(
@@ -110,32 +146,62 @@ class Attempt:
             capture=self.capture,
             metadata=self.metadata,
             begin_within=settings.SARVEX_PROVIDER_TIMEOUT,
-            description="Sarvex provider check",
+            method=default_method_of(self.handler.name),
             prepared=self.prepared,
+            browser=self.browser,
+            return_url=self.return_url,
+            customer=self.customer,
+            saves_method=self.saves_method,
+            is_saved_method=self.is_saved_method,
+            **self.purchase.charge_fields() | self.overrides,
         )
+
+
+def poll(
+    find: Callable[[], T | None],
+    subject: str,
+    *,
+    timeout: timedelta,
+    progress: Callable[[str], None],
+    max_pause: float = 60,
+) -> T | None:
+    """Return the first true value of `find`, or None after the timeout."""
+    began, reported = monotonic(), -PROGRESS_INTERVAL
+    while not (found := find()):
+        waited = monotonic() - began
+        left = timeout.total_seconds() - waited
+        if left <= 0:
+            return None
+        if waited - reported >= PROGRESS_INTERVAL:
+            progress(f"Waiting up to {left:.0f} s for {subject}…")
+            reported = waited
+        sleep(min(left, max_pause, max(POLL_INTERVAL, waited / 5)))
+    return found
 
 
 def wait_for_outcome(
     attempt: Attempt, reference: str, *, timeout: timedelta, progress: Callable[[str], None]
 ) -> Outcome:
     """Look up an attempt until it ends. After the timeout, the result is `UNKNOWN`."""
-    began, reported = monotonic(), -PROGRESS_INTERVAL
-    while True:
+    outcome = NO_RESPONSE
+
+    def has_ended() -> bool:
+        nonlocal outcome
         outcome = attempt.look_up(reference)
-        if outcome.result in (Result.SUCCEEDED, Result.DECLINED) or outcome.waiting_for == BUYER:
-            return outcome
-        waited = monotonic() - began
-        left = timeout.total_seconds() - waited
-        if left <= 0:
-            break
-        if waited - reported >= PROGRESS_INTERVAL:
-            progress(f"Waiting up to {left:.0f} s for the outcome of the {attempt.type}…")
-            reported = waited
-        sleep(min(left, max(POLL_INTERVAL, waited / 5)))
+        return outcome.result in (Result.SUCCEEDED, Result.DECLINED) or needs_step(outcome)
+
+    if poll(has_ended, f"the outcome of the {attempt.type}", timeout=timeout, progress=progress):
+        return outcome
     # A look-up this soon after sending can miss a request that took effect.
     detail = "The look-up found nothing." if outcome.result is Result.NOT_SENT else outcome.message
     return Outcome(
         result=Result.UNKNOWN,
         reference=outcome.reference or reference,
+        needs_cancel=outcome.needs_cancel,
         message=f"No outcome after {timeout.total_seconds():.0f} s. {detail}".strip(),
     )
+
+
+def needs_step(outcome: Outcome) -> bool:
+    """Whether the charge waits for its buyer or its capture."""
+    return outcome.waiting_for == BUYER or outcome.needs_capture

@@ -10,6 +10,7 @@ from enum import StrEnum
 from orders.currencies import format_amount
 from orders.handlers.base import NOT_SETTLED, Handler, Outcome, Result
 from orders.management.provider_check.attempts import Attempt, wait_for_outcome
+from orders.management.provider_check.purchase import base_url
 from orders.sandbox.provider_client import ProviderControl
 
 
@@ -32,6 +33,7 @@ class Step:
 @dataclass(frozen=True, kw_only=True)
 class ProviderCheck:
     handler: Handler
+    merchant_id: str
     amount: int
     currency: str
     timeout: timedelta  # for each pending outcome
@@ -110,6 +112,8 @@ class ProviderCheck:
     ) -> Attempt:
         return Attempt(
             handler=self.handler,
+            merchant_id=self.merchant_id,
+            return_url=f"{base_url()}/buyer/return",
             type=operation_type,
             amount=self.amount,
             currency=self.currency,
@@ -130,14 +134,19 @@ class ProviderCheck:
         if outcome.result is not Result.SUCCEEDED:
             status = Status.UNCONFIRMED if outcome.result is Result.UNKNOWN else Status.FAILED
             return Step(name, status, outcome.reference, outcome.message or outcome.code)
-        captures = attempt.type == "capture" or (attempt.type == "charge" and attempt.capture)
-        captured = attempt.amount if captures else 0
-        actual = (outcome.amount, outcome.currency, outcome.captured_amount)
-        if actual == (attempt.amount, attempt.currency, captured):
-            return Step(name, Status.PASSED, outcome.reference)
-        currency = outcome.currency or attempt.currency
-        detail = (
-            f"The provider reports {format_amount(outcome.amount or 0, currency)}, with"
-            f" {format_amount(outcome.captured_amount, currency)} captured."
-        )
-        return Step(name, Status.FAILED, outcome.reference, detail)
+        detail = wrong_amount(attempt, outcome)
+        return Step(name, Status.FAILED if detail else Status.PASSED, outcome.reference, detail)
+
+
+def wrong_amount(attempt: Attempt, outcome: Outcome) -> str:
+    """Describe the amounts of a success, if they are not the requested ones."""
+    captures = attempt.type == "capture" or (attempt.type == "charge" and attempt.capture)
+    captured = attempt.amount if captures else 0
+    actual = (outcome.amount, outcome.currency, outcome.captured_amount)
+    if actual == (attempt.amount, attempt.currency, captured):
+        return ""
+    currency = outcome.currency or attempt.currency
+    return (
+        f"The provider reports {format_amount(outcome.amount or 0, currency)}, with"
+        f" {format_amount(outcome.captured_amount, currency)} captured."
+    )

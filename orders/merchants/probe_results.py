@@ -1,0 +1,106 @@
+"""The results of `check_provider --probes`, and the features that they prove."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from hashlib import sha256
+
+from orders.handlers.base import Handler
+from orders.handlers.transport import api_base
+from orders.models import ProbeRun
+
+
+class Feature(StrEnum):
+    PAYMENTS = "Payments"
+    RECOVERY = "Recovery of lost responses"
+    MANUAL_CAPTURE = "Manual capture"
+    REFUNDS = "Refunds"
+    WEBHOOKS = "Webhooks"
+    BUYER_PAGE = "Buyer's page"
+    THREE_D_SECURE = "3-D Secure"
+    SAVED_METHODS = "Saved methods and budgets"
+    DISPUTES = "Disputes"
+    RECONCILIATION = "Reconciliation"
+    FEES = "Fees and bank payouts"
+    CARDS = "Virtual cards"
+    PAYOUTS = "Payouts to suppliers"
+
+
+class Verdict(StrEnum):
+    AGREES = "agrees"
+    DIFFERS = "differs"
+    NOT_ENABLED = "not enabled"
+    PENDING = "pending"
+    NOT_CHECKABLE = "not checkable"
+
+
+class Safety(StrEnum):
+    SAFE = "safe to use"
+    PARTLY_PROVEN = "partly proven"  # every probe agrees, but some assumptions have no probe
+    SIMULATED = "simulated only"
+    NOT_PROVEN = "not proven"
+    NOT_ENABLED = "not enabled"
+    UNSAFE = "do not use"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ProbeResult:
+    name: str
+    feature: str
+    assumption: str
+    verdict: str
+    detail: str
+    request_id: str = ""
+    has_check: bool = True
+
+
+@dataclass(frozen=True, slots=True)
+class FeatureResult:
+    feature: str
+    safety: Safety
+    results: list[ProbeResult]
+
+    @property
+    def unconfirmed(self) -> list[ProbeResult]:
+        return [result for result in self.results if result.verdict != Verdict.AGREES]
+
+    @property
+    def tally(self) -> str:
+        return f"{len(self.results) - len(self.unconfirmed)} of {len(self.results)} agree"
+
+
+def account_digest(handler: Handler) -> str:
+    """Identify the credentials and the server that a run's results apply to."""
+    return sha256(f"{handler.credentials} {api_base(handler.name)}".encode()).hexdigest()
+
+
+def features_of(run: ProbeRun) -> list[FeatureResult]:
+    """Judge each feature that has probes. All but cards and payouts also depend on payments."""
+    results = [ProbeResult(**result) for result in run.results]
+    payments = _safety([result for result in results if result.feature == Feature.PAYMENTS])
+    passing = (Safety.SAFE, Safety.PARTLY_PROVEN)
+    features = []
+    for feature in Feature:
+        own = [result for result in results if result.feature == feature]
+        safety = _safety(own)
+        if safety in passing:
+            if payments not in passing and feature not in (Feature.CARDS, Feature.PAYOUTS):
+                safety = Safety.NOT_PROVEN
+            elif run.is_simulated:
+                safety = Safety.SIMULATED
+        if own:
+            features.append(FeatureResult(feature, safety, own))
+    return features
+
+
+def _safety(results: Sequence[ProbeResult]) -> Safety:
+    verdicts = {result.verdict for result in results if result.has_check}
+    if Verdict.DIFFERS in verdicts:
+        return Safety.UNSAFE
+    if Verdict.NOT_ENABLED in verdicts:
+        return Safety.NOT_ENABLED
+    if verdicts != {Verdict.AGREES}:
+        return Safety.NOT_PROVEN
+    return Safety.SAFE if all(result.has_check for result in results) else Safety.PARTLY_PROVEN
