@@ -263,6 +263,7 @@ OUTBOX_SUBSCRIBERS = {
     "serving.checkout.order_intent": ["orders.subscribers.recovery.guard_intention"],
     "budget.declined": ["orders.buyers.automatic_pauses.pause_after_decline"],
     "budget.disputed": ["orders.buyers.automatic_pauses.pause_after_dispute"],
+    "payment.wrong_mode": ["orders.anomalies.wrong_mode.report_wrong_mode"],
     "mail.due": ["orders.mails.automatic.write_due_mail"],
     "mail.queued": ["orders.subscribers.mailer.deliver_mail"],
 }

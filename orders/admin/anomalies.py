@@ -53,6 +53,7 @@ from orders.anomalies.anomaly_kinds import (
     TWO_PAYMENTS,
     UNAPPROVED_CARD_SPENDING,
     WAITING_TOO_LONG,
+    WRONG_MODE,
     Anomaly,
 )
 from orders.anomalies.anomaly_page import anomalies_after
@@ -84,6 +85,7 @@ WORDS = {
     CARD_WRITE_FAILING: "A card change that keeps failing",
     LATE_WRITE: "A card or account changed after a failure",
     SPENDING_DIFFERS: "A card or payout differs at the provider",
+    WRONG_MODE: "A test payment at a live provider, or the reverse",
     MANDATE_SUMS_DIFFER: "A mandate's sums differ from its reservations",
     STORE_ORDER_DIFFERS: "An order differs in the store",
     STORE_ORDER_MISSING: "An order is missing from the store",
@@ -128,6 +130,7 @@ PARAGRAPHS = {
     CARD_WRITE_FAILING: Paragraph.CARD_WRITE_FAILING,
     LATE_WRITE: Paragraph.LATE_SPENDING,
     SPENDING_DIFFERS: Paragraph.DIFFERENCE,
+    WRONG_MODE: Paragraph.DIFFERENCE,
     MANDATE_SUMS_DIFFER: Paragraph.DIFFERENCE,
     STORE_ORDER_DIFFERS: Paragraph.STORE_DISCREPANCY,
     STORE_ORDER_MISSING: Paragraph.STORE_DISCREPANCY,

@@ -72,12 +72,14 @@ NOT_COMPARED = "not_compared"
 NOT_AT_THE_PROVIDER = "not_at_the_provider"
 SPENDING_DIFFERS = "spending_differs"
 MANDATE_SUMS_DIFFER = "mandate_sums_differ"
+WRONG_MODE = "wrong_mode"
 COMPARED = (
     ORDER_DIFFERED,
     NOT_COMPARED,
     NOT_AT_THE_PROVIDER,
     SPENDING_DIFFERS,
     MANDATE_SUMS_DIFFER,
+    WRONG_MODE,
     *EXTRA_COPIES,
 )
 KINDS = (

@@ -79,6 +79,7 @@ def _keeps_failing(budget: Mandate) -> bool:
     other_causes = NOT_DECLINES - {PAYMENT_METHOD_UNUSABLE}
     charges = Operation.objects.filter(
         Q(status=Operation.Status.SUCCEEDED) | ~Q(decline_code__in=["", *other_causes]),
+        misconfigured=False,
         reservation__mandate=budget,
         reservation__created_at__gte=budget.updated_at,
         handler_request__has_key="consent",

@@ -82,6 +82,7 @@ def _find(consent: Consent, *, now: datetime) -> None:
             reference=paid.reference,
             token=paid.handler_request["token"],
             prepared=paid.prepared,
+            reported=consent.reported,
         )
         if method := _vault(consent).find(saving):
             activate(consent, method, now=now)

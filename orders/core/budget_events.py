@@ -25,6 +25,8 @@ DECLINED, DISPUTED = "budget.declined", "budget.disputed"
 def charge_failed(charge: Operation, outcome: Outcome | None) -> Rows:
     if not (charge.uses_saved_method and outcome and outcome.result is Result.DECLINED):
         return []
+    if charge.misconfigured:
+        return []
     is_gone = outcome.code == PAYMENT_METHOD_UNKNOWN
     is_final = is_gone or outcome.forbids_retry or outcome.decline_code in FINAL_CODES
     return _event(DECLINED, charge, {"is_final": is_final})

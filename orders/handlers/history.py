@@ -50,6 +50,11 @@ class EventHistory:
             ids = {operation_id, *attempts.values_list("id", flat=True)} - {""}
             return self._read(Q(operation_id__in=ids))
 
+    def with_evidence(self, event_type: str, value: str, *names: str) -> list[StoredEvent]:
+        """Return the events of a type that have this value in any of these evidence fields."""
+        matches = Q(*(Q(evidence__contains={name: value}) for name in names), _connector=Q.OR)
+        return self._read(Q(type=event_type) & matches) if value else []
+
     def received(
         self, types: Collection[str], begin: datetime, end: datetime | None = None
     ) -> list[StoredEvent]:

@@ -65,6 +65,7 @@ class Visit:
     wants_challenge: bool = False  # as in `Browser`
     # The buyer has agreed to save the method. Never set for `fields`, which runs before they do.
     saves_method: bool = False
+    customer: str = ""  # from `Vault.create_customer`, for `start` with `saves_method`
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

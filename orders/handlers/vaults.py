@@ -6,6 +6,9 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
 from typing import Any
 
+# The key in `Outcome.details` for the ids of a saved method that only a charge's response has.
+REPORTED = "saved_method"
+
 
 class VaultUnavailable(Exception):
     """The provider did not respond, or rejected the merchant's setup. The message is logged."""
@@ -19,6 +22,8 @@ class SavingCharge:
     reference: str  # the provider's id of the payment
     token: str  # as it was charged; a sensitive token has been erased since
     prepared: str = ""  # the id that `prepare_charge` returned
+    # The `details[REPORTED]` of its outcome. Empty if the response was lost.
+    reported: dict[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

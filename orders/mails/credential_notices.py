@@ -1,4 +1,4 @@
-"""The email that tells managers that purchases fail for their provider's credentials or setup."""
+"""The emails that tell managers about a fault in their provider's credentials or setup."""
 
 from __future__ import annotations
 
@@ -16,22 +16,39 @@ from orders.handlers.payment_forms import FormUnavailable
 from orders.handlers.registry import configured_handlers, known_handlers, label_of
 from orders.mails.notices import manager_emails
 from orders.mails.write import ACTOR, Letter, link, write_mail
-from orders.models import Mail, Merchant
+from orders.models import Mail, Merchant, Operation
 
 
 def credentials_failed(merchant: Merchant, handler: str, reason: str) -> Rows:
-    """Return an email for each manager who has had none about the provider today, in UTC."""
-    cause = f"credentials:{merchant.id}:{handler}:{database_now():%F}"
-    locks.named(cause)
     provider = label_of(handler) if handler else "payment"
     paragraphs = [
         f"A buyer could not pay, because your {provider} setup is not working.",
         reason,
         "Check your credentials under Setup. This email is sent at most once a day per provider.",
     ]
+    subject = f"A purchase failed: check your {provider} setup"
+    return _daily(merchant, f"credentials:{merchant.id}:{handler}", subject, paragraphs)
+
+
+def mode_differs(charge: Operation, detail: str) -> Rows:
+    kind = "real" if charge.livemode else "test"
+    paragraphs = [
+        detail,
+        f"To find the purchase, search your orders for {charge.id}.",
+        "Later purchases may be affected too. This email is sent at most once a day per provider.",
+    ]
+    subject = f"{label_of(charge.handler)} took a {kind} payment: check your setup"
+    cause = f"{kind}:{charge.merchant_id}:{charge.handler}"
+    return _daily(charge.merchant, cause, subject, paragraphs)
+
+
+def _daily(merchant: Merchant, cause: str, subject: str, paragraphs: list[str]) -> Rows:
+    """Return an email for each manager who has had none for this cause today, in UTC."""
+    cause = f"{cause}:{database_now():%F}"
+    locks.named(cause)
     letter = Letter(
         kind=Mail.Kind.MISSING_CREDENTIALS,
-        subject=f"A purchase failed: check your {provider} setup ({merchant.name})",
+        subject=f"{subject} ({merchant.name})",
         context={
             "paragraphs": list(filter(None, paragraphs)),
             "link": link(reverse("pages:setup")),

@@ -152,6 +152,8 @@ class Consent(models.Model):
     # The provider's ids, which no agent may see. `token` is empty until the method is found.
     customer = models.CharField(max_length=255, blank=True, default="")
     token = models.CharField(max_length=255, blank=True, default="")
+    # As in `SavingCharge.reported`.
+    reported = models.JSONField(default=dict, db_default={})
     # As in `Operation.payment_method`.
     payment_method = models.JSONField(default=dict)
     given_at = models.DateTimeField()

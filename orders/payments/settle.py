@@ -27,12 +27,13 @@ from orders.base.constraints import violated_rule
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.core import audit_lines, events, locks
 from orders.core.error_charges import error_charge_of, is_owed_to_buyer
+from orders.core.mode_events import wrong_mode
 from orders.core.operation_messages import CAUSES
 from orders.core.responses import declined, done, nothing_was_sent
 from orders.currencies import format_amount
 from orders.handlers.base import AMOUNT_MISMATCH, NOT_SETTLED, Outcome, Result
 from orders.models import Operation, Order
-from orders.payments.effects import reservations
+from orders.payments.effects import reservations, saved_methods
 from orders.payments.effects.payment_details import without_sending_details
 from orders.payments.movements import MOVEMENTS
 from orders.payments.outcomes import mismatches
@@ -144,8 +145,7 @@ def settle_locked(
     # A decline of another payment must not replace the one that is still to be refunded.
     if not (outcome.result is Result.DECLINED and is_owed_to_buyer(operation)):
         operation.reference = outcome.reference or operation.reference
-    if outcome.livemode is not None and operation.order_id is None:
-        operation.livemode = outcome.livemode
+    _adopt_mode(operation, outcome)
     operation.payment_method = outcome.payment_method or operation.payment_method
     operation.trace_reference = outcome.trace_reference or operation.trace_reference
     operation.provider_missed_at = operation.provider_missed_at or outcome.absent_at
@@ -175,6 +175,15 @@ def settle_locked(
     return replace(response, final=True, expires_at=key.expires_at)
 
 
+def _adopt_mode(operation: Operation, outcome: Outcome) -> None:
+    """The mode in the provider's response overrides that of the credentials."""
+    if outcome.livemode is None or operation.order_id is not None:
+        return
+    if operation.checkout_id and operation.livemode not in (None, outcome.livemode):
+        write([wrong_mode(operation)])
+    operation.livemode = outcome.livemode
+
+
 def _new_orders(rows: Rows) -> int:
     return sum(row._state.adding for row in rows if isinstance(row, Order))
 
@@ -188,6 +197,9 @@ def _record_metrics(operation_type: str, *, new_orders: int) -> None:
 def _settle_failure(operation: Operation, outcome: Outcome, *, actor: str, now: datetime) -> Answer:
     """Fail an operation. A decline is final; "not sent" releases the key for a retry."""
     key, is_declined = operation.record, outcome.result is Result.DECLINED
+    if is_declined and operation.uses_saved_method:
+        outcome = saved_methods.check_account(operation, outcome)
+        operation.misconfigured = outcome.misconfigured
     operation.error_code, operation.error_message = outcome.code, outcome.message
     if is_declined:
         operation.decline_code = outcome.decline_code or outcome.code

@@ -83,7 +83,7 @@ def provider_events(
 
 def shown_evidence(event: ProviderEvent) -> dict[str, Any]:
     """Return an event's facts without the customer under which a buyer's method is saved."""
-    return {name: value for name, value in event.evidence.items() if name != "customer"}
+    return {name: value for name, value in event.evidence.items() if not name.endswith("customer")}
 
 
 def webhooks_of(events: Iterable[OutboxEvent]) -> defaultdict[str, list[WebhookDelivery]]:

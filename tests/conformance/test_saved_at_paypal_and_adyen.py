@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+import re
 
 import pytest
 from openapi_core import Config, OpenAPI
 from openapi_core.testing import MockRequest, MockResponse
+from paypalserversdk.models.paypal_wallet_customer_request import PaypalWalletCustomerRequest
 from paypalserversdk.models.paypal_wallet_stored_credential import PaypalWalletStoredCredential
 from paypalserversdk.models.usage_pattern import UsagePattern
 
@@ -31,6 +33,12 @@ def use_saved_methods(handler):
     return shop
 
 
+def without_merchant_customer(text):
+    """The OpenAPI documents are older than this field too."""
+    assert PaypalWalletCustomerRequest(merchant_customer_id="id")
+    return re.sub(r', ?"merchant_customer_id": ?"\w+"', "", text)
+
+
 def without_stored_credential(entry):
     """The OpenAPI document is older than this field, so the SDK's model checks it."""
     if "stored_credential" not in entry["body"]:
@@ -48,6 +56,8 @@ def test_paypal(schemas):  # noqa: F811
     shop = use_saved_methods("paypal")
 
     entries = [entry for entry in exchanges(shop) if entry["path"].startswith("/v")]
+    for entry in entries:
+        entry |= {name: without_merchant_customer(entry[name]) for name in ("body", "response")}
     routes = {schemas.check_exchange(without_stored_credential(entry)) for entry in entries}
 
     assert {route for route in routes if not route.startswith("GET")} == {
@@ -59,9 +69,7 @@ def test_paypal(schemas):  # noqa: F811
         "DELETE /v3/vault/payment-tokens/{id} 204",
     }
     event = next(event for event in shop.provider().events() if event.type.startswith("VAULT."))
-    document = json.loads(event.body)
-    del document["resource"]["metadata"]  # only the webhook has it
-    schemas.check_event(document)
+    schemas.check_event(json.loads(without_merchant_customer(event.body.decode())))
 
 
 @pytest.mark.usefixtures("stripe")

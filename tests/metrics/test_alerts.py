@@ -106,6 +106,7 @@ REASONS: list[tuple[str, dict[str, str]]] = [
     ("SarvexComparisonFoundDifference", found("captured_more_than_agreed")),
     ("SarvexComparisonFoundDifference", found("spending_differs")),
     ("SarvexComparisonFoundDifference", found("mandate_sums_differ")),
+    ("SarvexComparisonFoundDifference", found("wrong_mode")),
     ("SarvexComparisonFoundDifference", found("orphan_payout")),
     ("SarvexCardWriteFailing", found("card_write_failing")),
     ("SarvexMandateOverLimit", found("mandate_over_limit")),

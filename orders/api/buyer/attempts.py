@@ -149,11 +149,14 @@ def start_redirect(
     # Decided now, because the provider's app can send the buyer back in another browser.
     approval = _approval(request, purchase, attempt, key=ticket.id)
     approval["account"] = account_of(request, purchase)
+    visit = purchase.visit(ticket, email=email, saves_method=bool(approval["consent"]))
+    if visit.saves_method:
+        visit = replace(visit, customer=Consent.objects.get(id=approval["consent"]).customer)
     connection.close()
     merchant_id = purchase.checkout.merchant_id
     with notifying_if_rejected(merchant_id, attempt["handler"]), slow_request(merchant_id):
         redirect = form.start(
-            purchase.visit(ticket, email=email, saves_method=bool(approval["consent"])),
+            visit,
             # Not stored: an erasure could not find the email of a buyer who never returns.
             return_url=f"{url}/return?{urlencode({'email': email})}",
             cancel_url=url,

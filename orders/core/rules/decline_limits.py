@@ -48,7 +48,7 @@ def is_decline(outcome: Outcome | None) -> bool:
 
 def count_decline(charge: Operation, outcome: Outcome | None, *, now: datetime) -> None:
     """Count a failed charge if it was declined. The caller writes its locked checkout."""
-    if not is_decline(outcome):
+    if charge.misconfigured or not is_decline(outcome):
         return
     checkout = charge.purchase
     checkout.declines, checkout.declined_at = checkout.declines + 1, now

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from orders.handlers.adyen import cards
-from orders.handlers.adyen.client import Client
+from orders.handlers.adyen.client import NO_ACQUIRER, Client
 from orders.handlers.adyen.tokens import STORED_ID_FORMAT
 from orders.handlers.base import ChargeRequest, Outcome, Result
 from orders.handlers.vaults import SavedMethod, SavingCharge, Vault, VaultUnavailable
@@ -71,6 +71,8 @@ def explain(error: Outcome, request: ChargeRequest) -> Outcome:
     """Return a charge's error, in the buyer's terms if it is about saving or the saved card."""
     if request.is_saved_method and _is_not_stored(error):
         return replace(GONE, response=error.response)
+    if request.is_saved_method and _is_setup_error(error):
+        return replace(error, misconfigured=True)
     had_no_effect = error.result is not Result.UNKNOWN
     if request.saves_method and had_no_effect and error.response.get("error_code") == NOT_ENABLED:
         return replace(CANNOT_SAVE, response=error.response)
@@ -79,3 +81,8 @@ def explain(error: Outcome, request: ChargeRequest) -> Outcome:
 
 def _is_not_stored(error: Outcome) -> bool:
     return error.result is Result.DECLINED and error.response.get("error_code") in NOT_STORED
+
+
+def _is_setup_error(error: Outcome) -> bool:
+    code = error.response.get("error_code", "").partition("_")[0]
+    return error.result is Result.DECLINED and code in (NOT_ENABLED, NO_ACQUIRER)

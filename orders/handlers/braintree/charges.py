@@ -123,7 +123,10 @@ def _rejected(client: Client, request: ChargeRequest, failure: Failure) -> Outco
     if rejection.code not in (PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE):
         return rejection
     if request.is_saved_method:
-        return replace(errors.SAVED_CARD_GONE, response=failure.outcome.response)
+        response = failure.outcome.response
+        if response.get("legacy_code") in errors.NOT_ACCEPTED_CODES:
+            return replace(errors.SAVED_CARD_NOT_ACCEPTED, response=response)
+        return replace(errors.SAVED_CARD_GONE, response=response)
     return _earlier_attempt(client, request) or rejection
 
 

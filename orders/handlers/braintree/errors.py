@@ -79,6 +79,11 @@ USED_TOKEN = _unusable("The nonce has already been used.")
 SAVED_CARD_GONE = replace(
     _unusable("The saved card is no longer available. Ask the buyer to pay."), forbids_retry=True
 )
+NOT_ACCEPTED_CODES = ("91517", "91577")
+SAVED_CARD_NOT_ACCEPTED = replace(
+    _unusable("The shop's Braintree merchant account does not accept the saved card's type."),
+    misconfigured=True,
+)
 ALREADY_REFUNDED = declined("charge_already_refunded", "The payment has already been refunded.")
 TOO_LARGE = declined("amount_too_large", "The amount is more than the payment has left.")
 NO_KEYS = misconfigured("Braintree rejected apiRequestKey. Set api_request_key to false.")

@@ -48,6 +48,8 @@ _DECLINE_CODES = {
     "PAYMENT_METHOD_BLOCKED": "merchant_blacklist",
     "THREE_D_SECURE": "authentication_required",
 }
+# The merchant account is incomplete, or lacks a feature or a card type.
+_SETUP_REASONS = {*map(str, range(2023, 2031)), "2040", "2042", "2045", "APPLICATION_INCOMPLETE"}
 _BRANDS = {"AMERICAN_EXPRESS": "amex", "UNION_PAY": "unionpay"}
 WALLETS = {"APPLE_PAY": "apple_pay", "GOOGLE_PAY": "google_pay", "SAMSUNG_PAY": "samsung_pay"}
 
@@ -136,6 +138,8 @@ def _decline(transaction: Transaction) -> Outcome:
     advice = (event.get("merchantAdviceCodeResponse") or {}).get("code")
     is_hard = event.get("declineType") == "HARD" and not needs_buyer
     message = GENERIC_MESSAGE
+    if is_setup := str(reason) in _SETUP_REASONS:
+        message = f"The shop's Braintree account is not set up for this payment ({reason})."
     if needs_buyer:
         verb = "did not pass" if _authentication(transaction) else "requires"
         message = f"The card {verb} 3D Secure authentication."
@@ -145,7 +149,8 @@ def _decline(transaction: Transaction) -> Outcome:
         decline_code=code,
         message=message,
         requires_action=needs_buyer,
-        forbids_retry=is_hard or advice in FINAL_ADVICE,
+        forbids_retry=(is_hard and not is_setup) or advice in FINAL_ADVICE,
+        misconfigured=is_setup and advice not in FINAL_ADVICE,
         response={"reason": reason},
     )
 

@@ -18,12 +18,21 @@ from orders.handlers.base import (
 )
 from orders.handlers.connections import begun_within
 from orders.handlers.look_up_request import LookUpRequest
-from orders.handlers.paypal import errors, outcomes, reports, saved_orders, three_d_secure, updates
+from orders.handlers.paypal import (
+    errors,
+    outcomes,
+    reports,
+    saved_orders,
+    three_d_secure,
+    updates,
+    vault,
+)
 from orders.handlers.paypal.client import Client, Response
 from orders.handlers.paypal.documents import ID, Order, parse_order, read_order
 from orders.handlers.paypal.errors import PayPalError
 from orders.handlers.paypal.fields import field, text
 from orders.handlers.paypal.money import from_money
+from orders.handlers.vaults import REPORTED
 
 NO_SUCH_ORDER = Outcome(
     result=Result.DECLINED,
@@ -67,7 +76,8 @@ def prepare_saved(client: Client, request: ChargeRequest) -> str | Outcome:
             return outcome or order.id
     except PayPalError as error:
         is_refused = error.outcome.result is Result.DECLINED and error.status == UNPROCESSABLE
-        return error.outcome if is_refused else errors.not_sent(error)
+        # No request has named the wallet yet, so it cannot be the cause.
+        return replace(error.outcome, misconfigured=True) if is_refused else errors.not_sent(error)
 
 
 def charge(client: Client, request: ChargeRequest) -> Outcome:
@@ -83,6 +93,8 @@ def charge(client: Client, request: ChargeRequest) -> Outcome:
     except PayPalError as error:
         if error.needs_check or (error.is_denied and not request.browser):
             return _check_rejection(client, request, error)
+        if request.is_saved_method and error.issue == saved_orders.NOT_ELIGIBLE:
+            return saved_orders.refusal(error)
         return error.outcome
 
 
@@ -99,7 +111,7 @@ def _check_rejection(client: Client, request: ChargeRequest, error: PayPalError)
     if error.issue == errors.INVALID_ADDRESS:
         return _address_rejected(client, order, request, error)
     if request.is_saved_method:
-        return saved_orders.decline(error) or rejection
+        return saved_orders.explain(client, request, error) or rejection
     return _other_app(error) if error.is_denied else rejection
 
 
@@ -219,7 +231,9 @@ def _update(client: Client, order: Order, request: ChargeRequest) -> Outcome | N
         advice = f" Create it with the intent {intent}." if order.intent != intent else ""
         rejection = _unusable(f"The PayPal order cannot be updated ({error.issue}).{advice}")
         outcome = _existing_outcome(read_order(client, order.id), request)
-        return outcome or replace(rejection, response=error.outcome.response)
+        return outcome or replace(
+            rejection, response=error.outcome.response, misconfigured=request.is_saved_method
+        )
     return None
 
 
@@ -237,7 +251,8 @@ def _response_outcome(client: Client, response: Response, request: ChargeRequest
     is_named = order.id == request.prepared
     # The attempts of a charge with a saved wallet can have different orders.
     if (is_named and is_new) or (is_own and (is_named or request.is_saved_method)):
-        return outcomes.of_charge(order, attempt)
+        details = {REPORTED: vault.ids_of(order)} if request.saves_method else {}
+        return replace(outcomes.of_charge(order, attempt), details=details)
     return outcomes.of_another(attempt.metadata, request.metadata.get("sarvex_request", ""))
 
 

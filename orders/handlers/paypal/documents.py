@@ -72,6 +72,7 @@ class Order:
     pays_another_account: bool
     authentication: object = None  # the card's 3-D Secure result
     has_payer: bool = False
+    payer_id: str = ""
     vault: object = None  # the result of saving the buyer's wallet
 
     @property
@@ -186,6 +187,7 @@ def parse_order(document: object, merchant_id: str, *, read_at: datetime | None 
         pays_another_account=is_foreign,
         authentication=next(iter(results), None),
         has_payer=bool(field(document, "payer") or field(source, "paypal")),
+        payer_id=text(source, "paypal", "account_id") or text(document, "payer", "payer_id"),
         vault=field(source, "paypal", "attributes", "vault"),
     )
     if not (order.id and order.status and units):

@@ -62,8 +62,11 @@ def parse(client: Client, raw: bytes, merchant_id: str) -> ProviderEventData:
     )
     if event_type == TOKEN_CREATED:
         order_id = _name(text(resource, "metadata", "order_id"))
-        customer = _name(text(resource, "customer", "id"))
-        return replace(event, payment=order_id, evidence={"customer": customer})
+        evidence = {
+            "customer": _name(text(resource, "customer", "id")),
+            "merchant_customer": _name(text(resource, "customer", "merchant_customer_id")),
+        }
+        return replace(event, payment=order_id, evidence=evidence)
     if event_type.startswith(PAYOUT_EVENTS):
         return _about_payout(client, event, resource, merchant_id)
     if event_type.startswith("CUSTOMER.DISPUTE."):

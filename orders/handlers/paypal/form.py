@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import product
 from typing import Any
 from uuid import uuid4
 
@@ -50,25 +52,39 @@ class PayPalForm(RedirectForm):
 
     def _create_order(self, visit: Visit, urls: dict[str, str]) -> dict[str, Any]:
         """Drop optional data until PayPal accepts the order. An unapproved order just expires."""
-        addresses = [order_data.shipping(visit.shipping), {}] if visit.shipping else [{}]
-        for with_details in (True, False):
-            for shipping in addresses:
-                body = _order(visit, urls, shipping, with_details=with_details)
-                try:
-                    return self.client.call(
-                        "orders.create_order", body=body, paypal_request_id=str(uuid4())
-                    ).body
-                except PayPalError as error:
-                    message = str(error)
-                    if visit.saves_method and (error.issue == vault.NOT_ENABLED or error.is_denied):
-                        raise VaultUnavailable(message) from error
-                    if error.status not in errors.DATA_ERRORS or error.outcome.misconfigured:
-                        raise _unavailable(error) from error
-        raise FormUnavailable(message)
+        for body in _orders(visit, urls):
+            try:
+                return self.client.call(
+                    "orders.create_order", body=body, paypal_request_id=str(uuid4())
+                ).body
+            except PayPalError as error:
+                failure = error
+            may_be_customer = visit.customer and (failure.is_denied or failure.is_not_found)
+            may_be_data = failure.status in errors.DATA_ERRORS and not failure.outcome.misconfigured
+            if not (may_be_data or may_be_customer):
+                break
+        if visit.saves_method and (failure.issue == vault.NOT_ENABLED or failure.is_denied):
+            raise VaultUnavailable(str(failure)) from failure
+        raise _unavailable(failure) from failure
+
+
+def _orders(visit: Visit, urls: dict[str, str]) -> Iterator[dict[str, Any]]:
+    """Yield the order with less and less optional data."""
+    addresses = [order_data.shipping(visit.shipping), {}] if visit.shipping else [{}]
+    # PayPal's documents disagree on whether a merchant can choose `id`.
+    own = {"merchant_customer_id": visit.customer}
+    customers = [{"id": visit.customer, **own}, own] if visit.customer else [{}]
+    for with_details, shipping, customer in product((True, False), addresses, customers):
+        yield _order(visit, urls, shipping, customer, with_details=with_details)
 
 
 def _order(
-    visit: Visit, urls: dict[str, str], shipping: dict[str, Any], *, with_details: bool
+    visit: Visit,
+    urls: dict[str, str],
+    shipping: dict[str, Any],
+    customer: dict[str, str],
+    *,
+    with_details: bool,
 ) -> dict[str, Any]:
     """The charge adds `custom_id` and `invoice_id`, as it does to any order."""
     unit: dict[str, Any] = {"amount": to_money(visit.amount, visit.currency)}
@@ -89,6 +105,8 @@ def _order(
             experience["brand_name"] = name
     if visit.saves_method:
         buyer["attributes"] = {"vault": vault.INSTRUCTION}
+        if customer:
+            buyer["attributes"]["customer"] = customer
     return {
         "intent": updates.intent(capture=visit.capture),
         "purchase_units": [unit],

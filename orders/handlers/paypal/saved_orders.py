@@ -9,11 +9,12 @@ from __future__ import annotations
 from dataclasses import replace
 from datetime import timedelta
 from hashlib import sha256
+from http import HTTPStatus
 from typing import Any
 
 from orders.handlers.base import ChargeRequest, Outcome, Result
 from orders.handlers.look_up_request import LookUpRequest
-from orders.handlers.paypal import errors, updates
+from orders.handlers.paypal import errors, updates, vault
 from orders.handlers.paypal.client import Client
 from orders.handlers.paypal.documents import ID, Order, read_order
 from orders.handlers.paypal.errors import PayPalError
@@ -36,6 +37,21 @@ GONE_ISSUES = frozenset(
         "INVALID_VAULT_ID",
         "TOKEN_EXPIRED",
         "TOKEN_ID_NOT_FOUND",
+    }
+)
+NOT_ELIGIBLE = "NOT_ELIGIBLE_FOR_TOKEN_PROCESSING"
+# PayPal did not take the wallet from the request, or does not let the account use it.
+REFUSED_ISSUES = frozenset(
+    {
+        "INCOMPATIBLE_PARAMETER_VALUE",
+        "MISMATCHED_VAULT_ID_TO_PAYMENT_SOURCE",
+        "MISSING_PREVIOUS_REFERENCE",
+        "ORDER_NOT_APPROVED",
+        "PAYMENT_SOURCE_MISMATCH",
+        "PAYMENT_SOURCE_NOT_SUPPORTED",
+        "CANCEL_URL_REQUIRED",
+        "RETURN_URL_REQUIRED",
+        vault.NOT_ENABLED,
     }
 )
 GONE = Outcome(
@@ -85,13 +101,30 @@ def charge_body(request: ChargeRequest) -> dict[str, Any]:
     return {"payment_source": {"paypal": wallet}}
 
 
-def decline(error: PayPalError) -> Outcome | None:
+def explain(client: Client, request: ChargeRequest, error: PayPalError) -> Outcome | None:
     """Return what a rejection says about the wallet. The order must be readable and unpaid."""
-    if error.issue in GONE_ISSUES or error.is_denied or error.is_not_found:
-        return replace(GONE, response=error.outcome.response)
-    if error.outcome.requires_action or error.issue == "ORDER_NOT_APPROVED":
+    gone = replace(GONE, response=error.outcome.response)
+    if error.issue in GONE_ISSUES:
+        return gone
+    if error.outcome.requires_action:
         return replace(NEEDS_BUYER, response=error.outcome.response)
-    return None
+    if error.is_denied or error.is_not_found:  # a deleted token, or a missing permission
+        try:
+            client.call("vault.get_payment_token", id=request.token)
+        except PayPalError as read_error:
+            if not read_error.outcome.misconfigured:
+                return gone if read_error.is_not_found else errors.not_sent(read_error)
+        return refusal(error)
+    is_invalid = error.status == HTTPStatus.BAD_REQUEST and error.outcome.result is Result.DECLINED
+    return refusal(error) if is_invalid or error.issue in REFUSED_ISSUES else None
+
+
+def refusal(error: PayPalError) -> Outcome:
+    outcome = errors.misconfigured(
+        f"PayPal does not let the shop charge saved wallets ({error.issue}). Its account needs"
+        " reference transactions and the Vault feature, which `sarvex check_provider` tests."
+    )
+    return replace(outcome, response=error.outcome.response)
 
 
 def _create(client: Client, request: ChargeRequest | LookUpRequest, *, replaces: str = "") -> str:

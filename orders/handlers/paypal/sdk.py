@@ -45,7 +45,7 @@ def call(
     )
     client.config.environments = {Environment.SANDBOX: {Server.DEFAULT: address}}
     controller, name = method.split(".")
-    argument = options["id"] if method == "vault.delete_payment_token" else options
+    argument = options["id"] if name.endswith("_payment_token") else options
     try:
         getattr(getattr(client, controller), name)(argument)
     except _Received as received:

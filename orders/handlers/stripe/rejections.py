@@ -55,6 +55,13 @@ METHOD_CODES = frozenset(
         "token_in_use",
     }
 )
+# The account took a saved card before, so these mean that its settings have changed.
+NOT_ACCEPTED_CODES = (
+    "invalid_card_type",
+    "payment_intent_incompatible_payment_method",
+    "payment_method_currency_mismatch",
+    "payment_method_unsupported_type",
+)
 METHOD_PARAM = re.compile(r"(payment_method|payment_method_data|card|token|source)(\[.*)?")
 METHOD_MESSAGE = re.compile(
     r"\bPaymentMethod\b|shared.?payment.{0,10}token|(Stripe|such|invalid) token"
@@ -108,6 +115,10 @@ def charge_rejection(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
 
 def saved_charge_rejection(error: dict[str, Any], facts: dict[str, Any]) -> Outcome:
     """Classify the rejection of a saved card. Stripe's message would show its id to the agent."""
+    if error.get("code") in NOT_ACCEPTED_CODES:
+        message = f"The shop's Stripe account does not accept the saved card ({error['code']})."
+        rejection = declined({"code": PAYMENT_METHOD_UNUSABLE, "message": message}, facts)
+        return replace(rejection, misconfigured=True)
     outcome = charge_rejection(error, facts)
     is_deleted = (error.get("code"), error.get("param")) == ("resource_missing", "customer")
     if is_deleted or outcome.code in (PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE):

@@ -17,7 +17,7 @@ from orders.handlers.defaults import implements
 from orders.handlers.look_up_request import LookUpRequest
 from orders.handlers.payment_forms import Browser
 from orders.models import CheckoutSession, Operation, Order
-from orders.payments.effects import balance, reservations
+from orders.payments.effects import balance, reservations, saved_methods
 from orders.payments.effects.merchant_orders import follow_money
 from orders.payments.effects.new_orders import create_order
 from orders.payments.movements.base import Effect, origin_of
@@ -54,8 +54,12 @@ def send(operation: Operation, handler: Handler, *, begin_within: timedelta) -> 
         needs_challenge="needs_challenge" in details,
     )
     if implements(handler, "prepare_charge"):
-        return prepare_and_charge(operation, handler, request)
-    return handler.charge(request)
+        outcome = prepare_and_charge(operation, handler, request)
+    else:
+        outcome = handler.charge(request)
+    if request.saves_method:
+        saved_methods.keep_reported(operation, outcome)
+    return outcome
 
 
 def look_up(handler: Handler, request: LookUpRequest) -> Outcome:

@@ -54,6 +54,7 @@ def create(account: Account, body: Record, *, approval_url: str = "") -> Record:
         "currency": units[0]["amount"]["currency_code"],
         "source": None,
         "vault_instruction": vault_instruction,
+        "customer": vault_api.read_customer(account, wallet),
         "behaviour": "succeed",
         "created": account.clock.now(),
         "authorizations": [],

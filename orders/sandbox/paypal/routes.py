@@ -92,7 +92,8 @@ def _read(account: Account, request: Request, collection: str, record_id: str) -
     if collection == "orders":
         if find(account, collection, record_id).get("purged"):
             raise reject(404, "INVALID_RESOURCE_ID")
-        return rendering.order(account, orders_api.retrieve(account, record_id))
+        # PayPal's guide shows the saved wallet only in the charge's response.
+        return rendering.order(account, {**orders_api.retrieve(account, record_id), "vault": None})
     if collection not in rendering.PATHS:
         raise reject(404, "INVALID_RESOURCE_ID")
     return rendering.resource(account, collection, find(account, collection, record_id))

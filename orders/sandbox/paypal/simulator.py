@@ -53,6 +53,9 @@ class PayPalSimulator(Simulator):
         "disputes": True,
         "vault": True,
         "vaults_late": False,
+        "customer_ids": "accepted",  # a merchant's own ids; or "rejected" or "ignored"
+        "lists_tokens": True,
+        "vault_id_at_capture": True,
         "payouts": True,
         "payout_status": "SUCCESS",  # what a pending item becomes when it is read or settled
         "payout_balance": None,  # for all payouts in one currency, in minor units

@@ -43,6 +43,7 @@ def at_braintree(fields):
         (at_paypal, {"payment_advice_code": "21"}, True),
         (at_paypal, {"payment_advice_code": "02"}, False),
         (at_braintree, {"declineType": "HARD"}, True),
+        (at_braintree, {"declineType": "HARD", "processorResponse": {"legacyCode": "2024"}}, False),
         (at_braintree, {"declineType": "SOFT", "merchantAdviceCodeResponse": {"code": "03"}}, True),
         (at_braintree, {"declineType": "SOFT", "merchantAdviceCodeResponse": None}, False),
     ],

@@ -9,7 +9,7 @@ from datetime import timedelta
 import pytest
 
 from orders.handlers.base import Result
-from orders.handlers.vaults import SavedMethod, SavingCharge, VaultUnavailable
+from orders.handlers.vaults import REPORTED, SavedMethod, SavingCharge, VaultUnavailable
 from orders.models import Operation
 from tests.budgets import Assistant, stocked
 from tests.buyer import ADDRESS
@@ -46,7 +46,8 @@ def saved_wallet(shop, *, capture=True, **button):
     press(redirect, **button or {"choice": "complete"})
     paid = handler.charge(charge_request(redirect.token, capture=capture, saves_method=True))
     assert paid.result is Result.SUCCEEDED
-    return handler.vault().find(SavingCharge(customer="", reference=paid.reference, token=""))
+    saving = SavingCharge(customer="", reference=paid.reference, token="")
+    return handler.vault().find(replace(saving, reported=paid.details[REPORTED]))
 
 
 def captured(paypal):

@@ -1,0 +1,38 @@
+"""The consequences of a provider's response for the method that a charge saves or uses."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from dataclasses import replace
+
+from django.db import InterfaceError, OperationalError
+
+from orders.handlers.base import PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE, Outcome
+from orders.handlers.vaults import REPORTED
+from orders.models import Consent, Operation, ProviderAccount
+from orders.models.borrowed_connection import borrowed_connection
+
+GONE_CODES = {PAYMENT_METHOD_UNKNOWN, PAYMENT_METHOD_UNUSABLE, "payment_method_removed"}
+OTHER_ACCOUNT = (
+    "The payment method was saved in another of the shop's accounts at the provider."
+    " Ask the buyer to pay."
+)
+
+
+def keep_reported(charge: Operation, outcome: Outcome) -> None:
+    """Store the saved method's ids. Settling would drop them if a webhook got there first."""
+    if reported := outcome.details.get(REPORTED):
+        with suppress(OperationalError, InterfaceError), borrowed_connection():
+            Consent.objects.filter(id=charge.handler_request["consent"]).update(reported=reported)
+
+
+def check_account(charge: Operation, outcome: Outcome) -> Outcome:
+    """Blame the setup for a missing method if another account saved it."""
+    if not GONE_CODES & {outcome.code, outcome.decline_code}:
+        return outcome
+    consent = Consent.objects.get(id=charge.handler_request["consent"])
+    credentials = [charge.credentials, *consent.charges().values_list("credentials", flat=True)]
+    accounts = ProviderAccount.objects.filter(credentials__in=credentials)
+    if accounts.values("account").distinct().count() > 1:
+        return replace(outcome, message=OTHER_ACCOUNT, misconfigured=True)
+    return outcome

@@ -1,0 +1,69 @@
+"""A failure that the merchant's setup causes is reported to the merchant, and pauses no budget."""
+
+import json
+
+import pytest
+
+from idempotency.models import OutboxEvent
+from orders.handlers.registry import handler_for
+from orders.merchants.credentials import save_credentials
+from orders.models import Mandate, Merchant
+from orders.payments.outcomes.accounts import account_of
+from tests.budgets import PAY_ON_PAGE
+from tests.orders.buyers.test_pauses import PAID, assistant, budget, buy  # noqa: F401 (fixtures)
+from tests.orders.handlers.adyen.support import last_operation
+from tests.shop import open_shop
+
+pytestmark = pytest.mark.slow
+
+
+def paypal(status, issue):
+    return "paypal", status, {"name": "ERROR", "details": [{"issue": issue}]}
+
+
+def assert_blames_the_setup(shop, budget_id):
+    charge = last_operation(shop)
+    notices = OutboxEvent.objects.filter(payload__kind="missing_credentials")
+    assert Mandate.objects.get(id=budget_id).status == "active"
+    assert (charge.status, charge.misconfigured, charge.checkout.declines) == ("failed", True, 0)
+    assert notices.filter(payload__operation_id=charge.id).exists()
+
+
+@pytest.mark.parametrize(
+    ("handler", "status", "body"),
+    [
+        pytest.param(*paypal(403, "PERMISSION_DENIED"), marks=pytest.mark.fast),
+        paypal(422, "ORDER_NOT_APPROVED"),
+        paypal(422, "NOT_ENABLED_TO_VAULT_PAYMENT_SOURCE"),
+        ("adyen", 500, {"errorCode": "905_1", "errorType": "configuration"}),
+        ("adyen", 422, {"errorCode": "107", "errorType": "validation"}),
+        ("stripe", 400, {"error": {"type": "invalid_request_error", "code": "invalid_card_type"}}),
+        (
+            "braintree",
+            200,
+            {"errors": [{"extensions": {"errorClass": "VALIDATION", "legacyCode": "91577"}}]},
+        ),
+    ],
+)
+def test_the_budget_pays_once_the_setup_is_fixed(assistant, budget, status, body):  # noqa: F811
+    provider = assistant.shop.provider()
+    for _ in range(3):
+        provider.fault("error_before", kind="charge", status=status, body=json.dumps(body))
+        buy(assistant)
+
+    assert_blames_the_setup(assistant.shop, budget)
+    assert buy(assistant) == PAID
+
+
+@pytest.mark.parametrize("handler", PAY_ON_PAGE)
+def test_another_account_does_not_prove_a_method_gone(assistant, budget, handler):  # noqa: F811
+    shop = assistant.shop
+    for owner in (shop, open_shop("rival", handlers=(handler,))):
+        save_credentials(
+            merchant_id=shop.id, handler=handler, values=owner.provider().credentials()
+        )
+        account_of(handler_for(handler, Merchant.objects.get(id=shop.id)))  # as `set_provider` does
+
+    buy(assistant)
+
+    assert_blames_the_setup(shop, budget)
