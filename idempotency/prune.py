@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import datetime
 
-from django.db.models import Q, QuerySet
+from django.db.models import Exists, OuterRef, Q, QuerySet
 from django.db.models.functions import Now
 
 from idempotency.models import Arrival, IdempotencyRecord, OutboxEvent
+from idempotency.relay import relays
 
 BATCH = 5000  # rows per statement, to keep statements short and locks few
 
@@ -32,7 +33,8 @@ def reap(*, before: datetime, needed: Q) -> Reaped:
     expired = IdempotencyRecord.objects.filter(state="answered", expires_at__lt=before)
     counts = Reaped()
     counts.arrivals = _delete(Arrival.objects.filter(arrived_at__lt=before))
-    counts.events = _delete(OutboxEvent.objects.filter(delivered_at__lt=before))
+    is_awaited = Exists(relays().filter(subject=OuterRef("event_id"), delivered_at=None))
+    counts.events = _delete(OutboxEvent.objects.filter(~is_awaited, delivered_at__lt=before))
     counts.keys = _delete(expired.exclude(needed))
     # Check the database clock too: PostgreSQL rejects clearing a body within its replay window.
     successes = expired.filter(expires_at__lt=Now(), answer_status__lt=400)

@@ -269,6 +269,8 @@ OUTBOX_SUBSCRIBERS = {
 }
 # Marks a batch of due events as delivered if their subscriber would have nothing to do.
 OUTBOX_SWEEP = "orders.subscribers.recovery.sweep_finished"
+# Numbers merchant events, which queues them for any subscribers of their topics.
+OUTBOX_PUBLISH = "orders.webhooks.publish.publish_events"
 # Topics that the webhook process delivers, so that a hung mail server blocks no Celery worker.
 OUTBOX_APART = ["mail.due", "mail.queued"] if SENDS_MAIL else []
 # The function that wakes the workers when an event is due. Empty disables wake-ups.

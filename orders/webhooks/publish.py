@@ -19,6 +19,7 @@ from django.db.models.functions import Now
 
 from idempotency.delivery import COLUMNS
 from idempotency.models import OutboxEvent
+from idempotency.relay import relay
 from orders.base.json_documents import time_text
 from orders.models import (
     Merchant,
@@ -92,6 +93,7 @@ def _publish_next(merchant_ids: list[str]) -> int:
         events.append(_numbered(event, last[event.merchant]))
     MerchantEvent.objects.bulk_create(events)
     WebhookDelivery.objects.bulk_create(_deliveries(events, [event.subject for event in waiting]))
+    relay(waiting)
     StoreOrder.follow_changes({event.subject for event in waiting})
     OutboxEvent.objects.filter(id__in=[event.id for event in waiting]).update(delivered_at=Now())
     return len(events)

@@ -12,6 +12,7 @@ from audit.record import record
 from idempotency.claims import ClaimedKey
 from idempotency.delivery import redeliver
 from idempotency.models import OutboxEvent
+from idempotency.relay import relays
 from idempotency.responses import Answer, Claim
 from idempotency.wake_ups import nudge_later
 from orders.core import audit_lines
@@ -86,5 +87,6 @@ def parked_events(topic: str = "") -> QuerySet[OutboxEvent]:
 
 
 def _make_due(event_id: str) -> None:
-    if not (redeliver(event_id) or redeliver_webhooks(event_id)):
+    relayed = [redeliver(relay.event_id) for relay in relays().filter(subject=event_id)]
+    if not (redeliver(event_id) or redeliver_webhooks(event_id) or relayed):
         raise NotFound(f"Event {event_id} does not exist.")
