@@ -239,6 +239,13 @@ groups:
           summary: "Refunds of {{ $value }} orders wait for a merchant to top up their balance"
           runbook_url: docs/runbook.md#refund-waiting-for-funds
 
+      - alert: SarvexEventNotConfirmed
+        expr: max(sarvex_findings_open{kind="event_not_confirmed"}) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} provider events could not be confirmed for a day"
+          runbook_url: docs/runbook.md#event-not-confirmed
+
       - alert: SarvexDeliveriesParked
         expr: max(sarvex_queue_length{queue="parked_outbox"}) > 0
         labels: {severity: ticket}

@@ -49,6 +49,7 @@ class Paragraph(StrEnum):
     DIFFERENCE = "comparison-found-a-difference"
     STUCK_SUBMITTING = "operation-stuck-in-submitting"
     WAITING_TOO_LONG = "operation-pending-for-too-long"
+    EVENT_NOT_CONFIRMED = "event-not-confirmed"
     REFUND_NEEDS_FUNDS = "refund-waiting-for-funds"
     MISCONFIGURED = "provider-refuses-the-credentials"
     CARD_WRITE_FAILING = "card-write-keeps-failing"

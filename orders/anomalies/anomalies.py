@@ -18,6 +18,7 @@ from orders.anomalies.anomaly_kinds import (
     CARD_WRITE_FAILING,
     CHARGE_WITHOUT_ORDER,
     COMPARED,
+    EVENT_NOT_CONFIRMED,
     INDETERMINATE,
     KINDS,
     LATE_PAYOUT,
@@ -67,6 +68,7 @@ from orders.anomalies.spending_anomalies import (
     unapproved_card_spending,
 )
 from orders.anomalies.store_anomalies import negative_stock, stores_not_syncing, unsynced_orders
+from orders.anomalies.unconfirmed_events import unconfirmed_events
 from orders.base.inline import Inline
 from orders.base.statements import rows_of, time_parameter
 from orders.core.mode_filters import IS_COUNTED
@@ -324,6 +326,7 @@ FINDERS: dict[str, Callable[[Page], list[Anomaly]]] = {
     STUCK_SUBMITTING: stuck_submitting,
     WAITING_TOO_LONG: waiting_too_long,
     REFUND_NEEDS_FUNDS: _refunds_needing_funds,
+    EVENT_NOT_CONFIRMED: unconfirmed_events,
     MANDATE_OVER_LIMIT: overspent_mandates,
     UNAPPROVED_CARD_SPENDING: unapproved_card_spending,
     LATE_SPENDING: late_spending,

@@ -19,6 +19,7 @@ from orders.models import (
     OrphanPayout,
     Payout,
     Product,
+    ProviderEvent,
     Store,
     StoreOrder,
 )
@@ -31,6 +32,7 @@ INDETERMINATE = "indeterminate_for_long"
 STUCK_SUBMITTING = "submitting_for_long"
 WAITING_TOO_LONG = "waiting_for_long"
 REFUND_NEEDS_FUNDS = "refund_needs_funds"
+EVENT_NOT_CONFIRMED = "event_not_confirmed"
 OVERLAPPING_REFUND = "overlapping_refund"
 PROVIDER_DIFFERS = "provider_differs"
 CAPTURED_MORE = "captured_more_than_agreed"
@@ -96,6 +98,7 @@ KINDS = (
     STUCK_SUBMITTING,
     WAITING_TOO_LONG,
     REFUND_NEEDS_FUNDS,
+    EVENT_NOT_CONFIRMED,
     *SPENDING,
     *UNSYNCED,
     STORE_NOT_SYNCING,
@@ -120,6 +123,7 @@ Row = TypeVar(
     Store,
     StoreOrder,
     Product,
+    ProviderEvent,
 )
 # Of the rows that stand beside an anomaly's own.
 MOST_OTHERS = 20

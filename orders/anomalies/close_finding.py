@@ -6,12 +6,12 @@ from datetime import datetime
 
 from idempotency.claims import ClaimedKey
 from idempotency.responses import Answer, Claim
-from orders.anomalies.anomaly_kinds import LIKELY_DUPLICATE
+from orders.anomalies.anomaly_kinds import EVENT_NOT_CONFIRMED, LIKELY_DUPLICATE
 from orders.anomalies.confirm_repeat import remember_repeat
 from orders.core import audit_lines
 from orders.core.responses import done
 from orders.errors import Invalid, NotFound, Refusal
-from orders.models import Finding
+from orders.models import Finding, ProviderEvent
 from orders.payments.retries import keys
 from orders.payments.retries.keys import Change
 
@@ -25,7 +25,8 @@ class FindingNotOpen(Refusal):
 def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) -> Answer:
     """Hide a finding for as long as it is there and says the same, once for the claim's key.
 
-    Likely duplicates are closed for good: both purchases were meant.
+    Likely duplicates are closed for good: both purchases were meant. An unconfirmed event is tried
+    again at once, and ends if the provider responds without showing it.
 
     200 with its kind and subject. Nothing else changes, and no money moves.
 
@@ -49,6 +50,9 @@ def close_finding(*, finding_id: int, reason: str, claim: Claim, now: datetime) 
         if finding.kind == LIKELY_DUPLICATE:
             pair = sorted(finding.evidence["checkout_session_ids"])
             remember_repeat(claim.merchant, pair, reason=reason, actor=claim.actor, now=now)
+        elif finding.kind == EVENT_NOT_CONFIRMED:
+            waiting = ProviderEvent.objects.filter(id=int(finding.subject), processed_at=None)
+            waiting.update(due_at=now)
         Finding.objects.filter(id=finding_id).update(
             closed_at=now, closed_by=claim.actor, closed_because=reason
         )

@@ -269,7 +269,7 @@ class ProviderEventData(Storable):
     # `card_transaction`, `payout` or `beneficiary`.
     resource: str = ""
     # If `reference` is a refund or dispute: a `Reversal.status` that it has at least reached.
-    # Sarvex retries the event, for up to a day, until `read_payment` shows this.
+    # Sarvex retries the event until `read_payment` shows this. After a day, it is an anomaly.
     reversal_status: str = ""
 
 

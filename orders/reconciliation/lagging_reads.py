@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-from datetime import timedelta
-
 from orders.handlers.base import ProviderEventData, ProviderPayment
 
-# The wait is limited, because a dispute can reopen and handlers leave some refunds out.
-MAX_LAG = timedelta(days=1)
 # How far a refund or dispute has progressed. A refund can fail after it has succeeded.
 PROGRESS = {"pending": 0, "succeeded": 1, "failed": 2, "inquiry": 0, "open": 1, "won": 2, "lost": 2}
 
@@ -21,8 +17,9 @@ def require_reversal(notice: ProviderEventData, payment: ProviderPayment) -> Non
     # A provider can call the release of an authorisation a refund.
     if notice.reversal_status not in PROGRESS or payment.status == "voided":
         return
+    is_unnamed = notice.reference == notice.payment  # Adyen's later stages name no dispute
     if not any(
-        reversal.reference == notice.reference
+        (reversal.reference == notice.reference or (is_unnamed and reversal.kind == "dispute"))
         and PROGRESS.get(reversal.status, 0) >= PROGRESS[notice.reversal_status]
         for reversal in payment.reversals
     ):

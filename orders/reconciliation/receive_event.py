@@ -13,7 +13,7 @@ from datetime import datetime, timedelta
 import structlog
 
 from idempotency.fair_share import Turns
-from orders.clock import database_now
+from orders.anomalies.unconfirmed_events import is_dismissed
 from orders.handlers.base import ProviderEventData
 from orders.models import Merchant, ProviderEvent
 from orders.payments.sync.provider_changes import (
@@ -21,12 +21,12 @@ from orders.payments.sync.provider_changes import (
 )
 from orders.reconciliation import stored_events
 from orders.reconciliation.apply_event import EventNotSettledYet, apply_event
-from orders.reconciliation.lagging_reads import MAX_LAG, ReadLags
+from orders.reconciliation.lagging_reads import ReadLags
 
 log = structlog.get_logger(__name__)
 
 LATER = "stored, and takes effect later"
-NOT_CONFIRMED = "not confirmed by the provider's API within a day"
+NOT_CONFIRMED = "not confirmed by the provider's API, and closed by staff"
 MAX_INLINE = 5
 # Every event that had to wait asks the provider.
 _turns = Turns(slow=0.0)
@@ -113,7 +113,7 @@ def _take_up(event: ProviderEvent, *, request_id: str) -> str:
         notice = stored_events.notice_of(event)
         effect = apply_event(event.merchant, event, notice, request_id=request_id)
     except (EventNotSettledYet, ProviderSilent, ReadLags) as reason:
-        if isinstance(reason, ReadLags) and database_now() - event.received_at > MAX_LAG:
+        if isinstance(reason, ReadLags) and is_dismissed(event):
             log.warning("event_not_confirmed", merchant=event.merchant_id, event_id=event.event_id)
             stored_events.end(event, effect=NOT_CONFIRMED)
             return NOT_CONFIRMED

@@ -92,6 +92,7 @@ REASONS: list[tuple[str, dict[str, str]]] = [
     ("SarvexOperationStuck", waits("submitting_operations", 700)),
     ("SarvexHandlerMisconfigured", waits("misconfigured_operations", 5)),
     ("SarvexPendingTooLong", found("waiting_for_long")),
+    ("SarvexEventNotConfirmed", found("event_not_confirmed")),
     ("SarvexRefundNeedsFunds", found("refund_needs_funds")),
     ("SarvexOutboxStuck", waits("outbox", 400)),
     (

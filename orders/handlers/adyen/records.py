@@ -94,6 +94,7 @@ class Record:
         evidence = {name: value for name, value in asdict(self).items() if value != ""}
         has_payment = bool(self.payment)
         is_fraud = has_payment and self.code == FRAUD
+        is_dispute = self.success and DISPUTE_STAGES.get(self.code, "won") != "won"
         return ProviderEventData(
             event_id=self.event_id,
             type=self.code,
@@ -104,6 +105,8 @@ class Record:
             operation_id=self.sender.operation_id,
             merchant_id=self.sender.merchant_id(merchant_id),
             outcome=self._charge_outcome(),
+            # Stages arrive in any order and can be reopened, so only the lowest status is certain.
+            reversal_status="inquiry" if is_dispute else "",
             fraud_signal="early_fraud_warning" if is_fraud else "",
             evidence={**evidence, "at": self.at.isoformat()},
             body_sha256=body_sha256,

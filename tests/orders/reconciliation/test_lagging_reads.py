@@ -10,8 +10,11 @@ from django.conf import settings
 from django.utils import timezone
 from django.utils.module_loading import import_string
 
+from orders.anomalies.close_finding import close_finding
+from orders.anomalies.watch_anomalies import watch_anomalies
 from orders.handlers.registry import handler_for
-from orders.models import ExternalMovement, Merchant, ProviderEvent
+from orders.models import ExternalMovement, Finding, Merchant, ProviderEvent
+from tests.orders.payouts.steps import staff_claim
 from tests.shop import open_shop
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
@@ -66,21 +69,39 @@ def test_each_change_is_applied_once_the_provider_shows_it(handler):
     assert status_after_retry(shop, dispute) == "won"
 
 
-def test_an_event_that_is_never_confirmed_ends_after_a_day():
-    shop, payment = purchase("paypal")
+def anomalies_of(shop):
+    return shop.call("GET", f"/merchants/{shop.id}/anomalies", role="merchant").json()["data"]
+
+
+@pytest.mark.parametrize("is_closed", [False, True])
+@pytest.mark.usefixtures("alone")
+def test_an_unconfirmed_dispute_is_an_anomaly_and_holds_its_order(is_closed):
+    shop, payment = purchase("stripe")
+    order_id, now = shop.orders()[0]["order_id"], timezone.now()
 
     with lagging(shop, payment):
         shop.provider().dispute(payment)
         shop.deliver_events()
-        assert pending(shop).update(received_at=timezone.now() - timedelta(hours=25)) == 1
+        assert anomalies_of(shop) == []
+        pending(shop).update(received_at=now - timedelta(hours=25))
         shop.take_up_events()
 
-    event = ProviderEvent.objects.filter(merchant=shop.id).latest("id")
-    assert event.processed_at is not None
-    assert event.effect.startswith("not confirmed")
+        found = {(anomaly["kind"], *anomaly["order_ids"]) for anomaly in anomalies_of(shop)}
+        assert found == {("event_not_confirmed", order_id)}
+        assert shop.ask(order_id, "ship").status == 409
+
+        watch_anomalies()
+        for finding in Finding.objects.filter(merchant=shop.id) if is_closed else ():
+            claim = staff_claim(shop, finding.subject)
+            close_finding(finding_id=finding.id, reason="No dispute there.", claim=claim, now=now)
+        shop.take_up_events()
+    shop.take_up_events()  # the provider shows the dispute
+
+    assert (anomalies_of(shop), pending(shop).count()) == ([], 0)
+    assert shop.ask(order_id, "ship").status == (200 if is_closed else 409)
 
 
-@pytest.mark.parametrize("handler", ["stripe", "braintree", "shop_pay"])
+@pytest.mark.parametrize("handler", ["stripe", "adyen", "braintree", "shop_pay"])
 def test_a_waiting_dispute_stops_shipping(handler):
     shop, payment = purchase(handler)
     order_id = shop.orders()[0]["order_id"]

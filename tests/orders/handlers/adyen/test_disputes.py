@@ -8,7 +8,7 @@ from datetime import timedelta
 import pytest
 
 from orders.handlers.adyen import webhooks
-from orders.models import ExternalMovement, Order
+from orders.models import ExternalMovement, Order, ProviderEvent
 from orders.payments.sync.provider_changes import read_and_sync
 from tests.orders.handlers.adyen.support import payment_of, post, signed_item, webhook
 from tests.orders.handlers.adyen.test_payment_state import SALE, event, state
@@ -32,6 +32,7 @@ def send(shop):
             additionalData={"disputeStatus": status},
         )
         assert post(shop, webhook(item)).status == 200
+        assert not ProviderEvent.objects.filter(merchant=shop.id, processed_at=None).exists()
         return ExternalMovement.objects.get(merchant=shop.id)
 
     return send
