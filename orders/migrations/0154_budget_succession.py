@@ -33,6 +33,7 @@ WITH_PREDECESSORS = """mandate_id = ANY(mandate || ARRAY(
 
 
 class Migration(migrations.Migration):
+    locks_together = True
     dependencies = [("orders", "0153_guarded_sums")]
     operations = [
         migrations.AddField(

@@ -4,6 +4,7 @@ from django.db import migrations, models
 
 
 class Migration(migrations.Migration):
+    locks_together = True
     dependencies = [
         ("orders", "0161_pending_requests_by_type"),
     ]

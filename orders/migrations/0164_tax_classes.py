@@ -7,6 +7,7 @@ SUM_AGAIN = "UPDATE orders_balancereading SET due_at = least(due_at, now())"
 
 
 class Migration(migrations.Migration):
+    locks_together = True
     dependencies = [("orders", "0163_index_noted_holds")]
     operations = [
         *(

@@ -9,7 +9,7 @@ import os
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +20,7 @@ from django.db.migrations.loader import MigrationLoader
 from psycopg import sql
 
 from sarvex.config.garbage_collection import collect_less_often
+from sarvex.database.table_locks import tables_to_lock
 
 OURS = ("audit", "idempotency", "orders")
 # The baselines. The released migrations that they replace never change, and are not checked again.
@@ -60,8 +61,11 @@ def main() -> None:
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "sarvex.settings")
     collect_less_often()
     django.setup()
+    scripts = statements_of_migrations()
+    if problems := list(_lock_problems(scripts)):
+        sys.exit("\n".join(problems))
     with tempfile.TemporaryDirectory(prefix="sarvex-") as folder:
-        for name, statements in statements_of_migrations().items():
+        for name, statements in scripts.items():
             Path(folder, f"{name}.sql").write_text(statements, "utf-8")
         files = sorted(file.name for file in Path(folder).iterdir())
         if not files:
@@ -73,6 +77,30 @@ def main() -> None:
         )  # fmt: skip
     if result.returncode:
         sys.exit(f"{result.stdout}{ADVICE}")
+
+
+def lock_problem(script: str, *, runs_python: bool, is_intended: bool) -> str:
+    """Say why a transaction's table locks can conflict with purchases; "" if they cannot."""
+    tables = tables_to_lock(script)
+    if tables and runs_python:
+        return f"runs Python and locks {tables[0]}. Move the Python to its own migration."
+    if len(tables) > 1 and not is_intended:
+        return (
+            f"locks {' and '.join(tables)}, so it needs a moment in which no purchase uses any of"
+            " them. Split it, or set `locks_together = True` on an atomic migration."
+        )
+    return ""
+
+
+def _lock_problems(scripts: dict[str, str]) -> Iterator[str]:
+    for migration in MigrationLoader(None).disk_migrations.values():
+        script, is_atomic = scripts.get(str(migration), ""), migration.atomic
+        runs_python = is_atomic and not all(step.reduces_to_sql for step in migration.operations)
+        is_intended = is_atomic and getattr(migration, "locks_together", False)
+        # Django writes a comment before each operation.
+        for part in [script] if is_atomic else script.split("\n--\n"):
+            if problem := lock_problem(part, runs_python=runs_python, is_intended=is_intended):
+                yield f"{migration} {problem}"
 
 
 def statements_of_migrations() -> dict[str, str]:

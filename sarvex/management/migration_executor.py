@@ -7,10 +7,12 @@ from contextlib import contextmanager, nullcontext
 from typing import Any
 
 from django.core.management.commands import migrate
-from django.db import transaction
+from django.db import connection, transaction
 from django.db.migrations import Migration
 from django.db.migrations.executor import MigrationExecutor
 from django.db.migrations.state import ProjectState
+
+from sarvex.database.table_locks import LockingSchemaEditor
 
 
 class Executor(MigrationExecutor):
@@ -46,9 +48,11 @@ class Executor(MigrationExecutor):
 
 @contextmanager
 def own_executor() -> Iterator[None]:
-    """Make Django's `migrate` command use `Executor`. The command has no hook for this."""
+    """Make Django's `migrate` command use our executor and editor. It has no hook for this."""
+    editor, connection.SchemaEditorClass = connection.SchemaEditorClass, LockingSchemaEditor
     vars(migrate)["MigrationExecutor"] = Executor
     try:
         yield
     finally:
         vars(migrate)["MigrationExecutor"] = MigrationExecutor
+        connection.SchemaEditorClass = editor

@@ -30,6 +30,14 @@ pytestmark = pytest.mark.slow
 
 TABLE, MIGRATION = "otp_static_staticdevice", "0003_add_timestamps"
 NAME = "sarvex_test_migrate"
+DEADLOCK_ONCE = """
+CREATE SEQUENCE tries;
+CREATE FUNCTION deadlock() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    IF nextval('tries') = 1 THEN RAISE deadlock_detected; END IF;
+    RETURN NEW;
+END $$;
+CREATE TRIGGER deadlock BEFORE INSERT ON django_migrations EXECUTE FUNCTION deadlock()
+"""
 # What only makes reading faster and holds the first columns of another index, in whatever order.
 DOUBLED = """
 SELECT one.indexrelid::regclass::text, other.indexrelid::regclass::text
@@ -100,6 +108,13 @@ class TestMigrate:
             transaction.set_rollback(True)
 
         assert migrate.called != is_refused
+
+    def test_retries_a_migration_that_lost_a_deadlock(self, behind):
+        with psycopg.connect(behind) as connection:
+            connection.execute(DEADLOCK_ONCE)
+
+        with connected_to(behind):
+            assert applied_by_migrate() == [MIGRATION, MIGRATION]
 
     def test_lets_everybody_else_go_first(self, behind: str) -> None:
         with (

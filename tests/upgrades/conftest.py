@@ -50,16 +50,21 @@ def interface(current_version):
 
 
 @pytest.fixture(scope="session")
-def data_of(cleanup, installation_of, current_version, interface, stripe_url):
+def empty_database(cleanup, installation_of):
     @cache
-    def empty_database(release):
+    def create(release):
         """Each release continues from the previous one, so that no migration runs twice."""
         position = RELEASES.index(release)
-        previous = empty_database(RELEASES[position - 1]) if position else "template1"
+        previous = create(RELEASES[position - 1]) if position else "template1"
         database = cleanup.enter_context(new_database(copy_of=previous))
         installation_of(release).migrate(database)
         return database
 
+    return create
+
+
+@pytest.fixture(scope="session")
+def data_of(cleanup, empty_database, installation_of, current_version, interface, stripe_url):
     @cache
     def record_and_migrate(release):
         recording = Recording(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable
 from datetime import timedelta
@@ -17,18 +18,18 @@ from django.db.models import Model
 from django.db.models.signals import class_prepared
 from django.dispatch import receiver
 from django_fsm import FSMFieldMixin
-from psycopg.errors import LockNotAvailable
 
 from audit.retention import store_retention
 from orders.payments.outcomes import untimed
 from sarvex.database import privileges
+from sarvex.database.table_locks import is_lock_conflict
 from sarvex.management.migration_executor import own_executor
 from sarvex.management.owner import add_grant_option, check_app_role, connect_as_owner
 
 # Whoever wants a table waits behind a migration that waits for it. A little over a second, since
 # PostgreSQL needs that second to stop an autovacuum that is in the way.
 LOCK_TIMEOUT = "SET lock_timeout = '1200ms'"
-PATIENCE, PAUSE = 120.0, 2.0  # seconds: in all, and between two tries
+PATIENCE, PAUSE = 120.0, 2.0  # seconds: from a migration's first conflict, and between two tries
 SCHEMAS = """
 SELECT current_schema(), array(
     SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace
@@ -76,7 +77,7 @@ class Command(migrate.Command):
         """Migrate, with time-outs that are for migrations instead of requests."""
         if app_role := options.get("grant_to"):
             check_app_role(app_role)
-        self.give_up_at = time.monotonic() + PATIENCE
+        self.give_up_at = math.inf
         connection = connections[options["database"]]
         if not options["allow_other_schema"]:
             _check_schema(options["database"])
@@ -103,6 +104,13 @@ class Command(migrate.Command):
             # The models only match a fully migrated database.
             if not executor.migration_plan(executor.loader.graph.leaf_nodes()):
                 self._list_untimed_operations()
+
+    def migration_progress_callback(
+        self, action: str, migration: Any = None, fake: bool = False
+    ) -> None:
+        if action.endswith("apply_success"):
+            self.give_up_at = math.inf
+        super().migration_progress_callback(action, migration, fake)
 
     def _list_untimed_operations(self) -> None:
         operations = list(untimed.unresolved())
@@ -135,8 +143,8 @@ class Command(migrate.Command):
             try:
                 return attempt()
             except OperationalError as error:
-                in_use = isinstance(error.__cause__, LockNotAvailable)
-                if not in_use or time.monotonic() > self.give_up_at:
+                self.give_up_at = min(self.give_up_at, time.monotonic() + PATIENCE)
+                if not is_lock_conflict(error) or time.monotonic() > self.give_up_at:
                     raise
             self.stdout.write("\n  a table is in use: trying again")
             self.stdout.flush()
