@@ -36,6 +36,24 @@ class TestTheCommand:
             assert set(re.findall(r"\w+\.example\.\w+", text)) == {"shop.example.org"}
             assert set(re.findall(r"127\.0\.0\.1:(\d+)", text)) == {"8123"}
 
+    def test_keeps_the_urls_port(self, tmp_path, settings):
+        settings.SARVEX_URL = "https://shop.example.org:8443"
+
+        deploy_files(tmp_path)
+
+        nginx = (tmp_path / "nginx.conf").read_text()
+        assert re.findall(r"(\d+) ssl;", nginx) == ["8443", "8443"]
+        assert "https://$host:8443$request_uri" in nginx
+        assert "shop.example.org:" not in nginx
+        assert "\nshop.example.org:8443 {" in (tmp_path / "Caddyfile").read_text()
+
+    @pytest.mark.parametrize(("port", "error"), [("8123", "change PORT"), ("x", "malformed")])
+    def test_refuses_a_port_that_the_proxy_cannot_use(self, tmp_path, settings, port, error):
+        settings.SARVEX_URL = f"https://shop.example.org:{port}"
+
+        with pytest.raises(CommandError, match=error):
+            deploy_files(tmp_path)
+
     def test_can_be_repeated(self, tmp_path):
         assert deploy_files(tmp_path) == deploy_files(tmp_path)
 

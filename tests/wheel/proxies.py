@@ -101,7 +101,7 @@ def is_listening(port):
 def _caddy(proxy, text, options):
     caddy = program("caddy")
     text = _replace(text, r"(?m)^\{$", f"{{\nhttp_port {proxy.http_port}\nhttps_port {proxy.port}")
-    text = _replace(text, rf"(?m)^{HOST} \{{$", f"{HOST} {{\nbind 127.0.0.1")
+    text = _replace(text, rf"(?m)^{HOST}(:{proxy.port})? \{{$", r"\g<0>\nbind 127.0.0.1")
     text = _replace(text, r"# tls \S+ \S+", f"tls {proxy.certificate} {proxy.certificate}")
     version = re.findall(r"\d+", run(caddy, "version", **options))[:3]
     if tuple(map(int, version)) >= (2, 6, 4):
@@ -117,7 +117,7 @@ def _caddy(proxy, text, options):
 def _nginx(proxy, text, options):
     text = _replace(text, r" *listen \[::\].*\n", "")
     text = _replace(text, r"listen 80\b", f"listen 127.0.0.1:{proxy.http_port}")
-    text = _replace(text, r"listen 443\b", f"listen 127.0.0.1:{proxy.port}")
+    text = _replace(text, rf"listen (443|{proxy.port})\b", f"listen 127.0.0.1:{proxy.port}")
     text = _replace(text, r"/etc/letsencrypt/\S+\.pem", str(proxy.certificate))
     text = _replace(text, "/var/log/nginx", str(proxy.folder))
     (proxy.folder / "nginx.conf").write_text(text)

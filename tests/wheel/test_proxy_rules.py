@@ -99,6 +99,13 @@ def post(proxy, path, headers=None):
         return session.post(proxy.url + path, b"{}", headers=headers, timeout=PATIENCE)
 
 
+def test_passes_on_adyens_longest_return_url(proxy, received):
+    path = f"/pay/{SECRET}/return?redirectResult={'%2B' * 20_000}"
+
+    assert post(proxy, path).status_code == 200
+    assert received[0][0] == path
+
+
 def test_keeps_the_host_and_replaces_what_a_client_claims(proxy, received):
     claims = {"X-Forwarded-Proto": "http", "X-Forwarded-For": "192.0.2.1"}
     post(proxy, "/mcp", claims | {"X_Forwarded_For": "192.0.2.2"})

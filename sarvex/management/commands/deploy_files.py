@@ -9,13 +9,16 @@ from urllib.parse import urlsplit
 from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError, CommandParser
 
+from sarvex.checks import host_of
+
 EXAMPLE_HOST, EXAMPLE_UPSTREAM = "pay.example.com", "127.0.0.1:8000"
+HTTPS_PORT = 443
 
 
 class Command(BaseCommand):
     help = (
         "Write the systemd units and the configurations for Caddy and nginx into a folder, with the"
-        " host of SARVEX_URL and the PORT of this installation."
+        " host and port of SARVEX_URL and the PORT of this installation."
     )
     requires_system_checks = ()
 
@@ -23,11 +26,16 @@ class Command(BaseCommand):
         parser.add_argument("folder", metavar="FOLDER", type=Path, help="created if it is missing")
 
     def handle(self, *args: Any, folder: Path, **options: Any) -> None:
-        host = urlsplit(settings.SARVEX_URL).hostname
-        if not host:
+        if not settings.SARVEX_URL:
             raise CommandError("SARVEX_URL is not set: run this in the folder that has your .env")
+        if not (host := host_of(settings.SARVEX_URL)):
+            raise CommandError("SARVEX_URL is malformed: write it like https://pay.example.com")
+        url = urlsplit(settings.SARVEX_URL)
+        port = (url.port if url.scheme == "https" else None) or HTTPS_PORT
+        if port == settings.PORT:
+            raise CommandError(f"the proxy needs port {port} for SARVEX_URL: change PORT")
         files = {
-            folder / source.name: _filled_in(source, host=host)
+            folder / source.name: _filled_in(source, host=host, port=port)
             for source in sorted((settings.DOCS_DIR / "deploy").iterdir())
         }
         try:
@@ -42,6 +50,10 @@ class Command(BaseCommand):
             raise CommandError(f"cannot write to {folder}: {error.strerror}") from None
 
 
-def _filled_in(source: Path, *, host: str) -> bytes:
+def _filled_in(source: Path, *, host: str, port: int) -> bytes:
     text = source.read_text("utf-8").replace(EXAMPLE_UPSTREAM, f"127.0.0.1:{settings.PORT}")
-    return text.replace(EXAMPLE_HOST, f"[{host}]" if ":" in host else host).encode()
+    if port != HTTPS_PORT:
+        text = text.replace(f"{HTTPS_PORT} ssl;", f"{port} ssl;")
+        text = text.replace("https://$host", f"https://$host:{port}")
+        text = text.replace(f"{EXAMPLE_HOST} {{", f"{EXAMPLE_HOST}:{port} {{")
+    return text.replace(EXAMPLE_HOST, host).encode()
