@@ -21,6 +21,7 @@ from orders.handlers.transport import api_base
 from orders.merchants.unreadable_secrets import has_wrong_keys, unreadable_secrets
 from sarvex import health
 from sarvex.config.env_file import KEY_HELP
+from sarvex.config.misspellings import misspelt_variables
 from sarvex.database import privileges
 
 FERNET_HINT = "Generate a key with `openssl rand -base64 32 | tr '+/' '-_'`."
@@ -42,6 +43,19 @@ def dotted_paths_can_be_imported(
         except ImportError as error:
             errors.append(Error(f"{name}: {path} cannot be imported: {error}", id="sarvex.E001"))
     return errors
+
+
+@register("settings")
+def variables_are_spelt_correctly(
+    app_configs: Sequence[AppConfig] | None, **_: Any
+) -> list[CheckMessage]:
+    return [
+        Caution(
+            f"{name} is not a setting, and is ignored", f"Did you mean {meant}?", id="sarvex.W012"
+        )
+        for name, meant in misspelt_variables().items()
+        if not settings.is_overridden(name)  # type: ignore[misc]  # custom settings may read it
+    ]
 
 
 @register("settings")

@@ -31,6 +31,11 @@ def web(arguments: list[str]) -> None:
     if options.port is not None and not 1 <= options.port <= 65535:
         parser.error("--port must be from 1 to 65535")
     _load_settings("DATABASE_URL")
+    from sarvex.checks import variables_are_spelt_correctly
+
+    for warning in variables_are_spelt_correctly(None):  # the web server runs no system checks
+        if not warning.is_silenced():
+            sys.stderr.write(f"settings: {warning.msg}. {warning.hint}\n")
     port = options.port or settings.PORT
     command = [
         *(sys.executable, "-P", f"{IMPORT_ROOT}/sarvex/preloaded_granian.py"),

@@ -27,6 +27,7 @@ class Variables(Mapping[str, str]):
 
     def __init__(self) -> None:
         self.file_content = b""
+        self.names_read: set[str] = set()
         self._assignments: dict[str, Assignment] = {}
 
     def load_file(self) -> None:
@@ -56,6 +57,7 @@ class Variables(Mapping[str, str]):
         return f"{name} (.env line {assignment.line})" if assignment else name
 
     def __getitem__(self, name: str) -> str:
+        self.names_read.add(name)
         return self._resolve(name, ()).replace("$", r"\$")
 
     def __iter__(self) -> Iterator[str]:
