@@ -6,9 +6,10 @@ from itertools import islice
 from typing import Any
 
 import structlog
-from django.core.exceptions import PermissionDenied, SuspiciousOperation
+from django.core.exceptions import BadRequest, PermissionDenied, SuspiciousOperation
 from django.db import InterfaceError, OperationalError
 from django.http import Http404, HttpRequest, HttpResponse, UnreadablePostError
+from django.http.multipartparser import MultiPartParserError
 from rest_framework import exceptions
 
 from orders.errors import PROBLEM_TYPE, REFUSALS, Refusal, problem
@@ -60,7 +61,9 @@ def response_for(error: Exception, request: HttpRequest) -> HttpResponse:
         return refusal_response(
             "forbidden", "You do not have permission to make this request.", request
         )
-    if isinstance(error, SuspiciousOperation | UnreadablePostError):
+    if isinstance(
+        error, BadRequest | MultiPartParserError | SuspiciousOperation | UnreadablePostError
+    ):
         return refusal_response("invalid_request", "The request is malformed.", request)
     if isinstance(error, exceptions.APIException):
         return _of_rest_framework(error, request)

@@ -11,15 +11,18 @@ from typing import Any
 from urllib.parse import quote
 
 import pytest
+import requests
 from django.conf import settings
 from django.http import HttpResponse
 from django.test import Client
 
 from orders.admin.lists import Looking
 from orders.admin.office import back_office
+from orders.core.buyer_links import BuyerLink
 from orders.models import ProviderEvent
 from orders.sandbox.client import SandboxControl
 from tests.orders.api.rest.test_roles import M
+from tests.patience import PATIENCE
 from tests.people import CONFIRMED, Person, member_of, staff_of
 from tests.proof import times
 from tests.shop import Shop
@@ -210,3 +213,29 @@ class TestOddText:
             }
 
         assert acme.hear(event).status == status
+
+
+@pytest.mark.parametrize("content_type", ["multipart/form-data", f"{FORM}; charset=latin-1"])
+def test_a_form_that_cannot_be_parsed_is_the_senders_error(acme, content_type):
+    checkout_id = acme.checkout()
+    acme.complete(checkout_id, "key")
+    link = BuyerLink.of(checkout_id, "agent:default").path
+    forms = [f"/account/{acme.id}", f"{link}/requests"]
+    others = [
+        link,
+        f"{link}/end-authentication",
+        "/oauth/token",
+        "/oauth/authorize",
+        "/orders/sign-in",
+    ]
+
+    responses = {path: Client().generic("POST", path, "a", content_type) for path in forms + others}
+
+    without_errors(iter(responses.items()))
+    assert [responses[path].status_code for path in forms] == [400, 400]
+
+
+def test_the_web_server_takes_adyens_longest_return_url(server):
+    url = f"{server}/pay/unknown/return?redirectResult={'%2B' * 20_000}"
+
+    assert requests.get(url, timeout=PATIENCE).status_code == 404
