@@ -16,7 +16,7 @@ from orders.core.api_objects.documents import OrphanChargeDocument
 from orders.core.locks import CheckoutToPay
 from orders.core.responses import done
 from orders.core.rules.checkout_rules import CheckoutInProgress, paid_and_lost
-from orders.errors import Invalid, NotFound, Refusal
+from orders.errors import Invalid, NotFound, Refusal, ServiceUnavailable
 from orders.handlers.registry import handler_for
 from orders.models import CheckoutSession, Operation, Order, OrphanCharge
 from orders.models.orders import request_digits
@@ -151,13 +151,14 @@ def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) 
     """Release an orphan at a user's request, so its checkout can be paid again. Responds with 200.
 
     The response body is the orphan, and no money moves. The user must already have refunded or
-    voided the payment, which is checked if the provider can be read. An orphan that names no
-    checkout is not checked: the user is trusted to know whose payment it is.
+    voided the payment, which the provider must confirm. An orphan that names no checkout is not
+    checked: the user is trusted to know whose payment it is.
 
     Raises:
         Invalid: the reason is empty.
         OrphanNotHeld: the orphan has an order, or was already released.
         MoneyStillThere: the provider reports that the payment is not fully returned.
+        ServiceUnavailable: the payment cannot be read.
         NotFound, KeyReused
     """
     if not reason.strip():
@@ -168,7 +169,12 @@ def release_orphan(*, orphan_id: int, claim: Claim, reason: str, now: datetime) 
     orphan = orphans.filter(id=orphan_id, merchant_id=claim.merchant).first()
     if orphan is not None:
         payment = handler_for(orphan.handler, orphan.merchant).read_payment(orphan.reference)
-        if payment is not None and payment.is_kept:
+        if payment is None:
+            raise ServiceUnavailable(
+                f"Could not read {orphan.reference} from the provider, so the checkout was not"
+                " released. Check the merchant's credentials, and try again."
+            )
+        if payment.is_kept:
             raise MoneyStillThere(
                 f"The provider still holds funds for {orphan.reference}. Refund or void the"
                 " payment there first, or the buyer may be charged twice."

@@ -3,6 +3,7 @@
 import pytest
 
 from orders.clock import database_now
+from orders.errors import ServiceUnavailable
 from orders.handlers.base import ProviderPayment
 from orders.models import Merchant, OrphanCharge
 from orders.models.orders import request_digits
@@ -51,3 +52,18 @@ def test_cannot_be_released_while_the_provider_has_its_money(acme, stripe):
 
     with pytest.raises(MoneyStillThere):
         release_orphan(orphan_id=orphan.id, claim=claim, reason="Refunded.", now=database_now())
+
+
+def test_is_released_only_once_the_provider_shows_the_refund(acme, stripe):
+    orphan = find(acme, acme.checkout(), reference=charge_at(stripe, acme))
+    claim = staff_claim(acme, orphan.reference)
+
+    def release():
+        return release_orphan(orphan_id=orphan.id, claim=claim, reason="Done.", now=database_now())
+
+    stripe.fault("rate_limited", account=acme.account, method="GET")
+    with pytest.raises(ServiceUnavailable, match="was not released"):
+        release()
+
+    stripe.dashboard_refund(orphan.reference, 3500, account=acme.account)
+    assert release().status == 200
