@@ -52,6 +52,11 @@ _COLUMNS = (
     " answer_status, answer_headers, answer_body, expires_at"
 )
 
+_HAS_STANDBY = (
+    "current_setting('synchronous_standby_names') <> ''"
+    " AND current_setting('transaction_read_only') = 'off'"
+)
+
 # Return the key's existing record or, if none applies, insert the next generation. A record of any
 # generation applies if it is for the same request or subject, is unfinished, or is within its
 # replay window. Of two concurrent claims, the second waits for the first to commit and inserts
@@ -80,22 +85,24 @@ WITH standing AS (
     ON CONFLICT DO NOTHING
     RETURNING {_COLUMNS}
 )
-SELECT true, statement_timestamp(), * FROM fresh
+SELECT true, statement_timestamp(), *, false FROM fresh
 UNION ALL
-SELECT false, statement_timestamp(), * FROM standing
+SELECT false, statement_timestamp(), *, {_HAS_STANDBY} FROM standing
 """  # noqa: S608 (only column names are interpolated)
 
 _READ = f"""
-SELECT false, statement_timestamp(), {_COLUMNS} FROM idempotency_idempotencyrecord
+SELECT false, statement_timestamp(), {_COLUMNS}, {_HAS_STANDBY} FROM idempotency_idempotencyrecord
 WHERE merchant = %s AND key = %s ORDER BY fingerprint = %s DESC, generation DESC LIMIT 1
 """  # noqa: S608 (only column names are interpolated)
 
 
 def _claimed_key(row: tuple[Any, ...]) -> ClaimedKey:
     fresh, read_at, record_id, generation, fingerprint, state, operation_id, result_id = row[:8]
-    first_seen_at, status, headers, body, expires_at = row[8:]
+    first_seen_at, status, headers, body, expires_at, has_standby = row[8:]
     response = None
     if state == State.ANSWERED:
+        if has_standby:
+            _require_replication(record_id)
         response = Answer(
             status=status,
             body=bytes(body or b""),
@@ -116,6 +123,18 @@ def _claimed_key(row: tuple[Any, ...]) -> ClaimedKey:
         fresh=fresh,
         answer=response,
     )
+
+
+def _require_replication(record_id: int) -> None:
+    """Make this transaction's commit wait until the standby has the stored response.
+
+    If the original's wait was cancelled, the response is visible although a failover can lose it.
+    A row lock is a write to PostgreSQL's log, which the standby receives in order.
+    """
+    with connection.cursor() as cursor:
+        cursor.execute(
+            "SELECT FROM idempotency_idempotencyrecord WHERE id = %s FOR KEY SHARE", [record_id]
+        )
 
 
 def claim_key(claim: Claim, *, operation_id: str) -> ClaimedKey:
@@ -190,7 +209,7 @@ def first_record(claim: Claim, key: ClaimedKey) -> IdempotencyRecord:
 def read_key(*, merchant: str, key: str, fingerprint: str = "") -> ClaimedKey | None:
     """Return the key's record with this fingerprint, or else its newest record, if any.
 
-    Takes no lock and does not claim the key.
+    Does not claim the key, and blocks no other request.
     """
     with connection.cursor() as cursor:
         cursor.execute(_READ, (merchant, key, fingerprint))

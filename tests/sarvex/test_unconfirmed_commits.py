@@ -13,10 +13,11 @@ import psycopg
 import pytest
 from django.db import OperationalError, connection, transaction
 
+from idempotency import replay_cache
 from sarvex.dev import postgres
 from tests.own_postgres import connected_to, own_postgres
 from tests.patience import eventually
-from tests.shop import new_key, open_shop
+from tests.shop import BASKET, new_key, open_shop
 from tests.threads import Threads
 
 pytestmark = pytest.mark.slow
@@ -106,5 +107,29 @@ def test_an_unconfirmed_purchase_is_not_sent(url, admin, stripe):
         interrupt_until_done(admin, result, "pg_cancel_backend")
 
     assert result.result().status in {202, 503}
-    assert admin.execute("SELECT status FROM orders_operation").fetchall() == [("submitting",)]
+    statuses = "SELECT status FROM orders_operation WHERE merchant_id = %s"
+    assert admin.execute(statuses, [shop.id]).fetchall() == [("submitting",)]
     assert stripe.requests(account=shop.account, method="POST") == []
+
+
+@pytest.mark.parametrize("kind", ["checkout", "purchase"])
+def test_a_retry_waits_until_a_standby_has_its_response(url, admin, stripe, kind):
+    def send():
+        if kind == "purchase":
+            return shop.complete(checkout, "key")
+        return shop.call("POST", "/checkout", BASKET, role="merchant", key="key")
+
+    # As after a cancelled wait, the response is visible on the primary and is not cached.
+    with connected_to(url):
+        shop = open_shop("acme")
+        checkout = shop.checkout()
+        first = send()
+        replay_cache.forget_all()
+
+    with waiting_for_standby(url) as threads:
+        retry = threads.submit(send)
+        interrupt_until_done(admin, retry, "pg_cancel_backend")
+
+    assert retry.result().status in {202, 503}
+    with connected_to(url):
+        assert send().content == first.content
