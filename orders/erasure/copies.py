@@ -90,8 +90,9 @@ def _record_ids(purchases: Purchases) -> list[int]:
     requests = RefundRequest.objects.filter(order__in=purchases.order_ids)
     subjects = [*purchases.ids, *requests.values_list("id", flat=True)]
     keys = dict(records.filter(subject__in=subjects).values_list("id", "key"))
-    # UCP and ACP store their rendering of a decline under a key of its own.
-    declines = records.filter(key__in=[f"{key}:response" for key in keys.values()])
+    # UCP and ACP store their rendering of a decline or an order under a key of its own.
+    names = [f"{key}:{suffix}" for key in keys.values() for suffix in ("response", "order")]
+    renderings = records.filter(key__in=names)
     # A creation has no subject, and `result_id` no index: this reads the merchant's creations.
     first_created_at = min(checkout.created_at for checkout in purchases.checkouts)
     creations = records.filter(
@@ -102,7 +103,7 @@ def _record_ids(purchases: Purchases) -> list[int]:
     return [
         *keys,
         *(operation.record_id for operation in purchases.operations),
-        *declines.values_list("id", flat=True),
+        *renderings.values_list("id", flat=True),
         *creations.values_list("id", flat=True),
     ]
 

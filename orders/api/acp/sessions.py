@@ -41,7 +41,7 @@ def render_session(
     """`body` is the request's. `errors` replace those that the store last reported."""
     checkout, quote = session.checkout, session.quote
     kept = kept_fields(checkout, actor=actor)
-    # A completion's replay is rendered again, and must not change with the merchant's settings.
+    # A completed session must not change with the merchant's settings.
     seller = (session.status == Status.COMPLETED and kept.get("seller")) or seller_of(shop)
     errors = errors or [message for message in session.messages if message.type == "error"]
     line_items = [_line_item(number, line) for number, line in enumerate(quote.lines, start=1)]

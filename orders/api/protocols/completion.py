@@ -148,7 +148,10 @@ def _translate(call: Call, claim: Claim, checkout: CheckoutSession, response: An
             order_status=document["status"],
             order_number=document.get("number", ""),  # an earlier release stored none
         )
-        return replace(call.respond(session), replayed=response.replayed)
+        completed = call.respond(session)
+        if response.expires_at is None or response.expires_at > call.now:
+            completed = _first_rendering(call, claim, "order", keys.Change(answer=completed))
+        return replace(completed, replayed=response.replayed)
     if "detail" in document or document.get("object") == "operation":
         reason = document.get("detail") or "The payment was cancelled. Nothing was charged."
         declined = _decline(call, claim, _refreshed(call, checkout), reason)
@@ -170,12 +173,17 @@ def _decline(call: Call, claim: Claim, checkout: CheckoutSession, reason: str) -
     else:
         response = call.respond(call.session(checkout, payment_error=reason))
     change = keys.Change(answer=response, is_nothing=is_overtaken)
+    return _first_rendering(call, claim, "response", change)
+
+
+def _first_rendering(call: Call, claim: Claim, suffix: str, change: keys.Change) -> Answer:
+    """Store a response, or return the one stored before. Settings can change before a retry."""
     storage = replace(
-        claim, key=f"{claim.key}:response", route="store_response", subject="", sent_key=""
+        claim, key=f"{claim.key}:{suffix}", route="store_response", subject="", sent_key=""
     )
     with suppress(keys.KeyReused, OperationalError, InterfaceError):
         return keys.change_once(storage, lambda _: change, now=call.now)
-    return response
+    return change.answer
 
 
 def _unknown(call: Call, checkout: CheckoutSession, *, awaits_buyer: bool = False) -> Exception:

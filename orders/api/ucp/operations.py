@@ -178,7 +178,7 @@ def get_order(caller: Caller, order_id: str) -> Answer:
 
 
 def _client_data(caller: Caller, cart: CartRequest) -> dict[str, Any]:
-    """Keep the offered handlers, so that a completion's replay does not change with them."""
+    """Keep the offered handlers, which a completed checkout goes on showing."""
     return {"ucp": cart.client_data["ucp"] | {"handlers": payment_handlers(caller.shop)}}
 
 
