@@ -9,6 +9,8 @@ from orders.base.storable import Storable
 
 # The `category` of a `payout` entry that returns a failed or cancelled payout to the balance.
 PAYOUT_REVERSAL = "payout_reversal"
+# The `category` of a `payout` entry that is the sum of a day's entries, and changes with late fees.
+CALCULATED_PAYOUT = "disbursement"
 # Part of the error of a provider that has no report before its first payout.
 NO_PAYOUT_YET = "has announced no payout yet"
 
@@ -24,6 +26,7 @@ class BalanceTransactionData(Storable):
     `source` is the provider's id of what it is about, and `payment` that of its payment, if any.
     `merchant_id` is the one of ours that the payment was made for, where the provider knows it.
     Without `is_fee_known`, the provider did not state the fee, and reports do not show it as zero.
+    `fee_error` then tells the merchant why, if the fee can still come.
     `payout_digest` is a supplier payout's reference digest, if `source` is not that payout's id.
     """
 
@@ -42,6 +45,7 @@ class BalanceTransactionData(Storable):
     available_at: datetime
     is_fee_known: bool = True
     payout_digest: str = ""
+    fee_error: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -49,7 +53,7 @@ class BalanceCoverage:
     """How late a provider's balance report is, how far back it goes, and what it lacks."""
 
     # How long after its `made_at` an entry can still appear or change. Sarvex waits that long,
-    # because it never updates an entry or reads a period again.
+    # because it reads a period again only for late fees.
     delay: timedelta = timedelta(0)
     # How long the provider keeps entries, if not for ever. Sarvex does not ask for older ones.
     kept_for: timedelta | None = None
@@ -57,3 +61,5 @@ class BalanceCoverage:
     limits: str = ""
     # False if fees or payouts are estimated or partly missing. Reports then mark them incomplete.
     is_exact: bool = True
+    # Whether an unknown fee of a charge or refund can still come. Its UTC day is then read again.
+    has_late_fees: bool = False

@@ -19,7 +19,8 @@ class BalanceTransaction(models.Model):
 
     Rows are immutable except for `payout`, the provider's id of the payout that included the
     transaction, which is set once it is known. A payout's own rows refer to that payout until a
-    later one includes them. An unknown `livemode` can also be set once.
+    later one includes them. An unknown `livemode` or fee can also be set once. A payout that
+    Sarvex calculated changes with its fees.
     """
 
     class Kind(models.TextChoices):
@@ -67,6 +68,9 @@ class BalanceTransaction(models.Model):
                 condition=Q(kind="payout", payout=""),
                 name="payouts_to_read",
             ),
+            models.Index(
+                fields=["merchant", "made_at"], condition=Q(is_fee_known=False), name="fees_to_read"
+            ),
         ]
 
     def __str__(self) -> str:
@@ -78,6 +82,9 @@ class BalanceReading(models.Model):
 
     The import is complete from `begins_at` to `read_until`, and the next batch is due at `due_at`.
     `step` is the time span of a batch. `error` is the reason why the last batch failed.
+
+    Days without fees are read again at `fees_due_at`, backwards from `fees_before`. `fee_error`
+    is the reason why fees were still missing.
     """
 
     id = models.BigAutoField(primary_key=True)
@@ -90,6 +97,9 @@ class BalanceReading(models.Model):
     step = models.DurationField(default=timedelta(days=1))
     due_at = models.DateTimeField()
     error = models.CharField(max_length=500, blank=True, default="")
+    fees_due_at = models.DateTimeField(null=True)
+    fees_before = models.DateTimeField(null=True)
+    fee_error = models.CharField(max_length=500, blank=True, default="", db_default="")
 
     class Meta:
         constraints = [

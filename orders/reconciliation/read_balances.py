@@ -1,7 +1,7 @@
 """Read each merchant's balance transactions at its provider, in parts, and keep them.
 
 How far it has come is written down after every part. What was read before stays as it is, so that
-reading a time again adds only what was not there.
+reading a time again adds only what was not there. `late_fees` is the exception.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from itertools import islice
 
 import structlog
@@ -25,6 +26,7 @@ from orders.handlers.modes import livemode_of
 from orders.handlers.registry import handler_for
 from orders.models import BalanceReading, BalanceTransaction, DailyRollup, Merchant, Order, Payout
 from orders.reconciliation import schedule
+from orders.reconciliation.late_fees import add_late_fees
 
 log = structlog.get_logger(__name__)
 
@@ -106,6 +108,9 @@ def _read_part(reading: BalanceReading, *, now: datetime) -> None:
     reading.step = schedule.next_step(reading.step, took=took)
     reading.due_at = now + schedule.BALANCE_PERIOD if is_last else now
     reading.save(update_fields=["read_until", "error", "step", "due_at"])
+    if is_last and handler.balance_coverage.has_late_fees:
+        to_row = partial(balance_row, reading, livemode=livemode_of(handler))
+        add_late_fees(reading, handler, to_row=to_row, now=now)
 
 
 def _listed_until(handler: Handler, *, now: datetime) -> datetime:

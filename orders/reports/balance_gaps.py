@@ -37,6 +37,7 @@ def balance_gaps(period: Period, *, now: datetime) -> dict[str, BalanceGaps]:
     configured = configured_handlers(merchant.id)
     active = {entry.handler for entry in (*period.recorded, *period.reported)}
     expected = filter(reports_movements, configured if merchant.created_at < period.end else ())
+    without_fees = {entry.handler for entry in period.reported if entry.unknown_fees}
     gaps = {}
     for name in sorted({*active, *expected}, key=label_of):
         provider = label_of(name)
@@ -50,6 +51,8 @@ def balance_gaps(period: Period, *, now: datetime) -> dict[str, BalanceGaps]:
         if reading is None or reading.read_until < period.end:
             missing.append(_progress(period, provider, reading, now=now))
             missing += _causes(provider, reading, coverage, is_configured=name in configured)
+        if name in without_fees and name in configured and reading and reading.fee_error:
+            missing.append(f"Sarvex adds missing fees once it can read them. {reading.fee_error}")
         limits = coverage.limits if name in active else ""
         if name in active and not coverage.is_exact:
             missing, limits = [*missing, limits or f"{provider}'s fees are estimated."], ""

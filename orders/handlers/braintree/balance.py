@@ -8,10 +8,8 @@ from dataclasses import replace
 from datetime import UTC, date, datetime, time, timedelta
 from fractions import Fraction
 
-from django.utils import timezone
-
 from orders import currencies
-from orders.handlers.balance import BalanceCoverage, BalanceTransactionData
+from orders.handlers.balance import CALCULATED_PAYOUT, BalanceCoverage, BalanceTransactionData
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.braintree import fee_report, order_ids, queries
 from orders.handlers.braintree.client import Client, Node
@@ -25,9 +23,10 @@ COVERAGE = BalanceCoverage(
     " and interchange is estimated. Sarvex calculates its bank payouts from each day's disbursed"
     " sales, refunds, disputes and known fees. Use Braintree's statement for exact figures.",
     is_exact=False,
+    has_late_fees=True,
 )
-# How long a sale can be missing from a day's fee report before its fee counts as not reported.
-FEE_PATIENCE = timedelta(days=14)
+NOT_LISTED = f"Braintree has not listed them in its fee report. If this lasts: {fee_report.ADVICE}"
+TURNED_OFF = "fee_report is false in the Braintree credentials."
 NOT_ELIGIBLE = (
     "Braintree shows settled sales but no disbursement. Ask Braintree whether the merchant account"
     " is eligible for disbursement details. Without them, Sarvex cannot read fees or payouts."
@@ -82,22 +81,27 @@ class Disbursements:
         return {account: list(dict.fromkeys(found)) for account, found in entries.items()}
 
     def _with_fees(self, entries: Entries, account: str, day: date) -> Entries:
-        if not self._has_fee_report or all(entry.kind == "dispute" for entry in entries):
+        if all(entry.kind == "dispute" for entry in entries):
             return entries
-        fees = fee_report.read_fees(self._client, account, day, api_base=self._api_base)
-        listed = [(e.source, e.currency) in fees for e in entries if e.kind == "charge"]
-        is_recent = timezone.now() < _time_of(day) + FEE_PATIENCE
-        if not all(listed) and (is_recent or not any(listed)):
-            raise ProviderUnreadable(
-                f"Braintree's fee report has no fees yet for sales that it disbursed on {day}."
-                f" If this lasts: {fee_report.ADVICE}"
-            )
-        return [
-            entry
-            if entry.kind == "dispute" or (fee := fees.get((entry.source, entry.currency))) is None
-            else replace(entry, fee=fee, net=entry.gross - fee, is_fee_known=True)
-            for entry in entries
-        ]
+        fees, reason = self._fees(account, day)
+
+        def with_fee(entry: BalanceTransactionData) -> BalanceTransactionData:
+            if (fee := fees.get((entry.source, entry.currency))) is None:
+                return replace(entry, fee_error=reason)
+            return replace(entry, fee=fee, net=entry.gross - fee, is_fee_known=True)
+
+        return [entry if entry.kind == "dispute" else with_fee(entry) for entry in entries]
+
+    def _fees(self, account: str, day: date) -> tuple[dict[tuple[str, str], int], str]:
+        """Return the reported fees, and the reason for any that is missing."""
+        if not self._has_fee_report:
+            return {}, TURNED_OFF
+        try:
+            with complete():
+                fees = fee_report.read_fees(self._client, account, day, api_base=self._api_base)
+        except ProviderUnreadable as error:
+            return {}, str(error)
+        return fees, NOT_LISTED
 
     def _check_eligible(self, day: date) -> None:
         """An account without disbursement details has the same empty search as a quiet day."""
@@ -155,7 +159,7 @@ def _payouts(entries: Entries, account: str, day: date) -> Entries:
     for entry in entries:
         sums[entry.currency] += entry.net
     return [
-        _entry("payout", "disbursement", f"{day}:{currency}:{account}", -net, currency, day)
+        _entry("payout", CALCULATED_PAYOUT, f"{day}:{currency}:{account}", -net, currency, day)
         for currency, net in sums.items()
         if net
     ]

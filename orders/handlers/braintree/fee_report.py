@@ -21,9 +21,17 @@ OWN_URL = re.compile(
 # The total under flat-rate pricing, and under interchange-plus.
 TOTALS = ("Total Fee Amount", "Est. Total Fee Amount")
 ADVICE = (
-    "Ask Braintree to enable the transaction-level fee report for the API user, or set fee_report"
-    " to false in the Braintree credentials to go without fees."
+    "Give the API user the right to run reports, and ask Braintree whether the account has the"
+    " transaction-level fee report."
 )
+
+
+class Refused(ProviderUnreadable):
+    """The account or its API user lacks the report."""
+
+
+class Unusable(ProviderUnreadable):
+    """The report has an unknown host or format."""
 
 
 def read_fees(
@@ -44,7 +52,7 @@ def read_fees(
         if failure.has_class("NOT_FOUND"):
             return {}
         if failure.has_class("AUTHORIZATION") or failure.has_class("VALIDATION"):
-            raise ProviderUnreadable(f"Braintree refused its fee report. {ADVICE}") from None
+            raise Refused(f"Braintree refused its fee report. {ADVICE}") from None
         raise
     if not (report and report["url"]):
         return {}
@@ -52,7 +60,7 @@ def read_fees(
     try:
         return _parse(content)
     except (*MALFORMED, csv.Error):
-        raise ProviderUnreadable(f"Braintree's fee report of {day} is unreadable.") from None
+        raise Unusable(f"Braintree's fee report of {day} is unreadable.") from None
 
 
 def own_origin(url: str, *, api_base: str) -> str:
@@ -67,9 +75,8 @@ def _download(url: str, api_base: str) -> bytes:
     """The URL is its own credential, so no key is sent and no message quotes its path."""
     if not (origin := own_origin(url, api_base=api_base)):
         host = "".join(re.findall(r"^\w+://([\w.-]{1,100})", url))
-        raise ProviderUnreadable(
+        raise Unusable(
             f"The fee report's host {host} is not one of Braintree's, so it was not downloaded."
-            " Set fee_report to false in the Braintree credentials to go without fees."
         )
     try:
         response = transport.session_at(origin).get(url)

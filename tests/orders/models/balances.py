@@ -84,6 +84,7 @@ VIOLATIONS = [
     Violation("one_rollup_per_day_and_kind", "a day summed twice", rolled_up_twice),
     Violation("one_row_per_balance_transaction", "one written twice", the_same_twice),
     Violation(STAND, "another amount", lambda: changed_later(gross=1)),
+    Violation(STAND, "another fee", lambda: changed_later(fee=100, net=3400)),
     Violation(STAND, "another payout", lambda: changed_later(payout="po_2")),
     Violation(STAND, "one deleted", lambda: a_balance_transaction().delete()),
     Violation(

@@ -9,6 +9,9 @@ import pytest
 from django.utils import timezone
 
 from orders.handlers.braintree.fee_report import own_origin
+from orders.models import BalanceReading, Merchant
+from orders.reports.balance_gaps import balance_gaps
+from orders.reports.period_totals import read_period, totals_of
 from tests.orders.handlers.braintree.steps import reconfigure
 from tests.provider_books import DAY, books, read, rows, sell, stored
 
@@ -72,48 +75,103 @@ def test_stays_five_days_behind(shop):
     assert (timezone.now() - reading.read_until).days == 5
 
 
-def test_waits_for_a_late_fee_report(shop, braintree, disbursed):
-    braintree.configure(fee_report_days=DAYS + 1)
-    assert_stopped(shop, "has no fees")
-
-    braintree.configure(fee_report_days=DAYS)
-
-    assert read(shop).error == ""
-    assert rows(shop, payment=disbursed).get().fee == 131
+def read_later(shop):
+    BalanceReading.objects.filter(merchant=shop.id).update(fees_due_at=None)
+    return read(shop)
 
 
-@pytest.mark.parametrize(("days", "fees"), [(DAYS, set()), (15, {(131, True), (0, False)})])
-def test_waits_two_weeks_for_one_missing_fee(stripe, shop, braintree, days, fees):
-    stripe.shift_clock(-days * DAY)
-    sell(shop)
-    braintree.configure(fee_report_omits=sell(shop))
+def fees(shop):
+    return set(rows(shop, kind="charge").values_list("fee", "is_fee_known"))
+
+
+def period(shop):
+    today = timezone.now().date()
+    merchant = Merchant.objects.get(id=shop.id)
+    return read_period(merchant, first=today - timedelta(days=30), last=today)
+
+
+@pytest.mark.parametrize(
+    ("options", "reason"),
+    [
+        pytest.param({"fee_report": False}, "refused its fee report", marks=pytest.mark.fast),
+        ({"fee_report_days": DAYS + 1}, "has not listed"),
+    ],
+)
+def test_reads_without_fees_and_adds_them_later(shop, braintree, disbursed, options, reason):
+    braintree.configure(**options)
+
+    assert read(shop, days_ago=DAYS + 1).error == ""
+    assert fees(shop) == {(0, False)}
+    assert totals_of(period(shop))[0].total.fees is None
+    assert reason in str(balance_gaps(period(shop), now=timezone.now()))
+
+    braintree.configure(fee_report=True, fee_report_days=3)
+
+    assert read_later(shop).fee_error == ""
+    assert stored(shop) == books(shop)
+    total = totals_of(period(shop))[0].total
+    assert (total.fees, total.payouts) == (131, 3369)
+
+
+def test_a_report_that_loses_a_fee_changes_nothing(stripe, shop, braintree):
+    stripe.shift_clock(-DAYS * DAY)
+    first, second = sell(shop), sell(shop)
     braintree.act("pay_out")
     stripe.right_clock()
+    braintree.configure(fee_report_omits=first)
+    read(shop, days_ago=DAYS + 1)
+    assert fees(shop) == {(131, True), (0, False)}
+    before = stored(shop)
 
-    reading = read(shop, days_ago=days + 1)
+    braintree.configure(fee_report_omits=second)
+    read_later(shop)
+    assert stored(shop) == before
 
-    assert ("has no fees" in reading.error) == (not fees)
-    assert set(rows(shop, kind="charge").values_list("fee", "is_fee_known")) == fees
+    braintree.configure(fee_report_omits="")
+    read_later(shop)
+    assert stored(shop) == books(shop)
 
 
-def test_reads_without_fees_only_if_the_merchant_says_so(shop, braintree, disbursed):
-    braintree.configure(fee_report=False)
-    assert_stopped(shop, "set fee_report to false")
-
+@pytest.mark.parametrize("refunded", [3500, 3369])
+def test_late_fees_can_create_or_cancel_a_payout(stripe, shop, braintree, refunded):
+    stripe.shift_clock(-DAYS * DAY)
+    payment = sell(shop)
+    braintree.settle()
+    braintree.refund_outside(payment, refunded)
+    braintree.act("pay_out")
+    stripe.right_clock()
     reconfigure(shop, fee_report=False)
+    read(shop, days_ago=DAYS + 1)
+    assert fees(shop) == {(0, False)}
 
-    assert read(shop).error == ""
-    assert stored(shop) == {
-        ("charge", "usd", 3500, 0, disbursed): 1,
-        ("payout", "usd", -3500, 0, ""): 1,
-    }
+    reconfigure(shop, fee_report=True)
+    read_later(shop)
+
+    assert rows(shop, kind="payout").get().net == refunded - 3369
+
+
+def test_days_without_fees_do_not_hold_up_older_ones(stripe, shop, braintree):
+    stripe.shift_clock(-(DAYS + 6) * DAY)
+    for _ in range(7):
+        sell(shop)
+        braintree.act("pay_out")
+        stripe.shift_clock(DAY)
+    stripe.right_clock()
+    braintree.configure(fee_report=False)
+    read(shop, days_ago=DAYS + 7)
+
+    braintree.configure(fee_report=True, fee_report_days=DAYS + 6)
+    read_later(shop)
+
+    assert rows(shop, kind="charge").earliest("made_at").fee == 131
 
 
 @pytest.mark.fast
 def test_does_not_follow_a_link_out_of_braintree(stripe, shop, braintree, disbursed):
     braintree.configure(fee_report_origin=stripe.api_base("adyen"))
 
-    assert_stopped(shop, "is not one of Braintree's")
+    assert "is not one of Braintree's" in read(shop, days_ago=DAYS + 1).fee_error
+    assert fees(shop) == {(0, False)}
 
 
 def test_an_account_without_disbursement_details_is_not_complete(stripe, shop, braintree):
