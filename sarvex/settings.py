@@ -16,6 +16,7 @@ from django.core.exceptions import ImproperlyConfigured
 
 from sarvex import __version__
 from sarvex.config.database import database_settings
+from sarvex.config.integrity import integrity_hashes
 from sarvex.config.keys import read_keys
 from sarvex.config.readers import env, home_folder, hosts, invalid, seconds, switch, url, whole
 from sarvex.config.redis_url import broker_tls, broker_url, client_url
@@ -489,6 +490,8 @@ STATICFILES_DIRS = [
 ]
 STATIC_ROOT = env.str("STATIC_ROOT", default="") or None
 WHITENOISE_USE_FINDERS = True
+# Hashes of the providers' files on the buyer's page, by URL.
+SARVEX_SCRIPT_INTEGRITY = integrity_hashes("SARVEX_SCRIPT_INTEGRITY")
 
 # --- Request bodies -------------------------------------------------------------------------------
 

@@ -65,7 +65,13 @@ class Visit:
     wants_challenge: bool = False  # as in `Browser`
     # The buyer has agreed to save the method. Never set for `fields`, which runs before they do.
     saves_method: bool = False
+    ip_address: str = ""  # the buyer's; set only for `fields`
     customer: str = ""  # from `Vault.create_customer`, for `start` with `saves_method`
+
+    @property
+    def cardholder(self) -> str:
+        """The name to suggest for the card."""
+        return self.order.buyer.get("name") or (self.shipping or {}).get("name", "")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,6 +84,8 @@ class CardFields:
     styles: tuple[str, ...] = ()
     # The sources to add to the page's content security policy, by directive.
     policy: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    # The page asks for a billing address, and passes it to the module.
+    needs_billing_address: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

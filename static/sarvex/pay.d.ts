@@ -6,13 +6,25 @@ export interface Token {
   risk?: Record<string, unknown>;
 }
 
+/** Unused fields are empty. `country` and `state` are codes. */
+export type Address = Record<"country" | "line1" | "line2" | "city" | "state" | "postal_code", string>;
+
+export interface Attempt {
+  email: string;
+  /** The buyer has agreed to save the method for charges in their absence. */
+  save?: boolean;
+  /** Set with `CardFields.needs_billing_address`. */
+  billing?: Address;
+  /** Reject with a `TimeoutError` if the provider stays silent. Never use it for a challenge. */
+  inTime<T>(step: Promise<T>): Promise<T>;
+}
+
 export interface Fields {
   /**
    * Create a new token from the fields. It is called again after a decline.
-   * With `save`, the buyer has agreed to save the method for charges in their absence.
-   * Rejects with an error whose message is for the buyer.
+   * Rejects with an error whose message is for the buyer. After a `TimeoutError`, the buyer must reload.
    */
-  tokenize(buyer: { email: string; save?: boolean }): Promise<Token>;
+  tokenize(attempt: Attempt): Promise<Token>;
 }
 
 /** Show the provider's fields in the container. The page has the pay button. */

@@ -1,21 +1,74 @@
 // @ts-check
 // Get a token from the handler's module and post it. The server decides every outcome.
 
+import { mountBilling } from "./billing.js";
+
+const LOAD_MS = 30_000;
+const STEP_MS = 45_000;
+const ATTEMPT_MS = 100_000;
+
+const NOT_SENT =
+  "The card check did not respond, so this payment was not sent. Turn off any content blocker and reload the page, or pay another way.";
+const WAITING = "Still waiting for the card check. If your bank is not asking you to confirm, reload the page.";
 const NOT_LOADED = "The card fields did not load. Reload the page, or pay another way.";
 const UNKNOWN = "We could not confirm your payment. It may have gone through, so check it first.";
 
 const byId = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const input = (/** @type {string} */ id) => /** @type {HTMLInputElement | null} */ (byId(id));
+const json = (/** @type {string} */ id) => JSON.parse(byId(id).textContent ?? "");
 
 function showError(message = "") {
   Object.assign(byId("error"), { textContent: message, hidden: !message });
+  byId("reload").hidden = ![NOT_LOADED, NOT_SENT, WAITING].includes(message);
+}
+
+/**
+ * @template T
+ * @param {Promise<T>} step
+ * @returns {Promise<T>}
+ */
+function inTime(step, ms = STEP_MS) {
+  return new Promise((resolve, reject) => {
+    setTimeout(() => reject(new DOMException("No response.", "TimeoutError")), ms);
+    step.then(resolve, reject);
+  });
+}
+
+/**
+ * Show a message while a step is overdue, and keep waiting for it.
+ * @template T
+ * @param {T} step
+ * @param {number} ms
+ * @param {string} message
+ */
+async function warnIfSlow(step, ms, message) {
+  const timer = setTimeout(() => showError(message), ms);
+  try {
+    return await step;
+  } finally {
+    clearTimeout(timer);
+    showError();
+  }
+}
+
+/**
+ * Load a provider's file. In the page's HTML, one that hangs would keep this script from running.
+ * A failure also resolves, since only the module knows which files it can do without.
+ * @param {{url: string, isStyle: boolean, integrity: string}} file
+ */
+function load({ url, isStyle, integrity }) {
+  const element = document.createElement(isStyle ? "link" : "script");
+  Object.assign(element, isStyle ? { rel: "stylesheet", href: url } : { src: url, async: false });
+  if (integrity) Object.assign(element, { integrity, crossOrigin: "anonymous" });
+  return new Promise((done) => document.head.append(Object.assign(element, { onload: done, onerror: done })));
 }
 
 /** @param {string} url */
 async function mountFields(url) {
+  await Promise.all(json("provider-files").map(load));
   /** @type {{mount: import("./pay.d.ts").Mount<unknown>}} */
   const { mount } = await import(url);
-  return mount(byId("fields"), JSON.parse(byId("config").textContent ?? ""));
+  return mount(byId("fields"), json("config"));
 }
 
 /**
@@ -30,8 +83,8 @@ async function post(form, values) {
   const body = JSON.stringify({ ...values, key, handler, total: Number(total), version: Number(version) });
   try {
     const headers = { "Content-Type": "application/json" };
-    const response = await fetch(form.action, { method: "POST", headers, body });
-    return response.ok ? await response.json() : null;
+    const response = await inTime(fetch(form.action, { method: "POST", headers, body }), ATTEMPT_MS);
+    return response.ok ? await inTime(response.json()) : null;
   } catch {
     return null;
   }
@@ -41,8 +94,9 @@ async function post(form, values) {
  * Return whether the buyer can try again on this page.
  * @param {HTMLFormElement} form
  * @param {import("./pay.d.ts").Fields | null} fields
+ * @param {import("./pay.d.ts").Address | undefined} billing
  */
-async function pay(form, fields) {
+async function pay(form, fields, billing) {
   const email = input("email")?.value ?? "";
   const save = Boolean(input("save")?.checked);
   const budget = save ? input("budget")?.value : undefined;
@@ -50,10 +104,14 @@ async function pay(form, fields) {
   const default_address = Boolean(input("default-address")?.checked);
   let token;
   try {
-    token = await fields?.tokenize({ email, save });
-  } catch (error) {
-    showError(/** @type {Error} */ (error)?.message || "Check your card details.");
-    return true;
+    token = await warnIfSlow(fields?.tokenize({ email, save, billing, inTime }), ATTEMPT_MS, WAITING);
+  } catch (thrown) {
+    const error = /** @type {Error | undefined} */ (thrown);
+    // The provider's library may still be busy with this attempt, so it cannot start another.
+    const isStuck = error?.name === "TimeoutError";
+    showError(isStuck ? NOT_SENT : error?.message || "Check your card details.");
+    byId("submit-payment").hidden = isStuck;
+    return !isStuck;
   }
   const repeat_of = input("repeat-of")?.value;
   const next = await post(form, { ...token, repeat_of, email, budget, default_address, replaces, form_token: input("form-token")?.value });
@@ -71,13 +129,15 @@ async function pay(form, fields) {
 async function start(form) {
   const button = /** @type {HTMLButtonElement} */ (byId("submit-payment"));
   const label = button.textContent;
-  const fields = form.dataset.module ? await mountFields(form.dataset.module) : null;
+  const readBilling = byId("billing") ? mountBilling(json("billing")) : null;
+  const { module } = form.dataset;
+  const fields = module ? await warnIfSlow(mountFields(module), LOAD_MS, NOT_LOADED) : null;
   form.addEventListener("submit", async () => {
     if (button.disabled) return;
     Object.assign(button, { disabled: true, textContent: "Processing…" });
     document.getElementById("notice")?.remove();
     showError();
-    if (await pay(form, fields)) Object.assign(button, { disabled: false, textContent: label });
+    if (await pay(form, fields, readBilling?.())) Object.assign(button, { disabled: false, textContent: label });
   });
   button.disabled = false;
 }

@@ -11,6 +11,7 @@ from django.http import HttpRequest, HttpResponse
 from orders.api.buyer.budget_box import budget_context
 from orders.api.buyer.buy_again import repeat_context
 from orders.api.buyer.buyer_responses import page, shop_context
+from orders.api.buyer.card_fields import fields_context
 from orders.api.buyer.delivery import AddressForm
 from orders.api.buyer.error_messages import message_for, problem_text
 from orders.api.buyer.guest_accounts import account_context
@@ -20,6 +21,7 @@ from orders.api.buyer.prices import option_prices, price_context
 from orders.api.buyer.saved_addresses import address_context
 from orders.api.buyer.tickets import Ticket
 from orders.api.capacity import slow_request
+from orders.base.client_address import client_address
 from orders.checkouts.delivery import EMAIL_REQUIRED, is_parcel, lacks_recipient
 from orders.core.wording import address_lines
 from orders.currencies import format_amount
@@ -77,7 +79,7 @@ def payment_page(
     elif needs_recipient:
         messages.append(NO_RECIPIENT)
     elif not errors:
-        context |= _payment(purchase, ticket, request.GET.get("method", ""))
+        context |= _payment(request, purchase, ticket)
         context |= repeat_context(request, purchase) | account_context(request, purchase, ticket)
         context |= budget_context(request, purchase, ticket, context.get("handler", ""))
     context["problems"] = [problem_text(message) for message in messages]
@@ -97,10 +99,11 @@ def _summary(checkout: CheckoutSession) -> dict[str, Any]:
     return summary | {"address": address_lines(checkout.shipping_address)}
 
 
-def _payment(purchase: OpenPurchase, ticket: Ticket, chosen: str) -> dict[str, Any]:
+def _payment(request: HttpRequest, purchase: OpenPurchase, ticket: Ticket) -> dict[str, Any]:
     checkout, forms = purchase.checkout, purchase.forms
     if not checkout.amount_total:
         return {"button": "Place order"}
+    chosen = request.GET.get("method", "")
     handler = chosen if chosen in forms else next(iter(forms))
     form = forms[handler]
     context: dict[str, Any] = {
@@ -110,17 +113,19 @@ def _payment(purchase: OpenPurchase, ticket: Ticket, chosen: str) -> dict[str, A
     }
     if not isinstance(form, CardForm):
         return context | {"button": f"Continue to {label_of(handler)}"}
+    visit = replace(purchase.visit(ticket), ip_address=client_address(request) or "")
     connection.close()
     try:
         with (
             notifying_if_rejected(checkout.merchant_id, handler),
             slow_request(checkout.merchant_id),
         ):
-            fields = form.fields(purchase.visit(ticket))
+            fields = form.fields(visit)
     except (FormUnavailable, ServiceUnavailable) as error:
         return context | {"notice": message_for(error)}
     total = format_amount(checkout.amount_total, checkout.currency)
-    return context | {"fields": fields, "button": f"Pay {total}"}
+    context |= fields_context(fields, checkout.shipping_address or {})
+    return context | {"button": f"Pay {total}"}
 
 
 def _method_labels(purchase: OpenPurchase) -> dict[str, str]:

@@ -12,6 +12,7 @@ from django.views.decorators.http import require_GET, require_POST, require_safe
 from orders.api.bodies import read_body
 from orders.api.buyer.attempts import MAX_USER_AGENT_LENGTH, AttemptInput
 from orders.api.buyer.buyer_responses import HEADERS, page, redirect
+from orders.api.buyer.card_fields import fields_context
 from orders.api.buyer.error_messages import EXPECTED_ERRORS, message_for
 from orders.api.buyer.payment_page import POLICY
 from orders.api.public_url import optional_public_url
@@ -30,7 +31,9 @@ def show_step(request: HttpRequest, secret: str) -> HttpResponse:
         return page("provider_check", status=404)
     prompt = run.prompt if run.prompt and run.reply is None else {}
     fields = CardFields(**prompt["fields"]) if "fields" in prompt else None
-    context = {"run": run, "label": label_of(run.handler), "prompt": prompt, "fields": fields}
+    context = {"run": run, "label": label_of(run.handler), "prompt": prompt}
+    if fields:
+        context |= fields_context(fields, prompt.get("shipping", {}))
     response = page("provider_check", context, policies=(POLICY, fields.policy if fields else {}))
     response.headers["Referrer-Policy"] = "strict-origin"  # as on the payment page
     if not prompt:

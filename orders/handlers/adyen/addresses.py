@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from orders.base.addresses import missing_fields
 from orders.base.countries import COUNTRIES, NEEDS_STATE, state_code
 
 NOT_APPLICABLE = "N/A"  # as Adyen's own form sends it
@@ -24,16 +25,27 @@ def from_shipping(shipping: Mapping[str, str]) -> dict[str, str]:
     line1 = shipping.get("line1", "")
     match = next(filter(None, (re.fullmatch(form, line1) for form in STREET_FORMATS)), None)
     street, house = match.group("street", "house") if match else (line1, "")
+    # Adyen requires these two even in countries that do without them.
+    missing = missing_fields(shipping)
+    city = "" if "city" in missing else shipping.get("state") or NOT_APPLICABLE
+    postal_code = "" if "postal_code" in missing else NOT_APPLICABLE
     return validated(
         {
             "street": street,
             "houseNumberOrName": ", ".join(filter(None, (house, shipping.get("line2")))),
-            "city": shipping.get("city"),
-            "postalCode": shipping.get("postal_code"),
+            "city": shipping.get("city") or city,
+            "postalCode": shipping.get("postal_code") or postal_code,
             "stateOrProvince": shipping.get("state"),
             "country": shipping.get("country"),
         }
     )
+
+
+def from_page(document: object) -> dict[str, str]:
+    """Convert the untrusted billing address of the buyer's page."""
+    if not isinstance(document, dict):
+        return {}
+    return from_shipping({name: _text(value)[:200] for name, value in document.items()})
 
 
 def validated(document: object) -> dict[str, str]:

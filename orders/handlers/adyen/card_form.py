@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Any
 
-from orders.handlers.adyen import account, addresses, tokens
+from orders.base.countries import COUNTRIES
+from orders.handlers.adyen import account, tokens
 from orders.handlers.adyen.client import Client
 from orders.handlers.amounts import InexactAmount
 from orders.handlers.base import Outcome
@@ -42,6 +43,7 @@ class AdyenCardForm(CardForm):
         policy: dict[str, tuple[str, ...]] = dict.fromkeys(DIRECTIVES, (source,))
         policy["style-src"] += ("'unsafe-inline'",)
         policy["img-src"] += ("data:",)
+        country = (visit.shipping or {}).get("country")
         return CardFields(
             module="sarvex/handlers/adyen/form.js",
             config={
@@ -49,12 +51,14 @@ class AdyenCardForm(CardForm):
                 "environment": environment,
                 "amount": amount,
                 "brands": self._brands(amount),
-                "holderName": visit.order.buyer.get("name", ""),
-                "billingAddress": _suggested_address(visit.shipping or {}),
+                "holderName": visit.cardholder,
+                "country": country if country in COUNTRIES else "",
             },
             scripts=(f"{folder}/adyen.js",),
             styles=(f"{folder}/adyen.css",),
             policy=policy,
+            # Adyen's own address fields demand a postal code in every country.
+            needs_billing_address=True,
         )
 
     def check_token(self, token: str, visit: Visit) -> None:
@@ -71,12 +75,3 @@ class AdyenCardForm(CardForm):
             return list(dict.fromkeys(brand for card in cards for brand in card["brands"]))
         except (KeyError, TypeError):
             return []
-
-
-def _suggested_address(shipping: dict[str, str]) -> dict[str, str]:
-    """Return the shipping address as the initial billing address."""
-    address = addresses.from_shipping(shipping)
-    if address.get("country") in ("US", "CA"):
-        # There the component labels these fields "Address" and "Apartment / Suite".
-        address |= {"street": shipping["line1"], "houseNumberOrName": shipping.get("line2", "")}
-    return address

@@ -63,7 +63,7 @@ def _address(address: Mapping[str, str]) -> dict[str, Any]:
 def _risk(browser: Browser) -> dict[str, Any]:
     return _present(
         deviceData=_device_data(browser.risk.get("deviceData")),
-        customerIp=_ip_address(browser.ip_address),
+        customerIp=valid_ip(browser.ip_address),
         customerBrowser=_text(browser.user_agent),
     )
 
@@ -77,7 +77,7 @@ def _device_data(value: object) -> str:
         return ""
 
 
-def _ip_address(value: str) -> str:
+def valid_ip(value: str) -> str:
     try:
         return str(ipaddress.ip_address(value))
     except ValueError:

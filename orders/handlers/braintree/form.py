@@ -11,6 +11,7 @@ from django.utils import timezone
 
 from orders.handlers.amounts import InexactAmount
 from orders.handlers.braintree import queries
+from orders.handlers.braintree.charge_details import valid_ip
 from orders.handlers.braintree.charges import NONCE
 from orders.handlers.braintree.client import Client
 from orders.handlers.braintree.errors import READ_ERRORS, failed_look_up
@@ -86,10 +87,13 @@ class BraintreeForm(CardForm):
                 "amount": amount,
                 "threeDSecure": has_3ds,
                 "challengeRequested": visit.wants_challenge,
+                "holderName": visit.cardholder,
+                "ipAddress": valid_ip(visit.ip_address),
             },
             scripts=tuple(f"{host}/web/{VERSION}/js/{name}.min.js" for name in components),
             styles=(static("sarvex/handlers/braintree/form.css"),),
             policy=self._policy(has_3ds=has_3ds),
+            needs_billing_address=has_3ds,
         )
 
     def check_token(self, token: str, visit: Visit) -> None:

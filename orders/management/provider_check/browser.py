@@ -46,7 +46,7 @@ def enter(run: Run, visit: Visit, instruction: str) -> tuple[str, Browser]:
     if isinstance(form, CardForm):
         fields = asdict(form.fields(replace(visit, saves_method=False)))
         card = {"fields": fields, "saves": visit.saves_method, "email": purchase.BUYER["email"]}
-        reply = _ask(run, instruction, return_url, **card)
+        reply = _ask(run, instruction, return_url, shipping=purchase.ADDRESS, **card)
     elif isinstance(form, RedirectForm):
         link = purchase.base_url() + run.row.path
         redirect = form.start(visit, return_url=return_url, cancel_url=link)

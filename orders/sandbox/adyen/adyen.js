@@ -45,7 +45,7 @@ class Card {
     return sandboxCard.behaviour() !== null;
   }
 
-  /** The name and the billing address have no inputs here, and keep their initial values. */
+  /** The name has no input here, and keeps its initial value. */
   get data() {
     const riskData = { clientData: btoa(JSON.stringify({ deviceFingerprint: "simulated" })) };
     return {
@@ -60,7 +60,6 @@ class Card {
         checkoutAttemptId: "simulated",
         sdkData: btoa(JSON.stringify({ schemaVersion: 1, riskData })),
       },
-      billingAddress: this.props.data?.billingAddress,
       browserInfo: {
         acceptHeader: "*/*",
         colorDepth: screen.colorDepth,

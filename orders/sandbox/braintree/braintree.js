@@ -1,7 +1,14 @@
 // Simulates the parts of braintree-web that Sarvex uses. Each URL defines one component.
 
-const KINDS = { number: "number", expirationDate: "expiry", cvv: "cvc", postalCode: "postal" };
+const KINDS = {
+  number: "number",
+  expirationDate: "expiry",
+  cvv: "cvc",
+  postalCode: "postal",
+  cardholderName: "name",
+};
 const MIN_DIGITS = { expirationDate: 4, cvv: 3, postalCode: 1 };
+const scriptUrl = document.currentScript.src;
 
 const failure = (code) => Object.assign(new Error(code), { code });
 
@@ -23,9 +30,11 @@ async function createClient({ authorization }) {
 async function createHostedFields({ client, fields, styles }) {
   const inputs = {};
   const listeners = {};
-  for (const [name, { container, internalLabel, placeholder = "" }] of Object.entries(fields)) {
+  for (const [name, field] of Object.entries(fields)) {
+    const { container, internalLabel, placeholder = "", prefill = "" } = field;
     const input = (inputs[name] = container.appendChild(sandboxCard.input(KINDS[name])));
-    input.placeholder = placeholder;
+    Object.assign(input, { placeholder, value: prefill });
+    if (name === "cardholderName") input.inputMode = "text";
     input.setAttribute("aria-label", internalLabel);
     input.style.cssText += "height: 100%; min-height: 0; padding: 0; border: 0; outline: 0";
     // Like a real frame, it keeps the colours that it was created with.
@@ -44,10 +53,11 @@ async function createHostedFields({ client, fields, styles }) {
   fields.number.container.parentElement.parentElement.append(sandboxCard.hint());
 
   const digits = (name) => inputs[name].value.replace(/\D/g, "");
-  const isValid = (name) =>
-    name === "number"
-      ? digits(name) in sandboxCard.behaviours
-      : digits(name).length >= MIN_DIGITS[name];
+  function isValid(name) {
+    if (name === "cardholderName") return inputs[name].value !== "";
+    if (name === "number") return digits(name) in sandboxCard.behaviours;
+    return digits(name).length >= MIN_DIGITS[name];
+  }
   const names = Object.keys(inputs);
   return {
     on: (event, listener) => void (listeners[event] = listener),
@@ -60,7 +70,8 @@ async function createHostedFields({ client, fields, styles }) {
       const behaviour = sandboxCard.behaviour();
       const nonce = await client.post("tokenize", { behaviour });
       client.behaviours.set(nonce, behaviour);
-      return { nonce, details: { bin: digits("number").slice(0, 6) } };
+      const cardholderName = inputs.cardholderName?.value;
+      return { nonce, details: { bin: digits("number").slice(0, 6), cardholderName } };
     },
   };
 }
@@ -90,14 +101,21 @@ async function createThreeDSecure({ client, version }) {
   if (String(version) !== "2") throw failure("THREEDS_UNSUPPORTED_VERSION");
   const { threeDSecureEnabled } = client.getConfiguration().gatewayConfiguration;
   if (!threeDSecureEnabled) throw failure("THREEDS_NOT_ENABLED");
+  const cardinal = new Promise((done) => {
+    const script = { src: new URL("songbird.min.js", scriptUrl), onload: done, onerror: done };
+    document.head.append(Object.assign(document.createElement("script"), script));
+  });
   return {
-    async verifyCard({ nonce, amount, challengeRequested, onLookupComplete }) {
+    async verifyCard({ nonce, amount, challengeRequested, onLookupComplete, ...buyer }) {
       if (!(nonce && amount && onLookupComplete)) throw failure("THREEDS_MISSING_VERIFY_CARD_OPTION");
-      await new Promise((next) => onLookupComplete({}, next));
+      await cardinal;
       const isChallenged = challengeRequested || client.behaviours.get(nonce) === "challenge";
+      await new Promise((next) => onLookupComplete({ requiresUserAuthentication: isChallenged }, next));
+      // Without Cardinal's script, braintree-web shows no challenge and never settles.
+      if (isChallenged && !window.Cardinal) await new Promise(() => {});
       const authenticated = !isChallenged || (await challenge());
       // A failed challenge also resolves with a new nonce.
-      return { nonce: await client.post("verify", { nonce, amount, authenticated }) };
+      return { nonce: await client.post("verify", { ...buyer, nonce, amount, authenticated }) };
     },
   };
 }
@@ -111,5 +129,7 @@ const [component, create] = {
   "hosted-fields.min.js": ["hostedFields", createHostedFields],
   "three-d-secure.min.js": ["threeDSecure", createThreeDSecure],
   "data-collector.min.js": ["dataCollector", createDataCollector],
-}[document.currentScript.src.split("/").pop()];
-window.braintree = { ...window.braintree, [component]: { create } };
+  "songbird.min.js": [],
+}[scriptUrl.split("/").pop()];
+if (component) window.braintree = { ...window.braintree, [component]: { create } };
+else window.Cardinal = {};

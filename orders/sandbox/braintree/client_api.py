@@ -16,7 +16,7 @@ from .records import MERCHANT_ACCOUNTS, ApiError, Record
 
 TOKENIZE, VERIFY = PATHS = ("/client_api/tokenize", "/client_api/verify")
 SCRIPT = re.compile(
-    r"/web/[0-9.]+/js/(client|hosted-fields|three-d-secure|data-collector)\.min\.js"
+    r"/web/[0-9.]+/js/(client|hosted-fields|three-d-secure|data-collector|songbird)\.min\.js"
 )
 CORS = {"Access-Control-Allow-Origin": "*"}
 
@@ -51,13 +51,13 @@ def handle(account: Account, request: Request) -> Response:
         if request.path == TOKENIZE:
             nonce = nonces.create(account, str(body["behaviour"]))
         else:
-            nonce = _verify(account, body)
+            nonce = verify(account, body)
     except (ApiError, KeyError):
         return Response.json(422, {"error": {"message": "The request is invalid."}}, CORS)
     return Response.json(201, {"nonce": nonce}, CORS)
 
 
-def _verify(account: Account, body: Record) -> str:
+def verify(account: Account, body: Record) -> str:
     """Exchange a nonce for one with a 3-D Secure result, for one amount and merchant account."""
     verified_for = [str(body["amount"]), MERCHANT_ACCOUNTS[str(body["merchantAccountId"])]]
     card = nonces.find(account, str(body["nonce"]))

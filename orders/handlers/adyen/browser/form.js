@@ -8,11 +8,10 @@
  * @property {{value: number, currency: string}} amount
  * @property {string[]} brands
  * @property {string} holderName
- * @property {import("@adyen/adyen-web").AddressData} billingAddress
+ * @property {string} country
  */
 
 const UNAVAILABLE = "The card form is unavailable. Reload the page and try again.";
-const LOAD_TIMEOUT_MS = 30_000;
 // The page's colour for each of Adyen's, so that the component follows dark mode.
 const COLORS = {
   "label-primary": "ink",
@@ -62,25 +61,21 @@ export const mount = async (container, config) => {
   // A browser paints a frame opaque if its colour scheme differs from the parent element's.
   container.style.colorScheme = "light";
 
-  const country = config.billingAddress.country ?? browserCountry();
   const checkout = await adyen.AdyenCheckout({
     clientKey: config.clientKey,
     environment: config.environment,
     amount: config.amount,
-    countryCode: country,
+    countryCode: config.country || browserCountry(),
     locale: "en-US",
     analytics: { enabled: false },
   });
   /** @type {import("@adyen/adyen-web").Card} */
-  const card = await new Promise((resolve, reject) => {
-    // The frames stay silent if the client key does not allow this origin.
-    setTimeout(() => reject(new Error(UNAVAILABLE)), LOAD_TIMEOUT_MS);
+  const card = await new Promise((resolve) => {
     const component = new adyen.Card(checkout, {
       ...(config.brands.length ? { brands: config.brands } : {}),
       hasHolderName: true,
       holderNameRequired: true,
-      billingAddressRequired: true,
-      data: { holderName: config.holderName, billingAddress: { ...config.billingAddress, country } },
+      data: { holderName: config.holderName },
       styles: frameStyles(container),
       showPayButton: false,
       onConfigSuccess: () => resolve(component),
@@ -96,16 +91,16 @@ export const mount = async (container, config) => {
   );
 
   return {
-    async tokenize() {
+    async tokenize({ billing }) {
       if (!card.isValid) {
         card.showValidation();
         throw new Error("Check your card details.");
       }
-      const { paymentMethod, browserInfo, riskData, billingAddress } = card.data;
+      const { paymentMethod, browserInfo, riskData } = card.data;
       const { sdkData, ...encryptedCard } = paymentMethod;
       return {
         token: JSON.stringify(encryptedCard),
-        risk: { browserInfo, riskData, billingAddress, sdkData },
+        risk: { browserInfo, riskData, billing, sdkData },
       };
     },
   };

@@ -1,12 +1,16 @@
 // @ts-check
 // Braintree's Hosted Fields, 3-D Secure and device data on the buyer's page.
 
+import { cardholder } from "./cardholder.js";
+
 /**
  * @typedef {object} Config
  * @property {string} clientToken
  * @property {string} amount
  * @property {boolean} threeDSecure
  * @property {boolean} challengeRequested
+ * @property {string} holderName
+ * @property {string} ipAddress
  */
 /** @typedef {keyof typeof FIELDS} FieldName */
 
@@ -18,9 +22,8 @@ const FIELDS = {
   expirationDate: { label: "Expiry date", placeholder: "MM / YY" },
   cvv: { label: "Security code", placeholder: "123" },
   postalCode: { label: "Billing postal code", placeholder: "" },
+  cardholderName: { label: "Name on card", placeholder: "" },
 };
-// Any other address could fail the 3-D Secure look-up.
-const EMAIL = /^[\w.+'-]+@([a-z0-9-]+\.)+[a-z]{2,}$/i;
 
 /** @type {import("../../../../static/sarvex/pay").Mount<Config>} */
 export const mount = async (container, config) => {
@@ -35,12 +38,14 @@ export const mount = async (container, config) => {
 
   /** @type {FieldName[]} */
   const names = ["number", "expirationDate", "cvv"];
+  if (config.threeDSecure) names.push("cardholderName");
   const { challenges } = client.getConfiguration().gatewayConfiguration;
   if (challenges?.includes("postal_code")) names.push("postalCode");
 
   const grid = container.appendChild(document.createElement("div"));
   grid.className = "braintree-fields";
   const fields = Object.fromEntries(names.map((name) => [name, addField(grid, name)]));
+  if (fields.cardholderName) fields.cardholderName.prefill = config.holderName;
   const [hostedFields, threeDSecure] = await Promise.all([
     sdk.hostedFields.create({ client, fields, styles: frameStyles(grid) }),
     config.threeDSecure ? sdk.threeDSecure.create({ client, version: 2 }) : null,
@@ -48,7 +53,7 @@ export const mount = async (container, config) => {
   hostedFields.on("inputSubmitRequest", () => container.closest("form")?.requestSubmit());
 
   return {
-    async tokenize({ email, save }) {
+    async tokenize(attempt) {
       const state = hostedFields.getState().fields;
       const invalid = names.find((name) => !state[name].isValid);
       if (invalid) {
@@ -56,25 +61,48 @@ export const mount = async (container, config) => {
         throw new Error(`Check your ${FIELDS[invalid].label.toLowerCase()}.`);
       }
       try {
-        const card = await hostedFields.tokenize();
-        // This resolves after a failed challenge too. Braintree then rejects the charge.
-        const verified = await threeDSecure?.verifyCard({
-          amount: config.amount,
-          nonce: card.nonce,
-          bin: card.details.bin,
-          email: EMAIL.test(email) ? email : undefined,
-          challengeRequested: config.challengeRequested || Boolean(save),
-          collectDeviceData: true,
-          onLookupComplete: (_, next) => next(),
-        });
-        return { token: (verified ?? card).nonce, risk: { deviceData } };
+        const card = await attempt.inTime(hostedFields.tokenize());
+        const { nonce } = threeDSecure ? await verify(threeDSecure, card, config, attempt) : card;
+        return { token: nonce, risk: { deviceData } };
       } catch (cause) {
+        if (cause instanceof DOMException && cause.name === "TimeoutError") throw cause;
         // Braintree's own messages are written for developers.
         throw new Error("Your card could not be verified. Try again or use another card.", { cause });
       }
     },
   };
 };
+
+/**
+ * Run 3-D Secure. This resolves after a failed challenge too: Braintree then rejects the charge.
+ * @param {import("braintree-web").ThreeDSecure} threeDSecure
+ * @param {import("braintree-web").HostedFieldsTokenizePayload} card
+ * @param {Config} config
+ * @param {import("../../../../static/sarvex/pay").Attempt} attempt
+ */
+async function verify(threeDSecure, card, config, attempt) {
+  /** @type {Promise<{hasChallenge: boolean, next: () => void, result: Promise<{nonce: string}>}>} */
+  const lookUp = new Promise((resolve, reject) => {
+    /** @type {Promise<{nonce: string}>} */
+    const result = threeDSecure.verifyCard({
+      amount: config.amount,
+      nonce: card.nonce,
+      bin: card.details.bin,
+      ...cardholder(attempt, card.details.cardholderName, config.ipAddress),
+      challengeRequested: config.challengeRequested || Boolean(attempt.save),
+      collectDeviceData: true,
+      onLookupComplete: (found, next) => resolve({ hasChallenge: found.requiresUserAuthentication, next, result }),
+    });
+    result.catch(reject);
+  });
+  const { hasChallenge, next, result } = await attempt.inTime(lookUp);
+  if (hasChallenge && !("Cardinal" in window)) {
+    // Braintree would wait for ever for a challenge that it cannot show.
+    throw new DOMException("Cardinal's script did not load.", "TimeoutError");
+  }
+  next();
+  return hasChallenge ? result : attempt.inTime(result);
+}
 
 /**
  * Add a label and a box for Braintree's frame.
@@ -87,7 +115,7 @@ function addField(grid, name) {
   const cell = grid.appendChild(document.createElement("div"));
   const label = cell.appendChild(document.createElement("label"));
   const box = cell.appendChild(document.createElement("div"));
-  cell.className = "field";
+  cell.className = name === "number" || name === "cardholderName" ? "field braintree-wide" : "field";
   label.textContent = text;
   label.htmlFor = box.id = `braintree-${name}`;
   box.className = "braintree-box";

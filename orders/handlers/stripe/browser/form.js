@@ -58,17 +58,19 @@ export const mount = async (container, config) => {
       params: { billing_details, metadata: config.metadata },
     });
 
-  return {
-    async tokenize({ email, save }) {
-      // It must match the PaymentIntent, also after the buyer has unticked the box.
-      await elements.update({ setupFutureUsage: save ? "off_session" : null });
-      const { error } = await elements.submit();
-      if (error) throw buyerError(error);
-      let result = await createPaymentMethod(email ? { email } : {});
-      // The email address only helps Radar, so it must not prevent the payment.
-      if (result.error?.code === "email_invalid") result = await createPaymentMethod({});
-      if (result.error) throw buyerError(result.error);
-      return { token: result.paymentMethod.id };
-    },
-  };
+  /** @param {import("../../../../static/sarvex/pay").Attempt} attempt */
+  async function tokenize({ email, save }) {
+    // It must match the PaymentIntent, also after the buyer has unticked the box.
+    await elements.update({ setupFutureUsage: save ? "off_session" : null });
+    const { error } = await elements.submit();
+    if (error) throw buyerError(error);
+    let result = await createPaymentMethod(email ? { email } : {});
+    // The email address only helps Radar, so it must not prevent the payment.
+    if (result.error?.code === "email_invalid") result = await createPaymentMethod({});
+    if (result.error) throw buyerError(result.error);
+    return { token: result.paymentMethod.id };
+  }
+
+  // A challenge comes later, after a redirect.
+  return { tokenize: (attempt) => attempt.inTime(tokenize(attempt)) };
 };
